@@ -85,6 +85,8 @@ export interface TokenGrants {
   readonly labels?: Labels;
   /** Each host still has to prove that it is there. Absent: the host chooses. */
   readonly site?: string;
+  /** The worker whose name, site, labels, routes and rules its one host gets. That join removes the worker. Absent: none. */
+  readonly replacesNode?: Id;
 }
 
 /** A join token, without its secret. */
@@ -187,6 +189,8 @@ export interface Node extends NodePlace {
   readonly tokenId: Id | null;
   /** Its host name when it joined. */
   readonly joinedAs: string;
+  /** Its host's own name, if it has got that of a node that it has replaced. A report of this name does not rename it. */
+  readonly ownHostname?: string;
   /** State time. */
   readonly joinedAtMs: number;
   /** Revision of the last change of anything here. */

@@ -72,7 +72,11 @@ export const Level = {
    * - A host connects and counts for traces and checks.
    */
   services: 10,
-  /** Release 0.5.0. Each change of a format until that release belongs to this level. */
+  /**
+   * Release 0.5.0. Each change of a format until that release belongs to this level:
+   *
+   * - A join token can replace a worker.
+   */
   spokes: 11,
 } as const;
 

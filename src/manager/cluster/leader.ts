@@ -260,6 +260,7 @@ export class Leader implements LeaderControl {
       new MemberAdmission(log, issuer, witnesses, {
         ...options,
         trials: this.#trials,
+        isDead: (node) => this.#presence.isDead(node),
       }),
     );
     this.#certifier = this.#add(new Certifier(log, issuer, clock));

@@ -88,7 +88,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
     role,
     lifetimeMs: integer(...DURATIONS_MS.lifetime),
     uses: integer(1, 100_000),
-  }, { operatorId: id, rootNumber: revision, labels, site }),
+  }, { operatorId: id, rootNumber: revision, labels, site, replacesNode: id }),
   "token.delete": identified,
   "node.join": object({ secretHash: sha256Text, node: joiningNode }, {}),
   "node.certify": object({ id, certificate: certificateRecord }, {}),

@@ -140,6 +140,7 @@ export class StateConversation {
             role: options.role === "manager" ? "manager" : "worker",
             lifetimeMs: Number(options.seconds ?? 3600) * 1000,
             uses: Number(options.uses ?? 10),
+            ...(options.replaces !== undefined && { replacesNode: this.id(options.replaces) }),
           },
         };
       case "revoke":

@@ -159,6 +159,10 @@ const COMMAND_FEATURES: {
     level: Level.services,
     what: "A token with labels or a site",
     isIn: ({ labels, site }) => labels !== undefined || site !== undefined,
+  }, {
+    level: Level.spokes,
+    what: "A token that replaces a node",
+    isIn: ({ replacesNode }) => replacesNode !== undefined,
   }],
   "node.join": [{
     level: Level.faults,

@@ -8,6 +8,7 @@ import {
   duration,
   id,
   labels,
+  reference,
   role,
   timestamp,
   wholeNumber,
@@ -193,6 +194,10 @@ export const tokenRequest = named(
       "How many nodes may join with it; 1 by default.",
     ],
     ...tokenGrants,
+    replacesNode: [
+      reference.optional(),
+      "Id or hostname of a worker. The token's one node gets its name, site, labels, routes and rules, and the worker is removed. The join is refused while the worker reports.",
+    ],
   }),
 );
 export type TokenRequest = z.output<typeof tokenRequest>;
@@ -202,6 +207,7 @@ const tokenFields = {
   role: [role, "Role of the nodes that join with it."],
   usesLeft: [wholeNumber, "How many further nodes may join with it."],
   ...tokenGrants,
+  replacesNode: [common.id[0].optional(), "Id of the worker that its node replaces. Absent: none."],
   dead: [
     z.literal(true).optional(),
     "True when its root CA was replaced: no node can join with it. Otherwise absent.",

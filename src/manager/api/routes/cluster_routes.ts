@@ -102,6 +102,7 @@ const join = clusterRoute({
     "token-expired",
     "token-used-up",
     "token-dead",
+    "not-found",
     "node-exists",
     "quota-exceeded",
     "csr-rejected",

@@ -39,16 +39,21 @@ const createToken = clusterRoute({
   summary: "Make a join token; its text is shown in this answer only",
   access: "operator",
   status: 201,
-  problems: ["token-already-shown"],
+  problems: ["token-already-shown", "not-found"],
   body: tokenRequest,
   query: noQuery,
   reply: tokenCreated,
   handle: async (call) => {
     const { control, principal } = call.context;
-    const { role, lifetimeMs, uses, labels = {}, site } = call.body;
+    const { role, lifetimeMs, uses, labels = {}, site, replacesNode } = call.body;
     if (role === "manager") assertNoOperator(principal, "make a token for managers");
     // Operators may label any node, but may not move one: a site decides what is sent in the clear.
     if (site !== undefined) assertNoOperator(principal, "make a token for a site");
+    const replaced = replacesNode === undefined
+      ? undefined
+      : new Found(await control.leader().read(), call).node(replacesNode, {
+        field: "/replacesNode",
+      });
     const { outcome, text } = await control.leader().createToken({
       ...originOf(call),
       token: {
@@ -58,6 +63,7 @@ const createToken = clusterRoute({
         uses: uses ?? 1,
         ...(Object.keys(labels).length > 0 && { labels }),
         ...(site !== undefined && { site }),
+        ...(replaced !== undefined && { replacesNode: replaced.id }),
         ...(principal.kind === "operator" && { operatorId: principal.id }),
       },
     });
@@ -154,7 +160,7 @@ function presentViewOf(token: Token, { now, rootHistory }: View["state"]): Token
 
 /** The token without the hash of its secret, which no client may see. */
 function viewOf(token: Token, now: Moment): TokenView {
-  const { id, role, usesLeft, lifetimeMs, labels, site, revision } = token;
+  const { id, role, usesLeft, lifetimeMs, labels, site, replacesNode, revision } = token;
   const createdAtMs = dateMs(token.created, now);
   return {
     id,
@@ -162,6 +168,7 @@ function viewOf(token: Token, now: Moment): TokenView {
     usesLeft,
     labels,
     site,
+    replacesNode,
     createdAt: formatTime(createdAtMs),
     expiresAt: formatTime(createdAtMs + lifetimeMs),
     revision,

@@ -33,6 +33,7 @@ interface Admitted extends Pick<Token, "role" | "secretHash"> {
   readonly labelled: ReturnType<typeof labelsAtJoin>;
   readonly site: string;
   readonly peerAddress: string;
+  readonly replaced: Node | undefined;
 }
 
 /** Takes in new members. */
@@ -41,6 +42,7 @@ export class MemberAdmission {
   readonly #issuer: Issuer;
   readonly #placement: Placement;
   readonly #trials: DialTrials;
+  readonly #isDead: (node: Node) => boolean;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #logger: Logger;
@@ -54,12 +56,14 @@ export class MemberAdmission {
       readonly random: Random;
       readonly logger: Logger;
       readonly trials: DialTrials;
+      readonly isDead: (node: Node) => boolean;
     },
   ) {
     this.#log = log;
     this.#issuer = issuer;
     this.#placement = new Placement({ state: () => log.state, witnesses, clock: ports.clock });
     this.#trials = ports.trials;
+    this.#isDead = ports.isDead;
     this.#clock = ports.clock;
     this.#random = ports.random;
     this.#logger = ports.logger;
@@ -78,7 +82,9 @@ export class MemberAdmission {
     const token = this.#findToken(secretHash);
     const { role } = token;
     const labelled = labelsAtJoin(token, request);
-    requireTokenSite(token, request);
+    const replaced = state.nodes.get(token.replacesNode ?? "");
+    const granted = replaced === undefined ? token : { site: siteOf(replaced) };
+    requireTokenSite(granted, request);
     this.#checkClock(request.nowMs);
     const { publicKey, spkiHash } = this.#issuer.readRequest(request.csr);
     const joiner = {
@@ -89,27 +95,33 @@ export class MemberAdmission {
       port: state.settings.plainVxlanPort,
     };
     const admit = (site: string) =>
-      this.#admit(request, { secretHash, role, labelled, publicKey, site, peerAddress });
+      this.#admit(request, { secretHash, role, labelled, publicKey, site, peerAddress, replaced });
     // It has lost the answer, and keeps its place.
     const known = state.nodeBySpki(spkiHash);
     if (known !== undefined) return await admit(siteOf(known));
+    if (token.replacesNode !== undefined) this.#requireDead(replaced);
     const tryFirst = (site: string) => this.#trials.join(request, site, () => admit(site));
     // The site of a token is no typo of the host, so the first host founds it.
     return await this.#placement.place(
-      token.site === undefined ? request : { ...request, newSite: !state.sites.has(token.site) },
+      granted.site === undefined
+        ? request
+        : { ...request, newSite: !state.sites.has(granted.site) },
       joiner,
       self,
       role === "manager" ? tryFirst : admit,
+      replaced,
     );
   }
 
   async #admit(
     { facts, publicAddresses }: JoinRequest,
-    { secretHash, role, labelled, publicKey, site, peerAddress }: Admitted,
+    { secretHash, role, labelled, publicKey, site, peerAddress, replaced }: Admitted,
   ): Promise<JoinReply> {
     const id = newId(this.#random);
     const certificate = await this.#issuer.issueNode(this.#log.state, { id, role, publicKey });
     const place = placeOf({ site, publicAddresses });
+    // It may have come back during the probe.
+    if (replaced !== undefined) this.#requireDead(replaced);
     const joined = await this.#log.commit({ kind: "anonymous" }, {
       kind: "node.join",
       body: { secretHash, node: { id, role, ...labelled, ...place, facts, certificate } },
@@ -120,6 +132,7 @@ export class MemberAdmission {
       role,
       site,
       peer: peerAddress,
+      ...(replaced !== undefined && { replaces: replaced.id }),
     });
     return { ...this.#reply(joined), ...placeOf({ site }) };
   }
@@ -146,6 +159,23 @@ export class MemberAdmission {
       code: "token-unknown",
       message: "No such join token: it was deleted, or never made. Ask for a new one with " +
         "`agent token create` on a manager",
+    });
+  }
+
+  #requireDead(replaced: Node | undefined): void {
+    if (replaced === undefined) {
+      throw new RejectedError({
+        code: "not-found",
+        message: "The token replaces a node that is no longer a member. Ask for a new one with " +
+          "`agent token create` on a manager",
+      });
+    }
+    if (this.#isDead(replaced)) return;
+    throw new RejectedError({
+      code: "node-exists",
+      message: `The token replaces ${replaced.facts.hostname}, which may still be alive. ` +
+        "Switch that host off, and join again in two minutes",
+      details: { node: replaced.id },
     });
   }
 

@@ -6,7 +6,7 @@ import { checkCsr, createKeyAndCsr, verifyPeer } from "../../../lib/ca/mod.ts";
 import type { JoinRequest } from "../../../model/mod.ts";
 import { OWN_LEVEL } from "../../../protocol/mod.ts";
 import { RejectedError } from "../mod.ts";
-import { factsOf, TestPlane, testRandom } from "../testing/plane.ts";
+import { factsOf, reportOf, TestPlane, testRandom } from "../testing/plane.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
 const ABLE = { featureLevel: OWN_LEVEL, encryption: "ok" };
@@ -305,3 +305,49 @@ Deno.test(
     assert.equal((await join("shop", { site: "shop", facts })).site, "shop");
   },
 );
+
+/** A cluster whose site `shop` has these hosts, which have just reported, and a spare with a token for the first. */
+async function shopOf(...hostnames: readonly string[]) {
+  const clock = new HandClock();
+  const cluster = await TestPlane.found({ clock, facts: factsOf("first", ABLE) });
+  const leader = cluster.plane.leader();
+  const members = [];
+  for (const [at, hostname] of hostnames.entries()) {
+    const facts = { ...ABLE, vtepAddress: `10.7.0.${at + 1}` };
+    const member = await cluster.member(hostname, "worker", facts, { site: "shop" });
+    await leader.report(member.id, reportOf(member.facts));
+    members.push(member);
+  }
+  const { secret } = await cluster.token({ replacesNode: members[0].id });
+  const facts = factsOf("spare", { ...ABLE, vtepAddress: "10.7.0.9" });
+  const request = {
+    ...{ v: 1, secret: encodeBase32(secret), csr: encodeBase64url(createKeyAndCsr().csr) },
+    ...{ facts, probe: encodeBase64url(testRandom.bytes(16)), nowMs: clock.nowMs() },
+  };
+  const join = (place = { site: "shop" }) => leader.join({ ...request, ...place }, "192.0.2.9");
+  return { cluster, leader, clock, facts, join };
+}
+
+Deno.test("a spare replaces a silent worker, and keeps its name", sanitized, async () => {
+  const { cluster, leader, clock, facts, join } = await shopOf("box7");
+  await using _ = cluster;
+  await assert.rejects(join({}), refusal("invalid-value", /--site shop$/));
+  await assert.rejects(join(), refusal("node-exists", /box7, which may still be alive/));
+  clock.pass(30_000);
+  const { nodeId } = await join();
+  assert.equal((await join()).nodeId, nodeId);
+  const nameAfter = async (hostname: string, number: number) => {
+    await leader.report(nodeId, reportOf({ ...facts, hostname }, { number }));
+    return cluster.plane.state.nodes.get(nodeId)?.facts.hostname;
+  };
+  assert.equal(await nameAfter("spare", 1), "box7");
+  assert.equal(await nameAfter("renamed", 2), "renamed");
+  assert.equal(cluster.plane.state.nodes.size, 2);
+});
+
+Deno.test("a spare has to prove its place to the other hosts of the site", sanitized, async () => {
+  const { cluster, clock, join } = await shopOf("box7", "till7");
+  await using _ = cluster;
+  clock.pass(30_000);
+  await assert.rejects(join(), /No host of the site shop has confirmed.* --replace NODE/);
+});

@@ -31,6 +31,7 @@ export class Placement {
    * Calls `admit` with the site.
    *
    * @param self the leader's node
+   * @param replaced the member that leaves with this join. If it is the only one of its site, the site is as good as new
    * @throws {RejectedError | UnavailableError} when the host cannot have the site that it asks for
    */
   async place<Result>(
@@ -38,6 +39,7 @@ export class Placement {
     joiner: Joiner,
     self: Node,
     admit: (site: string) => Promise<Result>,
+    replaced?: Node,
   ): Promise<Result> {
     const { state, witnesses, clock } = this.#options;
     const sites = state().siteMembers;
@@ -50,9 +52,13 @@ export class Placement {
     if (refusal !== null) throw refuseVtep(refusal, joiner, site, state());
     if (members !== undefined) {
       if (newSite) throw refuse("/site", `The site ${site} exists already: join it with --site`);
+      if (replaced !== undefined && members.size === 1 && members.has(replaced.id)) {
+        return await admit(site);
+      }
       if (site === siteOf(self)) await requireNearLeader(joiner, self, clock);
       else {
-        const nodes = [...members].flatMap((id) => state().nodes.get(id) ?? []);
+        const nodes = [...members].flatMap((id) => state().nodes.get(id) ?? [])
+          .filter(({ id }) => id !== replaced?.id);
         await requireNearMembers(joiner, site, nodes, witnesses);
       }
       return await admit(site);

@@ -79,7 +79,8 @@ export async function requireNearMembers(
     throw new UnavailableError(
       "unavailable",
       `No host of the site ${site} has confirmed that it reaches ${vtep}: none is alive and upgraded. ` +
-        "Start one, or join without --site",
+        "Start one. For a dead host's spare, make a token with `agent token create --replace NODE`. " +
+        "If the token names no site, you can also join without --site",
     );
   }
   const reason = missOf(testimony, site, probe);

@@ -1,5 +1,5 @@
 import { quote } from "../../../base/mod.ts";
-import type { JoinRequest, NewNode, Token } from "../../../model/mod.ts";
+import type { JoinRequest, NewNode, Token, TokenGrants } from "../../../model/mod.ts";
 import { RejectedError } from "../rejected_error.ts";
 
 /**
@@ -35,7 +35,7 @@ export function labelsAtJoin(
  *
  * @throws {RejectedError} when it does not
  */
-export function requireTokenSite({ site }: Token, request: JoinRequest): void {
+export function requireTokenSite({ site }: TokenGrants, request: JoinRequest): void {
   if (site === undefined || request.site === site) return;
   throw new RejectedError({
     code: "invalid-value",

@@ -154,8 +154,9 @@ export class NodeReports {
    * log.
    */
   async #describe(node: Node, reported: NodeFacts, principal: Principal): Promise<void> {
+    const { hostname } = reported.hostname === node.ownHostname ? node.facts : reported;
     // The state keeps routes in this order. In a different one, each report would look like a change.
-    const facts = { ...reported, hostRoutes: reported.hostRoutes.toSorted() };
+    const facts = { ...reported, hostname, hostRoutes: reported.hostRoutes.toSorted() };
     if (isSameJson(facts, node.facts)) {
       this.#equalFacts.set(reported, node.facts);
       return this.#settle(node.id);

@@ -3,6 +3,7 @@ import type {
   ClockSkew,
   Endpoint,
   Liveness,
+  Node,
   NodeContact,
   NodeReport,
   PeerPath,
@@ -22,6 +23,9 @@ interface Sighting {
   /** When its last silence ended. */
   readonly backAtMonotonicMs: number;
 }
+
+/** How long a live host may take to report for the first time. After an election, those of a large cluster return over a minute. */
+const FIRST_REPORT_MS = 120_000;
 
 const NEVER_SEEN: Liveness = {
   alive: false,
@@ -119,6 +123,13 @@ export class Presence {
   isSilent(nodeId: Id): boolean {
     const sinceMs = this.#sightings.get(nodeId)?.seenAtMonotonicMs ?? this.#beganAtMonotonicMs;
     return this.#clock.monotonicMs() - sinceMs >= this.#paceOf(nodeId).silenceMs;
+  }
+
+  /** Whether the node is silent, and is not merely on its way to this leader. */
+  isDead({ id, joinedAtMs }: Pick<Node, "id" | "joinedAtMs">): boolean {
+    const ledForMs = this.#clock.monotonicMs() - this.#beganAtMonotonicMs;
+    const awaitedMs = Math.min(ledForMs, this.#clock.nowMs() - joinedAtMs);
+    return this.isSilent(id) && (this.#sightings.has(id) || awaitedMs >= FIRST_REPORT_MS);
   }
 
   /** For how long the node has reported, or not. */

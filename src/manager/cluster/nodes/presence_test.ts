@@ -70,3 +70,21 @@ Deno.test("a new leader counts silence from its election, and knows which hosts 
     [3_000, 3_000, Infinity],
   );
 });
+
+Deno.test("a node that this leader has never heard gets two minutes before it counts as dead", () => {
+  const clock = new HandClock();
+  const presence = new Presence(clock);
+  const nodes = [["heard", 0], ["unheard", 0], ["new", clock.nowMs() + 60_000]];
+  presence.record("heard", reportOf(factsOf("heard")));
+  const deadAfter = (ms: number) => {
+    clock.pass(ms);
+    return nodes.filter(([id, joinedAtMs]) => presence.isDead({ id, joinedAtMs })).map(([id]) =>
+      id
+    );
+  };
+  assert.deepEqual(deadAfter(9_999), []);
+  assert.deepEqual(deadAfter(1), ["heard"]);
+  assert.deepEqual(deadAfter(109_999), ["heard"]);
+  assert.deepEqual(deadAfter(1), ["heard", "unheard"]);
+  assert.deepEqual(deadAfter(60_000), ["heard", "unheard", "new"]);
+});

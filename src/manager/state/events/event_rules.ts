@@ -43,7 +43,7 @@ export const EVENT_RULES: {
   "cluster.recover": { action: "recovered", show: showManagers },
   "token.create": { action: "created", show: showToken },
   "token.delete": { action: "removed", show: showToken },
-  "node.join": { action: "joined", show: (tables, { node }) => showNode(tables, node) },
+  "node.join": { action: "joined", show: showJoin },
   "node.certify": null,
   "node.describe": { action: "changed", show: showNode, routine: "always" },
   "node.update": { action: "changed", show: showNode },
@@ -141,8 +141,15 @@ function showAuthority(tables: Tables): Shown {
 function showToken(tables: Tables, { id }: Identified): Shown | undefined {
   const token = tables.tokens.get(id);
   if (token === undefined) return undefined;
-  const { role, usesLeft, lifetimeMs, site, labels = {} } = token;
-  const fields = { role, uses: usesLeft, lifetimeMs, site, ...sorted("labels.", labels) };
+  const { role, usesLeft, lifetimeMs, site, replacesNode, labels = {} } = token;
+  const fields = {
+    role,
+    uses: usesLeft,
+    lifetimeMs,
+    site,
+    replacesNode,
+    ...sorted("labels.", labels),
+  };
   return { kind: "token", id, name: "", fields };
 }
 
@@ -171,6 +178,15 @@ function showNode(tables: Tables, { id }: Identified): Shown | undefined {
     ...(node.claimedLabels && { claimedLabels: node.claimedLabels.join(", ") }),
   };
   return { kind: "node", id, name: hostname, fields };
+}
+
+function showJoin(
+  tables: Tables,
+  { secretHash, node }: CommandBodies["node.join"],
+): Shown | undefined {
+  const shown = showNode(tables, node);
+  const replacesNode = tables.tokenBySecret.get(secretHash)?.replacesNode;
+  return shown && { ...shown, fields: { replacesNode, ...shown.fields } };
 }
 
 function showNetwork(tables: Tables, { id }: Identified): Shown | undefined {

@@ -7,6 +7,7 @@ import type {
   NewNode,
   Node,
   NodeFacts,
+  Token,
 } from "../../../model/mod.ts";
 import { ageMs, siteOf } from "../../../protocol/mod.ts";
 import { noteLockedDisk } from "../authority/autolock.ts";
@@ -29,6 +30,7 @@ import type { Tables } from "../tables.ts";
 import { requireConditions } from "./conditions.ts";
 import { addressesInSubnets } from "./host_routes.ts";
 import { claimHostname, requireFreeHostname } from "./hostnames.ts";
+import { asReplacement, findReplaceable, passedRoutes, passOnGrants } from "./replacement.ts";
 import { placeOf, requireOwnPublicAddresses, requireReachOn, requireUsableSite } from "./sites.ts";
 import { requireExchange, requireUsableVtep } from "./underlay.ts";
 
@@ -62,6 +64,9 @@ export const joinNode: Decide<"node.join"> = (tables, { secretHash, node }) => {
   if (token.role !== node.role) {
     rejectValue("/node/role", `The token is for a ${token.role}, not a ${node.role}`);
   }
+  if (token.replacesNode !== undefined) {
+    return replaceMember(tables, token, node, findReplaceable(tables, token.replacesNode, ""));
+  }
   const addMember = newMember(tables, node, token.id);
   requireUsableSite(tables, node, "/node/site");
   requireOutsideRoutes(tables, node, "/node/facts");
@@ -80,6 +85,38 @@ export const joinNode: Decide<"node.join"> = (tables, { secretHash, node }) => {
     },
   };
 };
+
+/** Only the leader knows whether the old node is alive. It proposes the join only if it is not. */
+function replaceMember(
+  tables: Tables,
+  token: Token,
+  joining: NewNode,
+  old: Node,
+): ReturnType<Decide<"node.join">> {
+  const node = asReplacement(joining, old);
+  const addMember = newMember(tables, node, token.id, [old]);
+  // It may stand where the old node may, such as in a LAN that it routes.
+  requireUsableSite(tables, { ...node, id: old.id }, "/node/site");
+  requireOutsideRoutes(tables, { ...node, id: old.id }, "/node/facts");
+  return {
+    commit: (revision) => {
+      const routes = passedRoutes(tables, old.id, node.id);
+      const subnets = isInSubnet(tables, old) || isInSubnet(tables, node) || routes.length > 0;
+      tables.putToken({ ...token, usesLeft: token.usesLeft - 1, revision });
+      const enforcers = passOnGrants(tables, old.id, node.id, revision);
+      const { others } = dropMember(tables, old, revision);
+      addMember(revision);
+      tables.putNode({ ...findNode(tables, node.id), ownHostname: joining.facts.hostname });
+      for (const route of routes) tables.putRoute(route);
+      const nodes = new Set([node.id, ...others, ...enforcers]);
+      nodes.delete(old.id);
+      return {
+        value: { id: node.id, certificate: node.certificate.certificate },
+        touched: { nodes, removedNodes: [old.id], subnets },
+      };
+    },
+  };
+}
 
 /**
  * Checks that the node can become a member. Returns the function that makes it one: call it after the

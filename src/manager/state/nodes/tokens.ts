@@ -1,7 +1,10 @@
-import type { Token } from "../../../model/mod.ts";
+import type { Id } from "../../../base/mod.ts";
+import type { CommandBodies, Token } from "../../../model/mod.ts";
 import { findOperator, operatorRemainingMs } from "../authority/operators.ts";
 import type { Decide } from "../decision.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
+import type { Tables } from "../tables.ts";
+import { findReplaceable } from "./replacement.ts";
 
 /** How long an expired token is kept, so that a host that tries it learns that it has expired. */
 const EXPIRED_KEPT_MS = 7 * 24 * 60 * 60 * 1000;
@@ -11,7 +14,8 @@ export const createToken: Decide<"token.create"> = (tables, body) => {
   if (tables.tokenBySecret.has(body.secretHash)) {
     rejectValue("/secretHash", "A token has this secret already");
   }
-  const { operatorId } = body;
+  const { operatorId, replacesNode } = body;
+  if (replacesNode !== undefined) requireReplacement(tables, replacesNode, body);
   const limitMs = operatorId === undefined
     ? Infinity
     : operatorRemainingMs(findOperator(tables, operatorId), tables.now);
@@ -30,6 +34,7 @@ export const createToken: Decide<"token.create"> = (tables, body) => {
         ...(operatorId !== undefined && { operatorId }),
         ...(body.labels !== undefined && { labels: body.labels }),
         ...(body.site !== undefined && { site: body.site }),
+        ...(replacesNode !== undefined && { replacesNode }),
         usesLeft: body.uses,
         revision,
         ...(body.rootNumber !== undefined && { rootNumber: body.rootNumber }),
@@ -53,3 +58,13 @@ export const deleteToken: Decide<"token.delete"> = (tables, body) => {
     },
   };
 };
+
+function requireReplacement(tables: Tables, id: Id, body: CommandBodies["token.create"]): void {
+  const what = `A token that replaces ${
+    findReplaceable(tables, id, "/replacesNode").facts.hostname
+  }`;
+  if (body.role !== "worker") rejectValue("/role", `${what} is for a worker`);
+  if (body.uses !== 1) rejectValue("/uses", `${what} is for one host`);
+  if (body.labels !== undefined) rejectValue("/labels", `${what} gives the labels of that node`);
+  if (body.site !== undefined) rejectValue("/site", `${what} gives the site of that node`);
+}

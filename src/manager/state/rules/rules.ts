@@ -6,7 +6,7 @@ import {
   type Json,
   sha256,
 } from "../../../base/mod.ts";
-import type { CommandBodies, Network, Rule, RuleTerms } from "../../../model/mod.ts";
+import type { CommandBodies, Network, Rule, RuleEnd, RuleTerms } from "../../../model/mod.ts";
 import {
   borderActionsOf,
   MAX_RULES,
@@ -92,10 +92,28 @@ export function shortDigest(value: object): string {
  * never allows more afterwards: it goes with a host that is one of its ends, and with the last host that it trusts.
  */
 export function removeFromRules(tables: Tables, nodeId: Id): Id[] {
+  return rewriteRules(tables, nodeId, (rule) => without(rule, nodeId));
+}
+
+/** Lets all rules name a different node, which changes their ids. Returns the nodes whose projection shows that. */
+export function replaceInRules(tables: Tables, before: Id, after: Id): Id[] {
+  const passed = (id: Id): Id => id === before ? after : id;
+  const endOf = (end: RuleEnd): RuleEnd =>
+    end.kind === "host" ? { ...end, nodeId: passed(end.nodeId) } : end;
+  return rewriteRules(tables, before, ({ from, to, trusted, ...rest }) => [identified({
+    ...rest,
+    from: endOf(from),
+    to: endOf(to),
+    ...(trusted && { trusted: { ...trusted, ids: trusted.ids.map(passed).sort() } }),
+  })]);
+}
+
+/** Rewrites the rules of each network that has a rule with this node. */
+function rewriteRules(tables: Tables, nodeId: Id, rewrite: (rule: Rule) => Rule[]): Id[] {
   if (tables.rules.countNaming(nodeId) === 0) return [];
   return tables.rules.all().flatMap(({ networkId, rules }) => {
     if (!rules.some((rule) => nodesNamedBy(rule).includes(nodeId))) return [];
-    tables.putRules(networkId, ordered(rules.flatMap((rule) => without(rule, nodeId))));
+    tables.putRules(networkId, ordered(rules.flatMap(rewrite)));
     return enforcersOf(tables, networkId);
   });
 }

@@ -72,7 +72,7 @@ export const node: Check<Node> = object({
   joinedAs: text(1, 253),
   joinedAtMs: time,
   revision,
-}, { claimedLabels: labelKeys, site, publicAddresses, relay: flag });
+}, { claimedLabels: labelKeys, site, publicAddresses, relay: flag, ownHostname: text(1, 253) });
 
 export const network: Check<Network> = object({
   id,
@@ -120,7 +120,7 @@ export const token: Check<Token> = object({
   lifetimeMs: integer(0, ANY),
   usesLeft: integer(0, 100_000),
   revision,
-}, { operatorId: id, rootNumber: revision, labels, site });
+}, { operatorId: id, rootNumber: revision, labels, site, replacesNode: id });
 
 export const operator: Check<Operator> = object({
   id,

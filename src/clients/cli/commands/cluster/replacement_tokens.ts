@@ -25,11 +25,18 @@ export async function replaceTokens(
   const address = await agent.managerAddress();
   const made: Replacement[] = [];
   for (const token of old) {
-    const { id, role, usesLeft, expiresAt, dead, labels, site } = token;
+    const { id, role, usesLeft, expiresAt, dead, labels, site, replacesNode } = token;
     const lifetimeMs = Date.parse(expiresAt) - Date.now();
     if (dead || usesLeft === 0 || lifetimeMs < MIN_LIFETIME_MS) continue;
     // The compiler asks for each field that a token can have.
-    const request = { role, uses: usesLeft, lifetimeMs, labels, site } satisfies Record<
+    const request = {
+      role,
+      uses: usesLeft,
+      lifetimeMs,
+      labels,
+      site,
+      replacesNode,
+    } satisfies Record<
       keyof TokenRequest,
       unknown
     >;
@@ -52,10 +59,11 @@ export function formatReplacement(token: Replacement): string {
   } is revoked. Use this one instead:\n  ${token.joinCommand}\n\n`;
 }
 
-function describe(id: string, { role, site, labels }: TokenView): string {
+function describe(id: string, { role, site, labels, replacesNode }: TokenView): string {
   return [
     `The token ${id} for ${role}s`,
     ...(site === undefined ? [] : [`in the site ${site}`]),
     ...(labels === undefined ? [] : [`with ${formatLabels(labels)}`]),
+    ...(replacesNode === undefined ? [] : [`in place of the node ${replacesNode}`]),
   ].join(" ");
 }

@@ -27,10 +27,12 @@ async function rotate(items: readonly object[], ...answers: readonly unknown[]) 
 
 Deno.test("a replacement token gives what the revoked one gave", CLEAN, async () => {
   const unusable = [{ ...shop, dead: true }, { ...shop, usesLeft: 0 }];
-  const { asked, stdout } = await rotate([shop, plain, ...unusable], made(shop), made(plain));
+  const usable = [shop, plain, { ...plain, replacesNode: "box" }];
+  const { asked, stdout } = await rotate([...usable, ...unusable], ...usable.map(made));
   assert.deepEqual(asked, [
     { role: "worker", uses: 7, site: "shop7", labels: { fleet: "sales" } },
     { role: "worker", uses: 1 },
+    { role: "worker", uses: 1, replacesNode: "box" },
   ]);
   assert.match(stdout, /^The token shop for workers in the site shop7 with fleet=sales is rev/);
 });

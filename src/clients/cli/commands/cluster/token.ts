@@ -18,6 +18,7 @@ const create = command("create", {
     "agent token create",
     "agent token create --uses 20 --lifetime 1h",
     "agent token create --uses 50 --label role=till --site shop7",
+    "agent token create --replace box7",
   ],
   parameters: {
     ...client,
@@ -37,6 +38,11 @@ const create = command("create", {
       siteName,
       "The site of the hosts that join with the token. The first host creates a new site.",
     ),
+    replacesNode: option(
+      "--replace",
+      reference("NODE"),
+      "A dead worker. The host that joins gets its name, site, labels, routes and rules, and the worker is removed.",
+    ),
   },
   run: async (ports, { runDir, format, labels, ...request }) => {
     const agent = await clusterClient(ports, runDir);
@@ -49,6 +55,9 @@ const create = command("create", {
     const command = joinCommand(address, created.token);
     print(ports, format, { ...created, joinCommand: command }, () => `${command}\n`);
     noteToken(ports, created);
+    if (request.replacesNode !== undefined) {
+      note(ports, `Its host replaces ${request.replacesNode}, if that is unreachable at the join.`);
+    }
     const { site } = created;
     if (site !== undefined && !(await agent.nodes()).some((node) => node.site === site)) {
       note(ports, `There is no site ${site} yet: the first host that joins creates it.`);
@@ -65,17 +74,28 @@ const ls = command("ls", {
     const agent = await clusterClient(ports, runDir);
     const tokens = await agent.tokens();
     const hasGrants = tokens.some(({ site, labels }) => (site ?? labels) !== undefined);
+    const hasSpares = tokens.some(({ replacesNode }) => replacesNode !== undefined);
+    const nodes = hasSpares && format === "text" ? await agent.nodes() : [];
+    const names = new Map(nodes.map(({ id, hostname }) => [id, hostname]));
     print(ports, format, { items: tokens, next: null }, () =>
       formatTable(
-        ["ID", "ROLE", "USES LEFT", "EXPIRES", ...(hasGrants ? ["SITE", "LABELS"] : [])],
+        [
+          "ID",
+          "ROLE",
+          "USES LEFT",
+          "EXPIRES",
+          ...(hasGrants ? ["SITE", "LABELS"] : []),
+          ...(hasSpares ? ["REPLACES"] : []),
+        ],
         tokens.map((
-          { id, role, usesLeft, expiresAt, dead, site = "-", labels = {} },
+          { id, role, usesLeft, expiresAt, dead, site = "-", labels = {}, replacesNode = "-" },
         ) => [
           id,
           role,
           String(usesLeft),
           dead ? "dead: its root was replaced" : expiresAt,
           ...(hasGrants ? [site, formatLabels(labels)] : []),
+          ...(hasSpares ? [names.get(replacesNode) ?? replacesNode] : []),
         ]),
       ));
     return EXIT_CODES.ok;
