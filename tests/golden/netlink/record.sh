@@ -271,3 +271,6 @@ record frame_filters $DELTFILTER tc filter delete dev bridge9 egress pref 7 prot
 # --- nf_tables that balance, and that send a frame back
 record nftables $BATCH_BEGIN nft 'table ip balance { ct timeout impatient { protocol tcp; policy = { syn_sent: 1 }; }; set due { type inet_service; size 8; flags dynamic, timeout; timeout 8s; }; chain choose { add @due { th sport } ct timeout set "impatient"; jhash ip saddr . th sport mod 3 seed 0 == 2 accept; }; }'
 record nftables $BATCH_BEGIN nft 'table netdev echo { chain back { @ll,0,48 set @nh,0,48 fwd to "lo"; }; }'
+
+# --- nf_tables that map a prefix one to one
+record nftables $BATCH_BEGIN nft 'table ip mapping { chain both { dnat to ip daddr & 0.0.0.255 | 192.168.1.0; snat to ip saddr & 0.0.0.31 | 10.200.7.64; }; }'

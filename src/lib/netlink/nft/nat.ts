@@ -1,8 +1,8 @@
-import type { IpAddress } from "../../../base/mod.ts";
+import { type Cidr, IpAddress } from "../../../base/mod.ts";
 import type { AttributeWriter } from "../attribute_writer.ts";
 import * as c from "./constants.ts";
-import { writeConstant, writeExpression } from "./expression.ts";
-import { type NftField, registerAt } from "./field.ts";
+import { writeBitwise, writeConstant, writeExpression } from "./expression.ts";
+import { type NftField, registerAt, writeLoad } from "./field.ts";
 import { writeLookup } from "./lookup.ts";
 import type { NftSetId } from "./set.ts";
 import { encodeValue, valueBytes } from "./value.ts";
@@ -15,7 +15,9 @@ export type NftNatTarget =
    * What a map has for these fields: an address, or an address and a port. A packet whose fields the map lacks is not
    * translated, and the rule ends for it.
    */
-  | { readonly fields: readonly NftField[]; readonly map: NftSetId };
+  | { readonly fields: readonly NftField[]; readonly map: NftSetId }
+  /** The address of this prefix that has the same last bits as this field. */
+  | { readonly prefix: Cidr; readonly lastBitsOf: NftField };
 
 /**
  * Translates a connection.
@@ -26,6 +28,8 @@ export type NftNatTarget =
 export function writeNat(writer: AttributeWriter, type: number, target: NftNatTarget): void {
   const { family, portRegister } = "map" in target
     ? writeMapped(writer, target)
+    : "prefix" in target
+    ? writeIntoPrefix(writer, target)
     : writeConstants(writer, target);
   writeExpression(writer, "nat", () => {
     writer.u32be(c.NFTA_NAT_TYPE, type).u32be(c.NFTA_NAT_FAMILY, family)
@@ -51,6 +55,16 @@ function writeConstants(
     writeConstant(writer, c.NFT_REG_1 + 1, encodeValue("inet_service", port));
   }
   return { family: address.family === 4 ? c.NFPROTO_IPV4 : c.NFPROTO_IPV6, portRegister };
+}
+
+/** `ip daddr & 0.0.0.255 | 192.168.1.0`. Unlike `prefix to`, it needs no flag of the expression `nat`. */
+function writeIntoPrefix(
+  writer: AttributeWriter,
+  { prefix: { family, address, size }, lastBitsOf }: Extract<NftNatTarget, { prefix: Cidr }>,
+): Written {
+  writeLoad(writer, lastBitsOf, c.NFT_REG_1);
+  writeBitwise(writer, c.NFT_REG_1, new IpAddress(family, size - 1n).toBytes(), address.toBytes());
+  return { family: family === 4 ? c.NFPROTO_IPV4 : c.NFPROTO_IPV6, portRegister: null };
 }
 
 function writeMapped(
