@@ -25,32 +25,37 @@ export function subtractPrefixes(
   prefixes: readonly Cidr[],
   holes: readonly Cidr[],
 ): readonly Cidr[] {
-  return prefixes.flatMap((prefix) => {
+  // Both lists may have thousands.
+  const sorted = join(holes);
+  const subtract = (prefix: Cidr): readonly Cidr[] => {
     const { address, prefixLength, size } = prefix;
-    const own = holes.filter((hole) => hole.overlaps(prefix));
-    if (own.length === 0) return [prefix];
-    if (own.some((hole) => hole.prefixLength <= prefixLength)) return [];
-    const halves = [address, prefix.at(size / 2n)].map((start) =>
-      new Cidr(start, prefixLength + 1)
+    const hole = findOverlap(sorted, prefix);
+    if (hole === null) return [prefix];
+    if (hole.prefixLength <= prefixLength) return [];
+    return [address, prefix.at(size / 2n)].flatMap((start) =>
+      subtract(new Cidr(start, prefixLength + 1))
     );
-    return subtractPrefixes(halves, own);
-  });
+  };
+  return prefixes.flatMap(subtract);
 }
 
 /** Makes a function that tells by a binary search whether a prefix overlaps one of these. */
 export function prefixFinder(prefixes: readonly Cidr[]): (prefix: Cidr) => boolean {
   const sorted = join(prefixes);
-  return (prefix) => {
-    let [low, high] = [0, sorted.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const one = present(sorted[middle], "A prefix of the list");
-      if (one.overlaps(prefix)) return true;
-      if (one.address.compare(prefix.address) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return false;
-  };
+  return (prefix) => findOverlap(sorted, prefix) !== null;
+}
+
+/** One of these disjoint and ascending prefixes that overlaps a prefix; null: none does. */
+function findOverlap(sorted: readonly Cidr[], prefix: Cidr): Cidr | null {
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    const one = present(sorted[middle], "A prefix of the list");
+    if (one.overlaps(prefix)) return one;
+    if (one.address.compare(prefix.address) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return null;
 }
 
 /** Drops each prefix that is within a wider one, and merges halves of one prefix. */
