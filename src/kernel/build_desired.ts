@@ -24,6 +24,7 @@ import {
   type DesiredRoute,
   type DesiredSubnets,
   type NameServerAddress,
+  realPrefixesOf,
   type RemoteEndpoint,
   routesOf,
 } from "./round/mod.ts";
@@ -58,7 +59,7 @@ export function buildDesired(
   const hostInterfaces = buildHostInterfaces(projection, endpoints);
   const subnets = buildSubnets(projection, attachments, hostInterfaces, managers);
   const built = projection.networks.map((network): DesiredNetwork => ({
-    ...buildNetwork(node, network),
+    ...buildNetwork(projection, network),
     encryption: encryptions.get(network.id) ?? null,
     ...buildRemotes(projection, network, reachOf),
     grants: buildGrants(projection, network, reachOf),
@@ -151,12 +152,14 @@ function routesBehind(
 }
 
 function buildNetwork(
-  node: Projection["node"],
+  projection: Projection,
   network: ProjectedNetwork,
 ): Omit<DesiredNetwork, "remotes" | "encryption" | "grants"> {
+  const { node } = projection;
   const { id, name, vni, port, mtuBytes, unguardedNodes, subnet6, rules } = network;
   const { subnet, endpoints } = network;
   const routed = routesOf(network);
+  const realPrefixes = realPrefixesOf(projection, id);
   return {
     id,
     name,
@@ -168,6 +171,7 @@ function buildNetwork(
     nameServer: nameServerOf(network),
     ...projectedOptionsOf(network),
     ...(routed.length > 0 && { routed }),
+    ...(realPrefixes.length > 0 && { realPrefixes }),
     ...(failoverGroupsOf(network).length > 0 && { answersEchoes: true }),
     ...(rules &&
       {

@@ -15,7 +15,7 @@ import {
   readinessIn,
 } from "../protocol/mod.ts";
 import { buildRefused } from "./build_subnets.ts";
-import { type DesiredEndpoint, routesOf } from "./round/mod.ts";
+import { type DesiredEndpoint, realPrefixesOf, routesOf } from "./round/mod.ts";
 import { buildTunnels, type Targets } from "./build_tunnels.ts";
 import {
   type DesiredGateway,
@@ -149,11 +149,12 @@ function balancerIn(
 }
 
 function buildNetworks(
-  { networks: projected, node }: Projection,
+  projection: Projection,
   endpoints: readonly DesiredEndpoint[],
   joined: readonly (readonly Joined[])[],
   balancers: readonly GatewayWorkload[],
 ): Pick<DesiredGateway, "networks"> {
+  const { networks: projected, node } = projection;
   const ofHost = endpoints.flatMap(({ networkId, target }) =>
     target.kind === "host" && target.openPorts.length > 0 ? [{ networkId, ...target }] : []
   );
@@ -167,7 +168,11 @@ function buildNetworks(
       .flatMap(([first]) => first?.endpoint.id ?? [])
       .concat(balancers.flatMap(({ id }) => id === network.id ? id : []));
     const opened = ports ? { opened: { address: node.vtepAddress, ports } } : {};
-    return workloads.length === 0 ? [] : [{ vni: network.vni, workloads, routed, ...opened }];
+    const realPrefixes = realPrefixesOf(projection, network.id);
+    const real = realPrefixes.length > 0 ? { realPrefixes } : {};
+    return workloads.length === 0
+      ? []
+      : [{ vni: network.vni, workloads, routed, ...real, ...opened }];
   });
   return networks.length === 0 ? {} : { networks };
 }

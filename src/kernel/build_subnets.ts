@@ -7,7 +7,12 @@
 import { Cidr, type Id } from "../base/mod.ts";
 import type { LocalEndpoint, ProjectedNetwork, Projection } from "../model/mod.ts";
 import { mergePrefixes, prefixFinder, subtractPrefixes } from "./filters/mod.ts";
-import { type DesiredInterface, type DesiredSubnets, reachedBy } from "./round/mod.ts";
+import {
+  type DesiredInterface,
+  type DesiredSubnets,
+  reachedBy,
+  realPrefixesOf,
+} from "./round/mod.ts";
 
 /**
  * What the host closes for itself, and for its containers.
@@ -28,9 +33,13 @@ export function buildSubnets(
   const attached = idsOf(attachments.filter(({ target }) => target.kind === "host"));
   // The host's programs still mean a network that the projection lacks, and its routes are not known.
   const isUnknown = [...attached].some((id) => !networks.some((network) => network.id === id));
-  const forwarded = reachedOn(
-    idsOf(attachments.filter(({ isContainer }) => isContainer)).difference(attached),
-  );
+  const ofContainers = idsOf(attachments.filter(({ isContainer }) => isContainer));
+  const forwarded = [
+    ...reachedOn(ofContainers.difference(attached)),
+    // The host itself keeps a real prefix, even if it is on the network.
+    ...[...ofContainers].flatMap((id) => realPrefixesOf(projection, id)),
+    ...links.flatMap(({ pods }) => pods?.realPrefixes ?? []),
+  ];
   const routedHere = links.flatMap((link) => link.lans).map(({ prefix }) => prefix);
   return {
     prefixes: isUnknown ? subnets : subnetsWith(projection, subnets, reachedOn(attached)),

@@ -64,6 +64,8 @@ export interface FaultArguments {
   "route-overlaps": never;
   /** The host is the router of the LAN that is the subject, and has no route of its own to it, or no carrier there. */
   "lan-unreachable": never;
+  /** The same for the real prefix of the mapped route that is the subject. */
+  "mapped-lan-unreachable": "to";
   /** The host is a standby router of the prefix that is the subject, and has taken it over. */
   "route-taken-over": "network";
   /** On the network that is the subject, the kernel does not answer the echoes by which peers watch the host. */

@@ -1,7 +1,7 @@
 import type { Id, MacText } from "../base/mod.ts";
 import type { PublishedPort } from "./cluster.ts";
 import type { ProjectedOptions } from "./network_options.ts";
-import type { KubernetesRanges, ProjectedRoute } from "./routes.ts";
+import type { KubernetesRanges, ProjectedRoute, RealPrefix } from "./routes.ts";
 import type { ProjectedRules } from "./rules.ts";
 import type { ProjectedService, UnreadyReason } from "./services.ts";
 import type { ProjectedSites } from "./sites.ts";
@@ -257,10 +257,12 @@ export interface Projection {
   readonly subnets?: readonly string[];
   /** Prefixes that cover the IPv6 prefixes of all networks: the cluster's /48, and those that people chose. Absent: none. */
   readonly subnets6?: readonly string[];
-  /** The routes of all networks that lead to a LAN behind a host, ascending. Absent: none. */
+  /** The routes of all networks that lead to a LAN behind a host and are not mapped, ascending. Absent: none. */
   readonly lans?: readonly string[];
-  /** Their routes that lead to a workload, and their pod ranges, ascending. Absent: none, or the leader is of a release before 0.3.0. */
+  /** Their other routes, and their pod ranges, ascending. Absent: none, or the leader is of a release before 0.3.0. */
   readonly behindEndpoints?: readonly string[];
+  /** Those of the mapped routes that have a router in this host's site, ordered. Absent: none. */
+  readonly realPrefixes?: readonly RealPrefix[];
   /** The service ranges of all networks, ascending. They are not among the subnets. Absent: none. */
   readonly serviceRanges?: readonly string[];
   /** Underlay addresses of members that lie in these subnets, ordered. There are none unless a host came after the network. */

@@ -12,6 +12,8 @@ export interface NetworkRoute {
   readonly via: string | null;
   /** True when connections from the network keep their source address behind a host. */
   readonly keepsSource?: boolean;
+  /** The real prefix of a LAN, to which its routers map `prefix` one to one. Other routes may have the same. Absent: it is not mapped. */
+  readonly to?: string;
   /** True when it is the node's part of the network's pod range. */
   readonly isPods?: boolean;
   /** The routers that take over, in their order. Each router is on a different node. Absent: none. */
@@ -46,6 +48,14 @@ export interface ProjectedRoute
   readonly via?: string;
   /** All that may forward, the first one included. Each host chooses `endpointId` among them. Absent: it has no standby. */
   readonly routers?: readonly ProjectedRouter[];
+}
+
+/** The real prefix of a mapped route, as the hosts in the sites of its routers see it. */
+export interface RealPrefix {
+  /** The network whose workloads reach it only by the route. */
+  readonly networkId: Id;
+  /** `192.168.1.0/24`. */
+  readonly prefix: string;
 }
 
 /** One of several routers of a prefix. */

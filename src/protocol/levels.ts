@@ -76,6 +76,7 @@ export const Level = {
    * Release 0.5.0. Each change of a format until that release belongs to this level:
    *
    * - A join token can replace a worker.
+   * - A route can map its prefix to a different one, and a network can have more than 256 routes.
    */
   spokes: 11,
 } as const;

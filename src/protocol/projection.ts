@@ -38,7 +38,13 @@ interface SentProjection extends Omit<Projection, "digest" | "transit" | "instal
   /** At most one item. It is a piece of its own, so that a projection names it with one digest. */
   readonly addresses?: readonly Pick<
     Projection,
-    "subnets" | "subnets6" | "membersInSubnets" | "lans" | "behindEndpoints" | "serviceRanges"
+    | "subnets"
+    | "subnets6"
+    | "membersInSubnets"
+    | "lans"
+    | "behindEndpoints"
+    | "realPrefixes"
+    | "serviceRanges"
   >[];
   /** At most one item, for the same reason. */
   readonly transits?: readonly ProjectedTransit[];

@@ -1,5 +1,5 @@
 /** The rules of routes and pod ranges that managers and clients must agree on. */
-import { Cidr, type Id } from "../base/mod.ts";
+import { Cidr, type Id, type IpAddress } from "../base/mod.ts";
 import type {
   Fault,
   KubernetesRanges,
@@ -11,7 +11,10 @@ import type {
 } from "../model/mod.ts";
 
 /** Maximum number of routes, without those of pods. Each is in every workload of its network, and closed on every host. */
-export const MAX_ROUTES = { network: 256, cluster: 4096 } as const;
+export const MAX_ROUTES = { network: 2048, cluster: 4096 } as const;
+
+/** Maximum number of a network's routes that have a router on one host. Port security tries them one after the other. */
+export const MAX_ROUTES_OF_HOST = 256;
 
 /** Maximum number of standby routers of a route. Every host that uses the route watches each. */
 export const MAX_STANDBYS = 7;
@@ -63,6 +66,16 @@ export const DEFAULT_KUBERNETES_RANGES: KubernetesRanges = {
 /** Whether a route leads to a LAN behind a host. */
 export function isLan({ via, isPods }: Pick<NetworkRoute, "via" | "isPods">): boolean {
   return via === null && isPods !== true;
+}
+
+/** Whether a route maps its prefix to a different one. */
+export function isMapped({ to }: Pick<NetworkRoute, "to">): boolean {
+  return to !== undefined;
+}
+
+/** The address of a prefix that has the same last bits as this one. */
+export function mapAddress(address: IpAddress, into: Cidr): IpAddress {
+  return into.at(address.value % into.size);
 }
 
 /** The prefixes into which a pod range is cut: each is a /24, or a quarter of a range that is smaller than a /22. */

@@ -107,6 +107,16 @@ export const PACKET_FAULTS = {
       command: `${ssh}ip route add ${subject} via ROUTER`,
     }),
   },
+  "mapped-lan-unreachable": {
+    notice: ({ host, subject, to, ssh }) => ({
+      subject: "hosts",
+      tone: "bad",
+      title: `${host} maps ${subject} to ${to}, but has no route to that`,
+      text: "A default route does not count, so the route's prefix stays blocked. " +
+        "Bring up the interface on that LAN and check its cable, or add a route by the router that leads there.",
+      command: `${ssh}ip route add ${to} via ROUTER`,
+    }),
+  },
   "route-taken-over": {
     notice: ({ host, subject, network }) => ({
       subject: "workloads",

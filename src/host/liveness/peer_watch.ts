@@ -143,7 +143,7 @@ export class PeerWatch {
       canRoute: (prefix, id) =>
         agent().workloads.localEndpoints().some(({ endpointId }) => endpointId === id) &&
         !kernelFaults().some(({ code, subject }) =>
-          code === "lan-unreachable" && subject === prefix
+          (code === "lan-unreachable" || code === "mapped-lan-unreachable") && subject === prefix
         ),
     });
     if (election.isAnnouncing) tell(watched, echoes.hosts);

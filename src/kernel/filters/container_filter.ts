@@ -98,15 +98,18 @@ function dockerRoutesShare({ networks, endpoints }: Desired): HostShare {
   const ofDocker = new Set(
     endpoints.filter(({ target }) => target.kind === "handover").map(({ networkId }) => networkId),
   );
-  const prefixes = networks.filter(({ id }) => ofDocker.has(id)).flatMap(({ routed = [] }) =>
-    routed
-  );
+  const used = networks.filter(({ id }) => ofDocker.has(id));
+  const prefixes = used.flatMap(({ routed = [] }) => routed);
   if (prefixes.length === 0) return { rules: {} };
   const set = prefixSet("routed", prefixes.map((prefix) => Cidr.parse(prefix)));
+  const real = used.flatMap(({ realPrefixes = [] }) => realPrefixes).map((one) => Cidr.parse(one));
+  const sets = real.length === 0 ? [set] : [set, prefixSet("real", real)];
   return {
-    sets: [set],
+    sets,
     rules: {
-      forward: [[from(DOCKER_WAY_OUT), { fields: [ipDaddr], in: set.name }, IS_NEW, REFUSE]],
+      forward: sets.map((
+        { name },
+      ) => [from(DOCKER_WAY_OUT), { fields: [ipDaddr], in: name }, IS_NEW, REFUSE]),
       postrouting: [[to(DOCKER_WAY_OUT), { fields: [ipSaddr], in: set.name }, "masquerade"]],
     },
   };

@@ -75,9 +75,11 @@ export function subnetsOfFamily(
 
 /** Makes a function that tells whether the guard depends on the routes to a prefix. */
 export function guardedFinder(
-  { prefixes, forwarded = [] }: DesiredSubnets,
+  { prefixes, forwarded = [], routedHere = [] }: DesiredSubnets,
 ): (prefix: Cidr) => boolean {
-  return prefixFinder([...prefixes, ...forwarded].map((prefix) => Cidr.parse(prefix)));
+  return prefixFinder(
+    [...prefixes, ...forwarded, ...routedHere].map((prefix) => Cidr.parse(prefix)),
+  );
 }
 
 /** Asks for the routes that the guard depends on, and for its own. It keeps no others: a router has a million. */

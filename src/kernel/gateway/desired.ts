@@ -32,6 +32,8 @@ export interface GatewayNetwork {
   readonly workloads: readonly Id[];
   /** The prefixes of its routes. */
   readonly routed: readonly string[];
+  /** The real prefixes of its mapped routes in this site. Absent: none. */
+  readonly realPrefixes?: readonly string[];
   /** The ports that its workloads reach at the host's underlay address. Absent: none. */
   readonly opened?: { readonly address: string; readonly ports: readonly OpenPorts[] };
 }

@@ -5,6 +5,7 @@ import {
   type DesiredInterface,
   type HostPods,
   reachedBy,
+  realPrefixesOf,
 } from "../round/mod.ts";
 
 /** Whether packets pass through the host to or from this link. */
@@ -19,15 +20,15 @@ export function guardedNames(links: readonly DesiredInterface[]): readonly strin
 
 /** The links of those endpoints that are the host's own. Pure. */
 export function buildHostInterfaces(
-  { networks, podLinkLocal }: Projection,
+  projection: Projection,
   endpoints: readonly DesiredEndpoint[],
 ): readonly DesiredInterface[] {
   return endpoints.flatMap((endpoint): DesiredInterface[] => {
     const { id, networkId, target, interfaceName, ip, ip6, routes = [], behind = [] } = endpoint;
     if (target.kind !== "host" || interfaceName === null) return [];
-    const network = networks.find((one) => one.id === networkId);
+    const network = projection.networks.find((one) => one.id === networkId);
     if (network === undefined) return [];
-    const pods = target.hasPods ? buildPods(endpoint, network, podLinkLocal) : null;
+    const pods = target.hasPods ? buildPods(endpoint, network, projection) : null;
     // The host looks for a route before kube-proxy translates. What is not translated ends at the name server.
     const toServices = pods === null
       ? []
@@ -43,7 +44,9 @@ export function buildHostInterfaces(
       prefixes: [network.subnet, ...reachedBy(network)],
       routes: [...routes, ...toServices],
       lans: behind.filter(({ isPods }) => !isPods)
-        .map(({ prefix, keepsSource = false }) => ({ prefix, keepsSource })),
+        .map(({ prefix, to, keepsSource = false }) =>
+          to === undefined ? { prefix, keepsSource } : { prefix: to, mapped: prefix, keepsSource }
+        ),
       pods,
     }];
   });
@@ -51,10 +54,18 @@ export function buildHostInterfaces(
 
 function buildPods(
   { behind = [] }: DesiredEndpoint,
-  { kubernetes, internal }: ProjectedNetwork,
-  linkLocal: readonly string[] | undefined,
+  { id, kubernetes, internal }: ProjectedNetwork,
+  projection: Projection,
 ): HostPods | null {
   const prefix = behind.find(({ isPods }) => isPods)?.prefix;
   if (prefix === undefined || kubernetes === undefined) return null;
-  return { prefix, ...kubernetes, hasWayOut: !internal, ...(linkLocal && { linkLocal }) };
+  const { podLinkLocal: linkLocal } = projection;
+  const realPrefixes = realPrefixesOf(projection, id);
+  return {
+    prefix,
+    ...kubernetes,
+    hasWayOut: !internal,
+    ...(linkLocal && { linkLocal }),
+    ...(realPrefixes.length > 0 && { realPrefixes }),
+  };
 }

@@ -46,7 +46,9 @@ import type {
   KernelPart,
   Round,
 } from "../round/mod.ts";
+import { endFlows } from "./mapped_flows.ts";
 import { planIpv6Share } from "./plan_ipv6_share.ts";
+import { staleFlowFinder } from "./plan_mapping.ts";
 import { planLinkSettings } from "./plan_settings.ts";
 import { planShare } from "./plan_share.ts";
 import { planLanWays, planLinkRoutes, planSubnetRoute } from "./plan_ways.ts";
@@ -85,6 +87,8 @@ export class HostInterfacePart implements KernelPart {
   /** Names of the interfaces that lead to routed LANs. */
   #lanLinks: ReadonlySet<string> = new Set();
   #faults: readonly KnownFault[] = [];
+  /** The mapping to which the host's flows were last compared, as text. */
+  #mapping = "";
 
   constructor(options: HostInterfaceOptions) {
     this.#options = options;
@@ -180,7 +184,15 @@ export class HostInterfacePart implements KernelPart {
       );
       isComplete &&= failure === null;
     }
-    if (isComplete) this.#kept.complete(all.flatMap(planLinkSettings).map(([name]) => name));
+    const failure = await this.#endStaleFlows(all).then(() => null, messageOf);
+    round.problems.set(
+      "mapped flows",
+      "the flows of mapped routes",
+      failure === null ? [] : [failure],
+    );
+    if (isComplete && failure === null) {
+      this.#kept.complete(all.flatMap(planLinkSettings).map(([name]) => name));
+    }
     this.#faults = this.#findFaults(all);
   }
 
@@ -269,6 +281,18 @@ export class HostInterfacePart implements KernelPart {
     ];
   }
 
+  /** It takes a dump of all flows, so it runs only at the start and when the mapping has changed. */
+  async #endStaleFlows(all: readonly DesiredInterface[]): Promise<void> {
+    const { host, slicer, subnets: { guard } } = this.#options;
+    const own = guard?.own ?? [];
+    const mapping = all.flatMap((link) => planLanWays(link, own))
+      .flatMap(({ prefix, mapped }) => mapped === undefined ? [] : `${mapped} ${prefix}`).join();
+    if (mapping !== "" && mapping !== this.#mapping) {
+      await endFlows(host, slicer, staleFlowFinder(all, own));
+    }
+    this.#mapping = mapping;
+  }
+
   #findFaults(all: readonly DesiredInterface[]): readonly KnownFault[] {
     const { connection, subnets: { guard } } = this.#options;
     const routes = guard?.own ?? [];
@@ -284,9 +308,11 @@ export class HostInterfacePart implements KernelPart {
     const isUnbridged = all.some(({ pods }) => pods !== null) &&
       this.#kept.readSettings([BRIDGE_NETFILTER]).size === 0;
     return [
-      ...unreached.map(({ prefix }): KnownFault => (
-        { code: "lan-unreachable", subject: prefix, arguments: {} }
-      )),
+      ...unreached.map(({ prefix, mapped }): KnownFault =>
+        mapped === undefined
+          ? { code: "lan-unreachable", subject: prefix, arguments: {} }
+          : { code: "mapped-lan-unreachable", subject: mapped, arguments: { to: prefix } }
+      ),
       ...(isUnbridged
         ? [{ code: "no-bridge-netfilter", subject: null, arguments: {} } as const]
         : []),

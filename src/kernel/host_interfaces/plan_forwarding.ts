@@ -3,12 +3,13 @@ import { Cidr, IpAddress } from "../../base/mod.ts";
 import { conntrackState, type NftChain, type NftRule, packetField } from "../../lib/netlink/mod.ts";
 import { DNS_PORT } from "../../protocol/mod.ts";
 import { GATEWAY_LINK, POD_BRIDGE } from "../access/mod.ts";
-import { ICMP_ERRORS, type OwnRoute } from "../filters/mod.ts";
+import { ICMP_ERRORS, type SubnetGuard, subtractPrefixes } from "../filters/mod.ts";
 import { LINK_LOCAL, toPorts } from "../gateway/mod.ts";
 import {
   from,
   FROM_VXLAN,
   IS_ANSWER,
+  IS_ORIGINAL,
   IS_TRANSLATED,
   REFUSE,
   to,
@@ -16,6 +17,7 @@ import {
 } from "../host_namespace/mod.ts";
 import type { DesiredInterface, HostPods } from "../round/mod.ts";
 import { forwards } from "./desired.ts";
+import { HAS_NO_CONNECTION, HAS_TRANSLATION } from "./plan_mapping.ts";
 import { type LanWay, planLanWays } from "./plan_ways.ts";
 
 /** The rules for forwarded packets. */
@@ -53,7 +55,7 @@ export function toLinkLocal({ linkLocal = [] }: HostPods): readonly NftRule[] {
 /** The rules for these links, on a host with these routes of its own. */
 export function planForwarding(
   links: readonly DesiredInterface[],
-  own: readonly OwnRoute[],
+  { own, open }: SubnetGuard,
 ): Forwarding {
   const routing = links.filter(forwards).map((link): Side => (
     { name: link.name, link, ways: planLanWays(link, own) }
@@ -75,7 +77,7 @@ export function planForwarding(
     ...sides.map(({ name }): NftRule => [to(name), { jump: `into_${name}` }]),
   ];
   const chains = sides.flatMap((side): NftChain[] => [
-    { name: `out_of_${side.name}`, rules: outOf(side, sides) },
+    { name: `out_of_${side.name}`, rules: outOf(side, sides, open) },
     { name: `into_${side.name}`, rules: into(side) },
   ]);
   const translations = [
@@ -85,7 +87,11 @@ export function planForwarding(
   return { first, forward, chains, translations };
 }
 
-function outOf({ name, link, ways }: Side, sides: readonly Side[]): readonly NftRule[] {
+function outOf(
+  { name, link, ways }: Side,
+  sides: readonly Side[],
+  open: readonly Cidr[],
+): readonly NftRule[] {
   const others = sides.filter((side) => side.link !== link);
   const common: readonly NftRule[] = [
     ...others.map((other): NftRule => [to(other.name), REFUSE]),
@@ -94,7 +100,9 @@ function outOf({ name, link, ways }: Side, sides: readonly Side[]): readonly Nft
     [...FROM_VXLAN, "drop"],
     // The kernel does not translate such a packet: it would leave with the sender's address.
     [{ field: ctState, hasAnyOf: conntrackState.invalid }, "drop"],
-    ...ways.map((way): NftRule => [...toLan(way), "accept"]),
+    ...ways.map((
+      way,
+    ): NftRule => [...toLan(way), ...way.mapped ? [HAS_TRANSLATION] : [], "accept"]),
   ];
   if (link.pods === null) return [...common, [REFUSE]];
   if (name === link.name) {
@@ -102,6 +110,7 @@ function outOf({ name, link, ways }: Side, sides: readonly Side[]): readonly Nft
       REFUSE,
     ]];
   }
+  const real = (link.pods.realPrefixes ?? []).map((prefix) => Cidr.parse(prefix));
   return [
     ...common,
     // A published port of this host. The gateway has a link-local address.
@@ -111,6 +120,11 @@ function outOf({ name, link, ways }: Side, sides: readonly Side[]): readonly Nft
       rule,
     ): NftRule => [...rule, "accept"]),
     [{ field: ipDaddr, is: LINK_LOCAL }, REFUSE],
+    // Pods keep what their host has a route to, as they do with any route.
+    ...subtractPrefixes(real, open).flatMap((is): NftRule[] => [
+      [{ field: ipDaddr, is }, IS_TRANSLATED, "accept"],
+      [{ field: ipDaddr, is }, IS_ORIGINAL, REFUSE],
+    ]),
     // The API server is a Service whose endpoints are outside.
     ...(link.pods.hasWayOut
       ? [["accept"]] as const
@@ -120,6 +134,10 @@ function outOf({ name, link, ways }: Side, sides: readonly Side[]): readonly Nft
 
 function into({ name, link, ways }: Side): readonly NftRule[] {
   return [
+    // It would keep its real address, and port security would report a forgery.
+    ...ways.filter(({ mapped }) => mapped).map((
+      { prefix },
+    ): NftRule => [{ field: ipSaddr, is: prefix }, HAS_NO_CONNECTION, "drop"]),
     ...ways.map(({ prefix, interfaceName }): NftRule => [
       from(interfaceName),
       { field: ipSaddr, is: prefix },

@@ -7,6 +7,7 @@ import {
   IPPROTO,
   type NftChain,
   type NftRule,
+  type NftStatement,
   packetField,
   prefixSet,
 } from "../../lib/netlink/mod.ts";
@@ -26,6 +27,7 @@ import type { DesiredInterface, HostPods } from "../round/mod.ts";
 import { forwards, guardedNames } from "./desired.ts";
 import { firewalldRemedy } from "./plan_firewalls.ts";
 import { planForwarding, toLinkLocal } from "./plan_forwarding.ts";
+import { planMapping } from "./plan_mapping.ts";
 import { planFence, planLanWays } from "./plan_ways.ts";
 
 /** What the share depends on. */
@@ -39,6 +41,8 @@ export interface InterfaceFacts {
 
 /** The set of the addresses that no other interface may carry in. */
 export const FENCED = "fenced";
+/** Maximum number of a network's prefixes that get a rule each: its subnet, its pod range and 256 routes. */
+const MAX_LISTED = 258;
 const ICMP_ECHO = 8;
 const LOOPBACK = Cidr.parse("127.0.0.0/8");
 
@@ -58,21 +62,31 @@ const ANSWERS: readonly NftRule[] = [
 /** What these interfaces need of the host's namespace in IPv4. Pure. */
 export function planShare(facts: InterfaceFacts): HostShare {
   const { links, guard, vxlanPorts } = facts;
-  const { first, forward, translations, chains } = planForwarding(links, guard.own);
+  const { first, forward, translations, chains } = planForwarding(links, guard);
+  const mapping = planMapping(links, guard.own);
   const hasPods = links.some(({ pods }) => pods !== null);
   const toLans = links.flatMap((link) => planLanWays(link, guard.own)).map((way) =>
     way.interfaceName
   );
   const fenced = planFence(links, guard);
   return {
-    sets: [prefixSet(FENCED, fenced), vxlanPortSet(vxlanPorts)],
+    sets: [
+      prefixSet(FENCED, fenced),
+      vxlanPortSet(vxlanPorts),
+      ...links.filter(needsPrefixSet).map(({ name, prefixes }) =>
+        prefixSet(prefixSetOf(name), prefixes.map((prefix) => Cidr.parse(prefix)))
+      ),
+    ],
     first: { forward: first },
     rules: {
       arriving: [...arriving(facts), ...fenceRules(4, fenced)],
       input: guardedNames(links).map((name) => [from(name), { jump: chainOf(name) }]),
+      prerouting: mapping.prerouting,
       forward,
-      latePostrouting: translations,
+      output: mapping.output,
+      latePostrouting: [...mapping.postrouting, ...translations],
     },
+    anchored: mapping.postrouting,
     chains: [
       ...inputChains(links, guard),
       ...chains,
@@ -88,6 +102,22 @@ export function planShare(facts: InterfaceFacts): HostShare {
   };
 }
 
+/** Whether the LANs of a link look the network's prefixes up in a set. A network with mapped routes may have thousands. */
+function needsPrefixSet({ lans, prefixes }: DesiredInterface): boolean {
+  return lans.some(({ mapped }) => mapped) || (lans.length > 0 && prefixes.length > MAX_LISTED);
+}
+
+function prefixSetOf(name: string): string {
+  return `reached_by_${name}`;
+}
+
+/** A packet to a prefix of the link's network matches one of these. */
+function toNetwork(link: DesiredInterface): readonly NftStatement[] {
+  return needsPrefixSet(link)
+    ? [{ fields: [ipDaddr], in: prefixSetOf(link.name) }]
+    : link.prefixes.map((prefix) => ({ field: ipDaddr, is: Cidr.parse(prefix) }));
+}
+
 function arriving({ links, guard }: InterfaceFacts): readonly NftRule[] {
   const ofPods = links.flatMap(({ pods }): NftRule[] =>
     pods === null ? [] : [
@@ -98,10 +128,10 @@ function arriving({ links, guard }: InterfaceFacts): readonly NftRule[] {
   // A LAN reaches what lies on the network, but not the host's own address there, and no Service.
   const ofLans = links.flatMap((link) =>
     planLanWays(link, guard.own).flatMap(({ prefix, interfaceName }) =>
-      link.prefixes.map((inside): NftRule => [
+      toNetwork(link).map((inside): NftRule => [
         from(interfaceName),
         { field: ipSaddr, is: prefix },
-        { field: ipDaddr, is: Cidr.parse(inside) },
+        inside,
         { field: ipDaddr, isNot: IpAddress.parse(link.ip) },
         "accept",
       ])

@@ -1,6 +1,7 @@
 /** How the host's links fit among the host's own routes. Pure. */
 import { addressBits, Cidr, IpAddress } from "../../base/mod.ts";
 import { type NewRoute, type NftRule, packetField, type Route } from "../../lib/netlink/mod.ts";
+import { mapAddress, nameServerIn } from "../../protocol/mod.ts";
 import { type OwnRoute, prefixFinder, type SubnetGuard, subtractPrefixes } from "../filters/mod.ts";
 import { from, to } from "../host_namespace/mod.ts";
 import type { DesiredInterface, DesiredRoute } from "../round/mod.ts";
@@ -9,6 +10,8 @@ import { guardedNames } from "./desired.ts";
 /** A part of a LAN, and the interface that leads there. */
 export interface LanWay extends OwnRoute {
   readonly keepsSource: boolean;
+  /** The addresses by which the network knows this part. Absent: the same. */
+  readonly mapped?: Cidr;
 }
 
 /**
@@ -19,24 +22,31 @@ export function planLanWays(
   { lans }: DesiredInterface,
   own: readonly OwnRoute[],
 ): readonly LanWay[] {
-  const ways = lans.flatMap(({ prefix: text, keepsSource }) => {
+  const ways = lans.flatMap(({ prefix: text, mapped, keepsSource }) => {
     const lan = Cidr.parse(text);
     return own.filter(({ prefix, isOfRuntime }) =>
       prefix.overlaps(lan) && !(isOfRuntime && prefix.prefixLength > lan.prefixLength)
-    ).map(({ prefix, interfaceName }) => (
-      { prefix: prefix.prefixLength > lan.prefixLength ? prefix : lan, interfaceName, keepsSource }
-    ));
+    ).map(({ prefix, interfaceName }): LanWay => {
+      const part = prefix.prefixLength > lan.prefixLength ? prefix : lan;
+      const way = { prefix: part, interfaceName, keepsSource };
+      if (mapped === undefined) return way;
+      const first = mapAddress(part.address, Cidr.parse(mapped));
+      return { ...way, mapped: new Cidr(first, part.prefixLength) };
+    });
   });
   return [...new Map(ways.map((way) => [`${way.prefix} ${way.interfaceName}`, way])).values()];
 }
 
 /** The routes by a link. A host that stands on a routed LAN keeps its own way there, and that to members. */
 export function planLinkRoutes(
-  { routes }: DesiredInterface,
-  { open }: SubnetGuard,
+  link: DesiredInterface,
+  { open, own }: SubnetGuard,
 ): readonly DesiredRoute[] {
   const isOpen = prefixFinder(open);
-  return routes.flatMap((route) => {
+  // The host looks for a route before it maps its own packet. What is not mapped ends at the name server.
+  const via = `${nameServerIn(Cidr.parse(link.subnet))}`;
+  const mapped = new Set(planLanWays(link, own).flatMap((way) => way.mapped?.toString() ?? []));
+  return [...link.routes, ...[...mapped].map((prefix) => ({ prefix, via }))].flatMap((route) => {
     const prefix = Cidr.parse(route.prefix);
     if (!isOpen(prefix)) return [route];
     return subtractPrefixes([prefix], open).map((part) => ({ ...route, prefix: `${part}` }));

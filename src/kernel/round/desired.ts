@@ -109,6 +109,8 @@ export interface DesiredNetwork extends IpsecNetwork, ProjectedOptions {
   readonly far?: FarDevice;
   /** The prefixes of its routes, without those of pods. Absent: none. */
   readonly routed?: readonly string[];
+  /** The real prefixes of its mapped routes in this site. Absent: none. */
+  readonly realPrefixes?: readonly string[];
   /** Present when peers may watch this host, because endpoints of the network stand in for each other. */
   readonly answersEchoes?: true;
   /** Which host may send with which of its addresses. */
@@ -237,7 +239,10 @@ export interface DesiredInterface {
 
 /** A LAN behind this host. */
 export interface HostLan {
+  /** The addresses that its machines have. */
   readonly prefix: string;
+  /** The addresses by which the network knows them. Absent: the same. */
+  readonly mapped?: string;
   /** False: connections from the network get the host's address on the LAN. */
   readonly keepsSource: boolean;
 }
@@ -252,4 +257,6 @@ export interface HostPods {
   readonly hasWayOut: boolean;
   /** The link-local addresses that a manager has opened to them. Absent: none. */
   readonly linkLocal?: readonly string[];
+  /** The real prefixes of the network's mapped routes in this site. Absent: none. */
+  readonly realPrefixes?: readonly string[];
 }

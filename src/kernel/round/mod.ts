@@ -68,5 +68,5 @@ export {
 export { Problems } from "./problems.ts";
 export type { Problem, ReconcileResult, ReconcilerStats, RefusedFrames } from "./result.ts";
 export { REMEMBERED_MS, RisingCount } from "./rising_count.ts";
-export { reachedBy, routesOf } from "./routes.ts";
+export { reachedBy, realPrefixesOf, routesOf } from "./routes.ts";
 export { bySandbox } from "./wanted.ts";

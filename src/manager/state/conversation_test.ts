@@ -275,6 +275,7 @@ export class StateConversation {
             prefix: words[1] ?? "",
             ...target,
             ...keeps,
+            ...options.to && { to: options.to },
             ...options.standby && { standby: true },
           },
         };

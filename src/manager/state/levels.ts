@@ -17,6 +17,7 @@ import type {
 import {
   directionOf,
   isForIpv6,
+  isMapped,
   Level,
   NETWORK_OPTIONS,
   type NetworkOption,
@@ -99,6 +100,18 @@ export const ROUTES: Feature = { level: Level.routes, what: "A route" };
 /** Other hosts may be older: they use the first router that has an endpoint. */
 export const STANDBY_ROUTER: Feature = { level: Level.services, what: "A standby router" };
 
+/** An older router would not translate, and an older host of its site would leave the real prefix open to workloads. */
+export const MAPPED_ROUTE: Feature = { level: Level.spokes, what: "A mapped route" };
+
+/** Maximum number of routes of a network below the level of {@linkcode MANY_ROUTES}. */
+export const FORMER_MAX_ROUTES = 256;
+
+/** An older router has a rule for each route, and every packet that it receives would pass them all. */
+export const MANY_ROUTES: Feature = {
+  level: Level.spokes,
+  what: `A list of more than ${FORMER_MAX_ROUTES} routes`,
+};
+
 const POD_RANGE: FeatureOf<Pick<Network, "kubernetes">> = {
   level: Level.routes,
   what: "A pod range",
@@ -116,7 +129,7 @@ export const OPTIONS: readonly (
 }));
 
 /** Those that an older host must not ignore. */
-export const RESTRICTING_OPTIONS = OPTIONS.filter(({ isRestriction }) => isRestriction);
+const RESTRICTING_OPTIONS = OPTIONS.filter(({ isRestriction }) => isRestriction);
 
 function isAboutHost({ isHost, hasPods }: Pick<NewEndpoint, "isHost" | "hasPods">): boolean {
   return isHost !== undefined || hasPods !== undefined;
@@ -198,11 +211,13 @@ const COMMAND_FEATURES: {
   "network.put": [
     { level: Level.services, what: "A specification of a network", isIn: () => true },
     ...OPTIONS,
+    { ...MAPPED_ROUTE, isIn: ({ routes = [] }) => routes.some(isMapped) },
+    { ...MANY_ROUTES, isIn: ({ routes = [] }) => routes.length > FORMER_MAX_ROUTES },
   ],
   "route.add": [TAG, { ...STANDBY_ROUTER, isIn: ({ standby }) => standby !== undefined }, {
     ...ROUTES,
     isIn: () => true,
-  }],
+  }, { ...MAPPED_ROUTE, isIn: isMapped }],
   "route.delete": [TAG, { ...STANDBY_ROUTER, isIn: ({ nodeId }) => nodeId !== undefined }, {
     ...ROUTES,
     isIn: () => true,
@@ -266,8 +281,15 @@ export interface Restriction extends Feature {
   isIn(network: Network, tables: Tables): boolean;
 }
 
+/** Those that the projection of a network names by their level. */
+export const LEVELLED_RESTRICTIONS: readonly Restriction[] = [
+  ...RESTRICTING_OPTIONS,
+  { ...MAPPED_ROUTE, isIn: ({ id }, { routes }) => routes.hasMapped(id) },
+  { ...MANY_ROUTES, isIn: ({ id }, { routes }) => routes.chosenCountOf(id) > FORMER_MAX_ROUTES },
+];
+
 /** All restrictions. Every program that can be a member enforces those of level 2, so they have no row. */
-export const RESTRICTIONS: readonly Restriction[] = [POD_RANGE, ...RESTRICTING_OPTIONS, {
+export const RESTRICTIONS: readonly Restriction[] = [POD_RANGE, ...LEVELLED_RESTRICTIONS, {
   ...ROUTES,
   isIn: ({ id }, { routes }) => routes.countOf(id) > 0,
 }];

@@ -16,7 +16,7 @@ import type {
   Token,
   Transit,
 } from "../../model/mod.ts";
-import { Level, sharesName, UNNAMED_LEVEL } from "../../protocol/mod.ts";
+import { isMapped, Level, sharesName, UNNAMED_LEVEL } from "../../protocol/mod.ts";
 import { EventList } from "./events/event_list.ts";
 import { KeyTables } from "./keys/key_tables.ts";
 import { type Restriction, RESTRICTIONS } from "./levels.ts";
@@ -143,6 +143,8 @@ export class Tables {
   readonly serviceRanges: PrefixIndex = new PrefixIndex();
   /** The subnets as the nodes of each site see them; emptied when they change. */
   readonly projectedSubnets: Map<string, Piece> = new Map();
+  /** Makes them for a further site. It is out of date while that map is empty. */
+  subnetsOfSite: ((site: string) => Piece) | null = null;
   readonly sites: SiteIndex = new SiteIndex();
   /** The transit keys as their holders see them; null when they have changed since it was made. */
   projectedTransit: Piece | null = null;
@@ -238,6 +240,9 @@ export class Tables {
     if (isSame) return;
     // To make them anew takes a look at every node.
     if ([old ?? node, node].some((one) => addressesInSubnets(one, this.subnets).length > 0)) {
+      this.projectedSubnets.clear();
+    }
+    if (old?.site !== node.site && this.routes.ofNode(node.id).some(isMapped)) {
       this.projectedSubnets.clear();
     }
     this.ports.projected = null;

@@ -5,6 +5,8 @@ import { named, shape } from "./shape.ts";
 const PREFIX = "The addresses behind the endpoint: `192.168.7.0/24`.";
 const KEEPS_SOURCE =
   "Whether connections into a LAN keep their source address, and do not get the host's.";
+const TO =
+  "The real prefix of a host's LAN, to which the host maps `prefix` one to one: `192.168.1.0/24`.";
 
 export const routeRequest = named(
   "RouteRequest",
@@ -20,6 +22,7 @@ export const routeRequest = named(
     ],
     nodeId: [reference.optional(), "The same, as answers name it."],
     keepsSource: [z.boolean().optional(), `${KEEPS_SOURCE} False by default.`],
+    to: [addressText.optional(), `${TO} By default the route is not mapped.`],
     standby: [
       z.boolean().optional(),
       "True: the prefix has a route, and this router is added to its standbys.",
@@ -52,6 +55,7 @@ export const routeView = named(
     ],
     ...routerFields,
     keepsSource: [z.boolean(), KEEPS_SOURCE],
+    to: [addressText.optional(), `${TO} Absent: the route is not mapped.`],
     standbys: [
       z.array(
         shape({

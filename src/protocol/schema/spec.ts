@@ -39,6 +39,10 @@ const route = shape({
     z.boolean().optional(),
     "Whether connections into a LAN keep their source address. False by default.",
   ],
+  to: [
+    addressText.optional(),
+    "The real prefix of a host's LAN, to which the host maps `prefix` one to one. By default the route is not mapped.",
+  ],
 });
 
 /** The compiler asks for each setting and each list. */

@@ -1,4 +1,5 @@
 /** The cause, if a filter has dropped a packet. */
+import { Cidr } from "../../base/mod.ts";
 import type { DroppingRule, TraceRemedy, TraceSighting } from "../../model/mod.ts";
 import { formatOpenOptions, shellWord } from "../mod.ts";
 import { bad, onHost, onManager, type TraceFinding } from "./finding.ts";
@@ -140,6 +141,12 @@ export function noWayOut(plan: TracePlan, step: TraceFinding["step"]): TraceFind
     const summary = `${network.name} is internal, so ${from.label} has no egress. ` +
       "Start it on a second network that is not.";
     return { cause: "egress", step, summary };
+  }
+  // Several sites may have this address, so the summary names no mapped one.
+  if (network.routes?.some((one) => one.to && Cidr.parse(one.to).contains(to.address))) {
+    const summary = `${to.label} is a real address of a mapped route. In the site of its router, ` +
+      `${network.name} reaches that machine only by its mapped address.`;
+    return { cause: "egress", step, summary, remedy: onManager(`agent route ls ${network.name}`) };
   }
   return {
     cause: "egress",

@@ -1,7 +1,7 @@
 /** From a request to the two ends of a probe, and what is known before it is sent. */
 import { Cidr, IpAddress, type IpFamily, present } from "../../base/mod.ts";
 import type { Trace, TraceProbe, TraceRequest, TraceStep } from "../../model/mod.ts";
-import { formatTraceCommand, ipv6AddressOf } from "../mod.ts";
+import { formatTraceCommand, ipv6AddressOf, mapAddress } from "../mod.ts";
 import { addressIn, asReplica, type End, findEnds, unattached } from "./ends.ts";
 import { bad, endedBy, ok, onHost, onManager, type TraceFinding, unknown } from "./finding.ts";
 import { TRACE_LIMITS } from "./limits.ts";
@@ -281,7 +281,10 @@ function describe(end: ProbeEnd, world: TraceWorld): string {
       return `${address} is a pod's address on ${network.name}, on ${hostname}`;
     case "routed": {
       const via = endpoint === undefined || endpoint.isHost ? "" : `${endpoint.name} on `;
-      return `${address} is behind the route ${route?.prefix} of ${network.name}, by ${via}${hostname}`;
+      const mapping = route?.to === undefined
+        ? ""
+        : `, which maps it to ${mapAddress(address, Cidr.parse(route.to))}`;
+      return `${address} is behind the route ${route?.prefix} of ${network.name}, by ${via}${hostname}${mapping}`;
     }
     case "service":
       return `${address} is the address of a Service on ${network.name}`;

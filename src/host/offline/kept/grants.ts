@@ -27,7 +27,7 @@ const NETWORK: Rows<ProjectedNetwork> = {
   routes: ({ routes = [] }) =>
     routes.flatMap((route) =>
       projectedRoutersOf(route).map(({ nodeId, via, endpointId }) =>
-        `${route.prefix} ${nodeId} ${via} ${endpointId}`
+        `${route.prefix} ${route.to} ${nodeId} ${via} ${endpointId}`
       )
     ),
   services: ({ services = [] }) => services.map((one) => JSON.stringify(one)),
@@ -52,6 +52,7 @@ const PROJECTION: Rows<Projection> = {
     projection.networks.flatMap((one) =>
       list(NETWORK, one, projection).map((grant) => `${one.id} ${grant}`)
     ),
+  realPrefixes: "urgent",
   podLinkLocal: ({ podLinkLocal = [] }) => podLinkLocal,
   ingressHosts: ({ ingressHosts }) => ingressHosts.map((one) => `${one.nodeId} ${one.vtepAddress}`),
   sites: ({ sites }) => sites?.hosts.map(({ nodeId, site }) => `${nodeId} ${site}`) ?? [],

@@ -229,7 +229,7 @@ Deno.test("a foreign file is deleted, and the host says whose it is", () => {
   ];
   for (const [more, words] of cases) {
     const { disk, boot } = hostWith(projectionWith(["a"]));
-    if (Object.keys(more).length === 0) disk.bytes = encodeUtf8(disk.text.replace(":1,", ":3,"));
+    if (Object.keys(more).length === 0) disk.bytes = encodeUtf8(disk.text.replace(":1,", ":4,"));
     const { found, fault } = boot(more);
     assert.deepEqual([found, disk.bytes], [null, null]);
     assert.match(fault ?? "", words);
@@ -243,4 +243,15 @@ Deno.test("a file with a guarded border has a format that 0.3.0 refuses", () => 
   assert.match(disk.text, /^\{"v":2,/);
   assert.notEqual(boot({}).found, null);
   assert.match(hostWith(open).disk.text, /^\{"v":1,/);
+});
+
+Deno.test("a file with a mapped route has a format that 0.4.0 refuses", () => {
+  const open = projectionWith(["a"]);
+  const routes = [{ prefix: "10.200.7.0/24", to: "192.168.1.0/24", endpointId: null }];
+  const { disk, boot } = hostWith({
+    ...open,
+    networks: open.networks.map((one) => ({ ...one, routes })),
+  });
+  assert.match(disk.text, /^\{"v":3,/);
+  assert.notEqual(boot({}).found, null);
 });

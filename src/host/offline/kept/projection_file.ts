@@ -9,12 +9,14 @@ import {
   sha256,
 } from "../../../base/mod.ts";
 import type { Projection } from "../../../model/mod.ts";
-import { hasBorder } from "../../../protocol/mod.ts";
+import { hasBorder, isMapped } from "../../../protocol/mod.ts";
 import { PROJECTION_FILE } from "../../files/mod.ts";
 
 const VERSION = 1;
 /** That of a file with a network whose border is guarded. A program that knows no borders refuses it, and so runs none unguarded. */
 const WITH_BORDER = 2;
+/** The same for a network with a mapped route. */
+const WITH_MAPPED_ROUTE = 3;
 
 /** Content of the file: a line with the format and a checksum, then this as a line. */
 export interface ProjectionFile {
@@ -33,7 +35,7 @@ export class VoidFileError extends Error {
 /** Equal contents give equal bytes. */
 export function encodeProjectionFile(content: ProjectionFile): Bytes {
   const body = JSON.stringify(content);
-  const v = content.projection.networks.some(hasBorder) ? WITH_BORDER : VERSION;
+  const v = versionOf(content.projection);
   return encodeUtf8(`${JSON.stringify({ v, sha256: checksumOf(body) })}\n${body}\n`);
 }
 
@@ -43,7 +45,7 @@ export function decodeProjectionFile(bytes: Bytes): ProjectionFile {
     const [head = "", body = ""] = decodeUtf8(bytes).split("\n");
     const header: unknown = JSON.parse(head);
     if (isObject(header)) {
-      const v = header.v === WITH_BORDER ? WITH_BORDER : VERSION;
+      const v = [WITH_BORDER, WITH_MAPPED_ROUTE].find((one) => one === header.v) ?? VERSION;
       requireFormat(PROJECTION_FILE, header.v, v);
       if (header.v === v && header.sha256 === checksumOf(body)) return JSON.parse(body);
     }
@@ -53,6 +55,11 @@ export function decodeProjectionFile(bytes: Bytes): ProjectionFile {
     }
   }
   throw new VoidFileError("is damaged");
+}
+
+function versionOf({ networks }: Projection): number {
+  if (networks.some(({ routes = [] }) => routes.some(isMapped))) return WITH_MAPPED_ROUTE;
+  return networks.some(hasBorder) ? WITH_BORDER : VERSION;
 }
 
 function checksumOf(body: string): string {

@@ -4,6 +4,7 @@
  * The gateway has no `unreachable` route for a routed prefix: its machines are clients of published ports, and servers for the
  * workloads of other networks. The network's own workloads reach it only by its router, also when they have lost their
  * route. That route would take their answers to a client in the prefix, too. So such a client gets the gateway's address.
+ * The real prefix of a mapped route is refused, too. No route leads there, so a client in it keeps its address.
  *
  * The host cannot tell whose connection comes from the gateway, and a mark ends with its namespace. So a connection to
  * an opened port of the host gets a TTL of 255, which no forwarded packet has (RFC 5082).
@@ -35,11 +36,13 @@ export function networkRules(networks: readonly GatewayNetwork[]): NetworkRules 
   const links = ({ vni }: GatewayNetwork) => `on_${vni}`;
   const prefixes = ({ vni }: GatewayNetwork) => `routed_${vni}`;
   const withRoutes = networks.filter(({ routed }) => routed.length > 0);
+  const refused = withRoutes.flatMap((one) => [
+    { one, name: prefixes(one), texts: one.routed },
+    ...one.realPrefixes ? [{ one, name: `real_${one.vni}`, texts: one.realPrefixes }] : [],
+  ]);
   return {
     sets: [
-      ...withRoutes.map((one) =>
-        prefixSet(prefixes(one), one.routed.map((text) => Cidr.parse(text)))
-      ),
+      ...refused.map(({ name, texts }) => prefixSet(name, texts.map((text) => Cidr.parse(text)))),
       ...networks.map((one): NftSet => ({
         name: links(one),
         key: ["ifname"],
@@ -47,8 +50,8 @@ export function networkRules(networks: readonly GatewayNetwork[]): NetworkRules 
         elements: one.workloads.map((id) => [gatewayPort(id)]),
       })),
     ],
-    refusing: withRoutes.map((one) => [
-      { fields: [ipDaddr], in: prefixes(one) },
+    refusing: refused.map(({ one, name }) => [
+      { fields: [ipDaddr], in: name },
       { fields: [iifname], in: links(one) },
       IS_ORIGINAL,
       REFUSE,

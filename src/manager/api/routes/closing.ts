@@ -40,14 +40,14 @@ export function closingOf(
 
 /** What a route is to a host that is on its network. */
 export function closingRoute(
-  { prefix, nodeId, via, standbys = [] }: Pick<
+  { prefix, nodeId, via, to, standbys = [] }: Pick<
     NetworkRoute,
-    "prefix" | "nodeId" | "via" | "standbys"
+    "prefix" | "nodeId" | "via" | "to" | "standbys"
   >,
   hostId: Id,
 ): ClosingPrefix {
   const isRouter = nodeId === hostId || standbys.some((one) => one.nodeId === hostId);
-  return { prefix, role: via === null && isRouter ? "own-lan" : "route" };
+  return { prefix, role: via === null && to === undefined && isRouter ? "own-lan" : "route" };
 }
 
 /**

@@ -48,7 +48,8 @@ const addRoute = clusterRoute({
   query: closingQuery,
   reply: routeView,
   handle: async (call) => {
-    const { prefix, via = null, node: host = call.body.nodeId, keepsSource, standby } = call.body;
+    const { prefix, via = null, node: host = call.body.nodeId, keepsSource, to, standby } =
+      call.body;
     const view = await call.context.control.leader().read();
     const found = new Found(view, call);
     const network = found.must(found.network(call.param, IN_PATH).object);
@@ -63,18 +64,18 @@ const addRoute = clusterRoute({
         field: "/via",
       });
     }
+    const route = { prefix, ...target, ...(to !== undefined && { to }) };
     const command: Command = {
       kind: "route.add",
       body: {
         networkId: network.id,
-        prefix,
-        ...target,
+        ...route,
         ...(keepsSource && { keepsSource }),
         ...(standby && { standby }),
         ...found.tagAsked(),
       },
     };
-    if (!view.state.routes(network.id).some((route) => route.prefix === prefix)) {
+    if (!view.state.routes(network.id).some((one) => one.prefix === prefix)) {
       const hosts = new Set(
         view.state.endpointsOf(network.id).filter(({ isHost }) => isHost).map(({ nodeId }) =>
           nodeId
@@ -83,7 +84,7 @@ const addRoute = clusterRoute({
       await requireUnused(call, {
         command,
         prefixes: [{ prefix, role: "route" }],
-        prefixesFor: (id) => hosts.has(id) ? [closingRoute({ prefix, ...target }, id)] : [],
+        prefixesFor: (id) => hosts.has(id) ? [closingRoute(route, id)] : [],
       });
     }
     const value = await submit(call, command, { fieldOf });
@@ -186,7 +187,7 @@ function pageOfRoutes(
 }
 
 function viewOf(view: View, route: NetworkRoute): RouteView {
-  const { prefix, networkId, keepsSource = false, isPods = false } = route;
+  const { prefix, networkId, keepsSource = false, to, isPods = false } = route;
   const standbys = route.standbys?.map((one) => {
     const { alive, hostFaults } = view.liveness(one.nodeId);
     const tookOver = alive && hasTakenOver(hostFaults, prefix);
@@ -198,6 +199,7 @@ function viewOf(view: View, route: NetworkRoute): RouteView {
     kind: isPods ? "pods" : isLan(route) ? "lan" : "workload",
     ...routerViewOf(view, route),
     keepsSource,
+    ...(to !== undefined && { to }),
     ...(standbys && { standbys }),
   };
 }

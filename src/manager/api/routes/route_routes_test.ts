@@ -158,3 +158,16 @@ Deno.test("hosts are asked before a new prefix is closed, and what they use refu
   assert.equal((await create("pods", "?force=true")).status, 201);
   assert.deepEqual(asked, ["pod-range+service-range pod-range+service-range"]);
 });
+
+Deno.test("a mapped route shows its real prefix, and its router closes the mapped one like any host", async () => {
+  const client = await shopWith();
+  const to = "172.21.0.0/16";
+  const add = (body: Json) => client.ask("POST", ROUTES, { body });
+  const { json: refusal } = await add({ prefix, node: "host2", to: "172.21.0.0/24" });
+  assert.deepEqual([refusal.code, refusal.field], ["invalid-value", "/to"]);
+  const { json: route } = await add({ prefix, node: "host2", to });
+  assert.deepEqual([route.kind, route.to], ["lan", to]);
+  assert.deepEqual((await add(route)).json, route);
+  const closing = await client.ask("GET", "/v1/nodes/host2/closing?network=shop");
+  assert.deepEqual(closing.json.items, [{ prefix, role: "route" }]);
+});

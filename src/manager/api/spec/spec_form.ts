@@ -49,6 +49,7 @@ export function specOf(
       ...routerOf(route),
       ...(route.standbys && { standbys: route.standbys.map(routerOf) }),
       ...(route.keepsSource && { keepsSource: true }),
+      ...(route.to !== undefined && { to: route.to }),
     })),
     services: state.services(network.id).map(({ networkId: _, name, ip, ...terms }) => ({
       name,
@@ -87,6 +88,7 @@ export function putOf(spec: NetworkSpec, found: Found): Omit<NetworkPut, "newId"
             ),
           }),
         ...(route.keepsSource && { keepsSource: true }),
+        ...(route.to !== undefined && { to: route.to }),
       })),
       services: services?.map((service, at) => serviceTermsOf(service, `/services/${at}`)),
     }),

@@ -56,11 +56,18 @@ const specs = fc.record({
     }],
   ),
   routes: some(
-    [{ prefix: "192.168.6.0/23", node: "host2" }, {
-      prefix: "192.168.6.0/24",
-      node: "host3",
-      via: "vpn",
-    }, { prefix: "192.168.6.0/24", node: "host2", keepsSource: true }],
+    [
+      { prefix: "192.168.6.0/23", node: "host2" },
+      {
+        prefix: "192.168.6.0/24",
+        node: "host3",
+        via: "vpn",
+      },
+      { prefix: "192.168.6.0/24", node: "host2", keepsSource: true },
+      ...["172.20.1.0/24", "172.20.2.0/24"].map((to) => (
+        { prefix: "192.168.6.0/24", node: "host2", standbys: [{ node: "host3" }], to }
+      )),
+    ],
     [
       { prefix: "192.168.7.0/24", node: "host2" },
       { prefix: "192.168.8.0/24", node: "host2" },

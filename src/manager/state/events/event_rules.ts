@@ -229,6 +229,7 @@ function showRoute(tables: Tables, { prefix }: { readonly prefix: string }): Sho
     via: route.via,
     standbys: route.standbys && hostnames(tables, route.standbys.map(({ nodeId }) => nodeId)),
     source: isLan(route) ? (route.keepsSource ? "kept" : "translated") : null,
+    to: route.to,
     isPods: route.isPods,
   };
   return { kind: "route", id: route.networkId, name: prefix, fields };

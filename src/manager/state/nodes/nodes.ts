@@ -9,7 +9,7 @@ import type {
   NodeFacts,
   Token,
 } from "../../../model/mod.ts";
-import { ageMs, siteOf } from "../../../protocol/mod.ts";
+import { ageMs, isMapped, siteOf } from "../../../protocol/mod.ts";
 import { noteLockedDisk } from "../authority/autolock.ts";
 import { isTokenDead, noteDeparture } from "../authority/root_history.ts";
 import { checkBody } from "../bodies.ts";
@@ -267,6 +267,7 @@ export const updateNode: Decide<"node.update"> = (tables, asked) => {
           ...nodesTrustingLabels(tables, node.id),
           ...dropEndpoints(tables, lostSpares),
         ],
+        ...(isMoved && tables.routes.ofNode(node.id).some(isMapped) && { subnets: true }),
         ...(managers && { managers }),
       };
       return { value: updated, touched };

@@ -8,7 +8,7 @@ import type {
 } from "../../../model/mod.ts";
 import { Level, projectedOptionsOf, siteOf } from "../../../protocol/mod.ts";
 import { type ClusterState, internalsOf } from "../cluster_state.ts";
-import { enforces, RESTRICTING_OPTIONS } from "../levels.ts";
+import { enforces, LEVELLED_RESTRICTIONS } from "../levels.ts";
 import { keepsPlaces, projectKept } from "../networks/kept_places.ts";
 import { hasSpares } from "../networks/spares.ts";
 import { areInSeveralSites, hostsOn, knowsSites } from "../nodes/sites.ts";
@@ -175,7 +175,10 @@ function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
   const services = projectServices(tables, networkId);
   const rules = projectRules(tables, network, nodes);
   const border = projectBorder(tables, network, nodes);
-  const level = Math.max(0, ...RESTRICTING_OPTIONS.map((one) => one.isIn(network) ? one.level : 0));
+  const level = Math.max(
+    0,
+    ...LEVELLED_RESTRICTIONS.map((one) => one.isIn(network, tables) ? one.level : 0),
+  );
   const spareHosts = hasSpares(tables, id) ? projectSpareHosts(tables, nodes) : null;
   const signers = projectSigners(tables, index, nodes);
   const seen = {

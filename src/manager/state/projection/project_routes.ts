@@ -7,7 +7,7 @@ import type { Tables } from "../tables.ts";
 /** The routes of a network as its members see them. A node that comes or goes changes one or two pieces. */
 export function projectRoutes(tables: Tables, networkId: Id): readonly Piece[] {
   const shown = tables.routes.ofNetwork(networkId).map((route): ProjectedRoute => {
-    const { prefix, keepsSource, isPods } = route;
+    const { prefix, keepsSource, to, isPods } = route;
     const routers = routersOf(route).map(({ nodeId, via }) => (
       { nodeId, ...(via !== null && { via }), endpointId: null }
     ));
@@ -15,6 +15,7 @@ export function projectRoutes(tables: Tables, networkId: Id): readonly Piece[] {
       prefix,
       endpointId: null,
       ...(keepsSource && { keepsSource }),
+      ...(to !== undefined && { to }),
       ...(isPods && { isPods }),
       ...(routers.length > 1 ? { routers } : route.via !== null && routers[0]),
     };

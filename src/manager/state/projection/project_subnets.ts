@@ -1,5 +1,6 @@
-import { makePiece, namePieces, type Piece } from "../../../base/mod.ts";
-import { isLan, siteOf } from "../../../protocol/mod.ts";
+import { makePiece, namePieces, type Piece, present } from "../../../base/mod.ts";
+import type { NetworkRoute, RealPrefix } from "../../../model/mod.ts";
+import { isLan, isMapped, routersOf, siteOf } from "../../../protocol/mod.ts";
 import { closedPrefixes6 } from "../networks/ipv6.ts";
 import { formatIpv4Prefix, type Ipv4Prefix, prefixSize } from "../networks/prefix_index.ts";
 import { addressesInSubnets } from "../nodes/host_routes.ts";
@@ -16,34 +17,68 @@ const PIECE_PREFIX_LENGTH = 16;
  * a new network still changes only one piece.
  */
 export function projectSubnets(tables: Tables, site: string): Piece {
-  const piece = tables.projectedSubnets.get(site) ?? makeSubnets(tables, site);
+  if (tables.projectedSubnets.size === 0) tables.subnetsOfSite = prepareSubnets(tables);
+  const piece = tables.projectedSubnets.get(site) ??
+    present(tables.subnetsOfSite, "The subnets")(site);
   tables.projectedSubnets.set(site, piece);
   return piece;
 }
 
-function makeSubnets(tables: Tables, site: string): Piece {
+/** Looks at all routes and nodes once. A cluster may have a site for each route. */
+function prepareSubnets(tables: Tables): (site: string) => Piece {
   const subnets = cutPrefixes(tables.subnets.merged());
   const routes = tables.routes.all().filter(({ isPods }) => isPods !== true);
-  const lans = cutTexts(routes.filter(isLan).map(({ prefix }) => prefix));
+  // No host has a reason for a route of its own to a mapped prefix.
+  const isRealLan = (route: NetworkRoute): boolean => isLan(route) && !isMapped(route);
+  const lans = cutTexts(routes.filter(isRealLan).map(({ prefix }) => prefix));
   const behindEndpoints = cutTexts([
-    ...routes.filter((route) => !isLan(route)).map(({ prefix }) => prefix),
+    ...routes.filter((route) => !isRealLan(route)).map(({ prefix }) => prefix),
     ...[...tables.networks.values()].flatMap(({ kubernetes }) => kubernetes?.podRange ?? []),
   ]);
   const serviceRanges = tables.serviceRanges.all().map(formatIpv4Prefix);
-  // The address of a far worker means nothing here. That of a far manager may be the way to the leader.
-  const members = [...tables.nodes.values()]
-    .filter((node) => siteOf(node) === site || node.role === "manager")
-    .flatMap((node) => addressesInSubnets(node, tables.subnets));
-  const membersInSubnets = [...new Set(members)].sort();
+  const inSubnets = [...tables.nodes.values()].flatMap((node) =>
+    addressesInSubnets(node, tables.subnets).map((address) => ({ node, address }))
+  );
   const subnets6 = closedPrefixes6(tables);
-  return makePiece([{
-    subnets: namePieces(subnets),
-    ...(subnets6.length > 0 && { subnets6 }),
-    membersInSubnets,
-    ...(lans.length > 0 && { lans: namePieces(lans) }),
-    ...(behindEndpoints.length > 0 && { behindEndpoints: namePieces(behindEndpoints) }),
-    ...(serviceRanges.length > 0 && { serviceRanges }),
-  }], [...subnets, ...lans, ...behindEndpoints]);
+  const realBySite = realPrefixesBySite(tables, routes);
+  return (site) => {
+    // The address of a far worker means nothing here. That of a far manager may be the way to the leader.
+    const members = inSubnets.filter(({ node }) =>
+      siteOf(node) === site || node.role === "manager"
+    );
+    const membersInSubnets = [...new Set(members.map(({ address }) => address))].sort();
+    const realPrefixes = [...realBySite.get(site) ?? []]
+      .sort(([one], [other]) => one < other ? -1 : 1).map(([, real]) => real);
+    return makePiece([{
+      subnets: namePieces(subnets),
+      ...(subnets6.length > 0 && { subnets6 }),
+      membersInSubnets,
+      ...(lans.length > 0 && { lans: namePieces(lans) }),
+      ...(behindEndpoints.length > 0 && { behindEndpoints: namePieces(behindEndpoints) }),
+      ...(realPrefixes.length > 0 && { realPrefixes }),
+      ...(serviceRanges.length > 0 && { serviceRanges }),
+    }], [...subnets, ...lans, ...behindEndpoints]);
+  };
+}
+
+/** By the sites of their routers, and then by network and prefix. In other sites, the same addresses are different machines. */
+function realPrefixesBySite(
+  tables: Tables,
+  routes: readonly NetworkRoute[],
+): ReadonlyMap<string, ReadonlyMap<string, RealPrefix>> {
+  const found = new Map<string, Map<string, RealPrefix>>();
+  for (const route of routes) {
+    const { networkId, to: prefix } = route;
+    if (prefix === undefined) continue;
+    for (const { nodeId } of routersOf(route)) {
+      const site = siteOf(present(tables.nodes.get(nodeId), "The node of a router"));
+      found.set(
+        site,
+        (found.get(site) ?? new Map()).set(`${networkId} ${prefix}`, { networkId, prefix }),
+      );
+    }
+  }
+  return found;
 }
 
 function cutTexts(prefixes: readonly string[]): Piece[] {

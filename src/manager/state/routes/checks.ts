@@ -26,12 +26,14 @@ const fields = { networkId: id, prefix: routePrefix, ...target };
 /** A route that a person asks for. Only `apply` makes those of pods. */
 export const newRoute: Check<NewNetworkRoute> = object(fields, {
   keepsSource: flag,
+  to: routePrefix,
   standby: flag,
 });
 
 /** A route in a snapshot. */
 export const savedRoute: Check<NetworkRoute> = object(fields, {
   keepsSource: flag,
+  to: routePrefix,
   isPods: flag,
   standbys: array(object(target, {}), 1, MAX_STANDBYS),
 });

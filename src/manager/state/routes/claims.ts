@@ -4,13 +4,15 @@
  *
  * A host may have an address in a route only if that is a LAN, and the address is not public. Then it is the routing host,
  * or one of its site in a cluster with several. With one site, a LAN that has further hosts is the underlay.
+ *
+ * The real prefix of a mapped route is kept apart from the same prefixes, but not from hosts, and not from other real prefixes.
  */
 import { Cidr, hostOf, present } from "../../../base/mod.ts";
 import type { Network, NetworkRoute, Node } from "../../../model/mod.ts";
-import { isLan, routersOf, scopeOf, siteOf } from "../../../protocol/mod.ts";
+import { isLan, isMapped, routersOf, scopeOf, siteOf } from "../../../protocol/mod.ts";
 import { isInside } from "../networks/ipam.ts";
 import { requireOutsideSubnets6 } from "../networks/ipv6.ts";
-import { formatIpv4Prefix, type Ipv4Prefix } from "../networks/prefix_index.ts";
+import { formatIpv4Prefix, type Ipv4Prefix, prefixSize } from "../networks/prefix_index.ts";
 import { addressesOf } from "../nodes/host_routes.ts";
 import { reject } from "../rejected.ts";
 import { ipv4Number, type Tables } from "../tables.ts";
@@ -31,11 +33,21 @@ interface Claim {
 /** An IPv4 address of a host. */
 interface HostAddress {
   readonly address: string;
+  readonly number: number;
   readonly isPublic: boolean;
 }
 
+/** One specification may compare 2,000 routes with as many nodes. Objects of the state never change. */
+const parsedAddresses = new WeakMap<Placed, readonly HostAddress[]>();
+
 /** Checks that no network has any part of a prefix. @throws {Rejected} naming the one that has */
 export function requireUnclaimed(tables: Tables, prefix: string, field: string): void {
+  requireOutsideClaims(tables, prefix, field);
+  requireOutsideRealPrefixes(tables, prefix, field);
+}
+
+/** The same for a real prefix, which may overlap others of its kind. @throws {Rejected} */
+export function requireOutsideClaims(tables: Tables, prefix: string, field: string): void {
   const claim = claimOn(tables, ipv4Prefix(prefix));
   if (claim !== null) rejectOverlap(prefix, claim, field);
 }
@@ -61,6 +73,7 @@ export function requirePoolFree(tables: Tables, pool: string, field: string): vo
       .find((prefix) => overlap(prefix, pool));
     if (taken !== undefined) rejectOverlap(pool, claimOf(network, taken), field);
   }
+  requireOutsideRealPrefixes(tables, pool, field);
 }
 
 /**
@@ -76,7 +89,14 @@ export function requireNoHostsIn(
   field: string,
 ): void {
   const range = ipv4Prefix(prefix);
-  const [first] = [...tables.nodes.values()].flatMap((node) =>
+  const end = range.start + prefixSize(range.length);
+  // That index has all addresses of hosts but the public ones.
+  const isNearHosts = tables.hostPrefixes.overlap(range) !== null;
+  const inside = [...tables.nodes.values()].filter((node) =>
+    (isNearHosts || node.publicAddresses !== undefined) &&
+    hostAddressesOf(node).some(({ number }) => number >= range.start && number < end)
+  );
+  const [first] = inside.flatMap((node) =>
     addressesIn(node, range).filter((own) => !mayStandIn(tables, routers, node, own)).map((
       own,
     ) => ({
@@ -138,9 +158,9 @@ export function requireOutsideRoutes(tables: Tables, node: Placed, field: string
   }
 }
 
-/** The hosts that route a LAN; none for any other route. */
+/** The hosts that route a LAN by its own addresses; none for any other route. */
 export function lanRoutersOf(tables: Tables, route: NetworkRoute): readonly Node[] {
-  return (isLan(route) ? routersOf(route) : []).map(({ nodeId }) =>
+  return (isLan(route) && !isMapped(route) ? routersOf(route) : []).map(({ nodeId }) =>
     present(tables.nodes.get(nodeId), "The node of a route")
   );
 }
@@ -148,6 +168,18 @@ export function lanRoutersOf(tables: Tables, route: NetworkRoute): readonly Node
 /** Whether two prefixes have an address in common. */
 export function overlap(left: string, right: string): boolean {
   return Cidr.parse(left).overlaps(Cidr.parse(right));
+}
+
+function requireOutsideRealPrefixes(tables: Tables, prefix: string, field: string): void {
+  const route = tables.routes.mappedInto(ipv4Prefix(prefix));
+  if (route === undefined) return;
+  const { id, name } = present(tables.networks.get(route.networkId), "The network of a route");
+  reject(
+    "subnet-taken",
+    `${prefix} overlaps ${route.to}, to which the route ${route.prefix} of the network ${name} is mapped: ` +
+      "choose a different one. An equal LAN needs a mapped route, too",
+    { field, details: { network: id } },
+  );
 }
 
 function mayStandIn(
@@ -163,11 +195,22 @@ function mayStandIn(
 }
 
 function addressesIn(node: Placed, range: Ipv4Prefix): HostAddress[] {
+  return hostAddressesOf(node).filter(({ number }) => isInside(range, number));
+}
+
+function hostAddressesOf(node: Placed): readonly HostAddress[] {
+  const known = parsedAddresses.get(node) ?? parseAddresses(node);
+  parsedAddresses.set(node, known);
+  return known;
+}
+
+function parseAddresses(node: Placed): readonly HostAddress[] {
   const named = (node.publicAddresses ?? []).map(hostOf);
   return [...named, ...addressesOf(node)]
-    .filter((address) => /^[0-9.]+$/.test(address) && isInside(range, ipv4Number(address)))
+    .filter((address) => /^[0-9.]+$/.test(address))
     .map((address) => ({
       address,
+      number: ipv4Number(address),
       isPublic: named.includes(address) || scopeOf(address) === "public",
     }));
 }

@@ -1,7 +1,7 @@
 import { Cidr, type Id } from "../../../base/mod.ts";
 import type { NetworkRoute } from "../../../model/mod.ts";
-import { routersOf } from "../../../protocol/mod.ts";
-import { type Ipv4Prefix, toIpv4Prefix } from "../networks/prefix_index.ts";
+import { isMapped, routersOf } from "../../../protocol/mod.ts";
+import { type Ipv4Prefix, PrefixIndex, toIpv4Prefix } from "../networks/prefix_index.ts";
 
 /** Numbers of an IPv4 prefix in canonical text. */
 export function ipv4Prefix(text: string): Ipv4Prefix {
@@ -23,6 +23,11 @@ export class RouteTable {
   /** By network and by node, each by its lowest address. */
   readonly #byNetwork = new Map<Id, Map<number, NetworkRoute>>();
   readonly #byNode = new Map<Id, Map<number, NetworkRoute>>();
+  /** By network: those that are not of pods, and those that are mapped. */
+  readonly #chosen = new Map<Id, Map<number, NetworkRoute>>();
+  readonly #mapped = new Map<Id, Map<number, NetworkRoute>>();
+  /** The real prefixes. Each is held by the prefixes of its routes. */
+  readonly #real = new PrefixIndex();
 
   /** Oldest first. */
   all(): NetworkRoute[] {
@@ -41,6 +46,26 @@ export class RouteTable {
 
   countOf(networkId: Id): number {
     return this.#byNetwork.get(networkId)?.size ?? 0;
+  }
+
+  /** Of all networks, without those of pods. */
+  get chosenCount(): number {
+    return this.#chosen.values().reduce((sum, { size }) => sum + size, 0);
+  }
+
+  /** The same for one network. */
+  chosenCountOf(networkId: Id): number {
+    return this.#chosen.get(networkId)?.size ?? 0;
+  }
+
+  hasMapped(networkId: Id): boolean {
+    return this.#mapped.has(networkId);
+  }
+
+  /** A route whose real prefix overlaps this prefix: the same one on every replica. */
+  mappedInto(prefix: Ipv4Prefix): NetworkRoute | undefined {
+    const found = this.#real.overlap(prefix);
+    return found === null ? undefined : this.get(this.#real.holderOf(found) ?? "");
   }
 
   /** Whether a route of a network begins at this address. */
@@ -63,6 +88,7 @@ export class RouteTable {
     const before = this.#byPrefix.get(route.prefix);
     if (before !== undefined) this.#ungroup(before);
     this.#byPrefix.set(route.prefix, route);
+    if (route.to !== undefined) this.#real.add(ipv4Prefix(route.to), route.prefix);
     const { start } = ipv4Prefix(route.prefix);
     for (const [groups, id] of this.#groupsOf(route)) {
       groups.set(id, (groups.get(id) ?? new Map()).set(start, route));
@@ -75,6 +101,7 @@ export class RouteTable {
   }
 
   #ungroup(route: NetworkRoute): void {
+    if (route.to !== undefined) this.#real.remove(ipv4Prefix(route.to), route.prefix);
     const { start } = ipv4Prefix(route.prefix);
     for (const [groups, id] of this.#groupsOf(route)) {
       groups.get(id)?.delete(start);
@@ -85,6 +112,8 @@ export class RouteTable {
   #groupsOf(route: NetworkRoute) {
     return [
       [this.#byNetwork, route.networkId],
+      ...route.isPods === true ? [] : [[this.#chosen, route.networkId] as const],
+      ...isMapped(route) ? [[this.#mapped, route.networkId] as const] : [],
       ...routersOf(route).map(({ nodeId }) => [this.#byNode, nodeId] as const),
     ] as const;
   }

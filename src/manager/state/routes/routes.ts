@@ -1,15 +1,16 @@
 import { present } from "../../../base/mod.ts";
-import type { Endpoint, Network, NetworkRoute } from "../../../model/mod.ts";
-import { isRouterEndpoint, MAX_ROUTES } from "../../../protocol/mod.ts";
+import type { Endpoint, Network, NetworkRoute, Node } from "../../../model/mod.ts";
+import { isMapped, isRouterEndpoint, MAX_ROUTES } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
-import { requireKnownOn, ROUTES } from "../levels.ts";
+import { FORMER_MAX_ROUTES, MANY_ROUTES, MAPPED_ROUTE, requireKnownOn, ROUTES } from "../levels.ts";
 import { requireAllowed } from "../networks/allowed.ts";
 import { requireFreeOnHosts } from "../networks/free_subnets.ts";
 import { hostsOn } from "../nodes/sites.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 import { lanRoutersOf, requireNoHostsIn, requireOutsidePool, requireUnclaimed } from "./claims.ts";
-import { withRouterRemoved, withStandby } from "./standbys.ts";
+import { requireMappable, requireSameMapping, requireSingleMapping } from "./mapping.ts";
+import { requireRoomOnHost, withRouterRemoved, withStandby } from "./standbys.ts";
 
 export const addRoute: Decide<"route.add"> = (
   tables,
@@ -31,15 +32,19 @@ export const addRoute: Decide<"route.add"> = (
   }
   if (before?.networkId === network.id && before.isPods !== true) {
     requireSameEndpoint(tables, network, before, route);
+    requireSameMapping(network, before, route);
     if ((before.keepsSource ?? false) === keepsSource) return { value: before };
   } else {
     requireUnclaimed(tables, route.prefix, "/prefix");
     requireOutsidePool(tables, route.prefix, "/prefix");
+    requireMappable(tables, route);
+    requireSingleMapping(tables, route);
     requireNoHostsIn(tables, route.prefix, lanRoutersOf(tables, route), "/prefix");
     // Hosts are expected to have routes of their own to a LAN.
-    if (route.via !== null) requireFreeOnHosts(tables, route.prefix, "/prefix");
+    if (route.via !== null || isMapped(route)) requireFreeOnHosts(tables, route.prefix, "/prefix");
     requireRoom(tables, network);
-    requireKnownOn([...new Set([node, ...hostsOn(tables, network.id)])], network, ROUTES);
+    requireRoomOnHost(tables, route);
+    requireKnownOnHosts(tables, network, node, route);
   }
   return putting(tables, { ...route, ...(before?.standbys && { standbys: before.standbys }) });
 };
@@ -119,13 +124,31 @@ function requireSameEndpoint(
   );
 }
 
+/** Checks that the router and the network's hosts would enforce the network with this route. */
+function requireKnownOnHosts(
+  tables: Tables,
+  network: Network,
+  router: Node,
+  route: NetworkRoute,
+): void {
+  const count = tables.routes.chosenCountOf(network.id);
+  // Older hosts have lost such a network already, and one of them must not hold up the routes of a whole fleet.
+  if (tables.routes.hasMapped(network.id) || count > FORMER_MAX_ROUTES) return;
+  const feature = isMapped(route)
+    ? MAPPED_ROUTE
+    : count === FORMER_MAX_ROUTES
+    ? MANY_ROUTES
+    : ROUTES;
+  requireKnownOn([...new Set([router, ...hostsOn(tables, network.id)])], network, feature);
+}
+
 function requireRoom(tables: Tables, network: Network): void {
-  const chosen = tables.routes.all().filter(({ isPods }) => isPods !== true);
   const remedy = "remove some, or replace adjacent ones by a shorter prefix";
-  if (chosen.filter(({ networkId }) => networkId === network.id).length >= MAX_ROUTES.network) {
-    reject("routes-exhausted", `A network has at most ${MAX_ROUTES.network} routes: ${remedy}`);
+  const most = tables.level < MANY_ROUTES.level ? FORMER_MAX_ROUTES : MAX_ROUTES.network;
+  if (tables.routes.chosenCountOf(network.id) >= most) {
+    reject("routes-exhausted", `A network has at most ${most} routes: ${remedy}`);
   }
-  if (chosen.length >= MAX_ROUTES.cluster) {
+  if (tables.routes.chosenCount >= MAX_ROUTES.cluster) {
     reject("routes-exhausted", `A cluster has at most ${MAX_ROUTES.cluster} routes: ${remedy}`);
   }
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { decodeUtf8, encodeNews, PieceReader } from "../../../base/mod.ts";
-import { MAX_ROUTES } from "../../../protocol/mod.ts";
+import { MAX_ROUTES, MAX_ROUTES_OF_HOST } from "../../../protocol/mod.ts";
+import { FORMER_MAX_ROUTES } from "../levels.ts";
 import { idOf, StateConversation } from "../conversation_test.ts";
 import { encodeSnapshot, NOTHING_INSTALLED, project, propose } from "../mod.ts";
 import { projected } from "../testing/projection.ts";
@@ -106,16 +107,43 @@ Deno.test("a network and a cluster have a limit of routes", () => {
   const talk = routable();
   const fill = (index: number) => {
     sayAll(talk, `network n${index}`);
-    for (let one = 0; one < MAX_ROUTES.network; one++) {
+    for (let one = 0; one < FORMER_MAX_ROUTES; one++) {
       sayAll(talk, `route n${index} 172.20.${index}.${one}/32 @host2`);
     }
   };
   fill(0);
   assertRefused(talk, `route n0 ${LAN} @host2`, /^routes-exhausted: A network has at most 256/);
   assertDone(talk, "route n0 172.20.0.1/32 @host2 keep=yes");
-  for (let index = 1; index < MAX_ROUTES.cluster / MAX_ROUTES.network; index++) fill(index);
+  for (let index = 1; index < MAX_ROUTES.cluster / FORMER_MAX_ROUTES; index++) fill(index);
   sayAll(talk, "network last");
   assertRefused(talk, `route last ${LAN} @host2`, /^routes-exhausted: A cluster has at most 4096/);
+});
+
+Deno.test("at level 11 a network has 2,048 routes, of which a host has 256, and no older host", () => {
+  const talk = new StateConversation();
+  sayAll(
+    talk,
+    "init host0 level=11",
+    "token token uses=20",
+    "network shop",
+    "join old level=10 vtep=192.0.2.99",
+  );
+  for (let host = 1; host <= 8; host++) sayAll(talk, `join host${host} level=11`);
+  const fill = (host: number) => {
+    for (let one = 0; one < MAX_ROUTES_OF_HOST; one++) {
+      sayAll(talk, `route shop 172.20.${host}.${one}/32 @host${host}`);
+    }
+  };
+  fill(0);
+  assertRefused(talk, `route shop ${LAN} @host0`, /^routes-exhausted: A host routes at most 256/);
+  sayAll(talk, "endpoint shop/db@old");
+  const upgrade = /^upgrade-needed.* more than 256 routes .*Upgrade old/;
+  assertRefused(talk, `route shop ${LAN} @host1`, upgrade);
+  sayAll(talk, "drop db");
+  for (let host = 1; host < 8; host++) fill(host);
+  assertRefused(talk, "endpoint shop/db@old", upgrade);
+  assertRefused(talk, "route shop 172.20.1.1/32 @host0 standby=yes", /A host routes at most 256/);
+  assertRefused(talk, `route shop ${LAN} @host8`, /^routes-exhausted: A network has at most 2048/);
 });
 
 Deno.test("a node has one interface on a network, without published ports", () => {

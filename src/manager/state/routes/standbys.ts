@@ -1,11 +1,12 @@
 /** The list of a route's routers. Hosts choose among them, so a failover changes nothing here. */
 import { type Id, present } from "../../../base/mod.ts";
 import type { Network, NetworkRoute } from "../../../model/mod.ts";
-import { isLan, MAX_STANDBYS, routersOf } from "../../../protocol/mod.ts";
+import { isLan, MAX_ROUTES_OF_HOST, MAX_STANDBYS, routersOf } from "../../../protocol/mod.ts";
 import { requireLevel, STANDBY_ROUTER } from "../levels.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 import { lanRoutersOf, requireNoHostsIn } from "./claims.ts";
+import { requireSameMapping, requireSingleMapping } from "./mapping.ts";
 import { withoutRouter } from "./route_table.ts";
 
 /** The present route of a prefix with one more router; the same object if it has that one. @throws {Rejected} */
@@ -33,6 +34,7 @@ export function withStandby(tables: Tables, network: Network, asked: NetworkRout
       `All routers of ${prefix} treat sources alike: repeat the command of its first router with --keep-source`,
     );
   }
+  if (asked.to !== undefined) requireSameMapping(network, route, asked);
   const nodeOf = (id: Id) => present(tables.nodes.get(id), "The node of a router");
   const same = routersOf(route).find((one) => one.nodeId === nodeId);
   if (same?.via === via) return route;
@@ -48,11 +50,25 @@ export function withStandby(tables: Tables, network: Network, asked: NetworkRout
   if (next.standbys.length > MAX_STANDBYS) {
     reject("routes-exhausted", `A route has at most ${MAX_STANDBYS} standby routers`);
   }
+  requireSingleMapping(tables, { ...route, nodeId });
+  requireRoomOnHost(tables, asked);
   // An older router answers no echoes, and would count as dead.
   for (const one of routersOf(next)) {
     requireLevel(tables, STANDBY_ROUTER, nodeOf(one.nodeId), "/nodeId");
   }
   return next;
+}
+
+/** Checks that a host can have one more router on a network. @throws {Rejected} */
+export function requireRoomOnHost(tables: Tables, { networkId, nodeId }: NetworkRoute): void {
+  const own = tables.routes.ofNode(nodeId).filter((one) =>
+    one.networkId === networkId && one.isPods !== true
+  );
+  if (own.length < MAX_ROUTES_OF_HOST) return;
+  reject(
+    "routes-exhausted",
+    `A host routes at most ${MAX_ROUTES_OF_HOST} prefixes of a network: remove some, or replace adjacent ones by a shorter prefix`,
+  );
 }
 
 /** The route without its router on a node. @throws {Rejected} also for the last one, whose end would open the prefix */

@@ -32,6 +32,7 @@ const anyRoute = object(
   required,
   {
     keepsSource: flag,
+    to: routePrefix,
     standbys: array(object(router, {}), 1, MAX_STANDBYS),
   } satisfies Record<Exclude<keyof SpecLists["routes"][number], keyof typeof required>, unknown>,
 );

@@ -55,7 +55,10 @@ function formatRoute(route: NetworkRoute, hostnameOf: (id: Id) => string): strin
   const routers = routersOf(route).map(({ nodeId, via }) =>
     via === null ? `host:${hostnameOf(nodeId)}` : `${via} on ${hostnameOf(nodeId)}`
   );
-  return `via ${routers.join(", standby ")}${route.keepsSource ? ", keeps the source" : ""}`;
+  const mapping = route.to === undefined ? "" : `, mapped to ${route.to}`;
+  return `via ${routers.join(", standby ")}${mapping}${
+    route.keepsSource ? ", keeps the source" : ""
+  }`;
 }
 
 /** Without its address, which never changes, and which a dry run cannot promise. */

@@ -39,6 +39,7 @@ const add = command("add", {
   examples: [
     "agent route add shop 192.168.7.0/24 --via host2",
     "agent route add shop 192.168.7.0/24 --via host3 --standby",
+    "agent route add shop 10.200.7.0/24 --via host4 --to 192.168.1.0/24",
     "agent route add shop 172.20.0.0/16 --via vpn",
     "agent route add shop 172.20.0.0/16 --via vpn --node host3",
   ],
@@ -55,6 +56,11 @@ const add = command("add", {
       "--node",
       reference("NODE"),
       "The workload's host; then the workload need not run yet. Without --via: that host itself.",
+    ),
+    to: option(
+      "--to",
+      prefix,
+      "The real prefix of the host's LAN. The host maps the route's prefix to it one to one, so several LANs can have the same addresses.",
     ),
     keepsSource: flag(
       "--keep-source",

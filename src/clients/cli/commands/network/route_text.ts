@@ -5,6 +5,7 @@ import type { Names } from "./endpoint_rows.ts";
 /** A table of routes, with a line for each router. */
 export function formatRoutes(routes: readonly RouteView[], names: Names): string {
   const hasRoles = routes.some(({ standbys }) => standbys);
+  const hasMapped = routes.some(({ to }) => to !== undefined);
   const rowOf = (route: RouteView, role: string): string[] => [
     names.get(route.networkId) ?? route.networkId,
     route.prefix,
@@ -12,9 +13,18 @@ export function formatRoutes(routes: readonly RouteView[], names: Names): string
     names.get(route.nodeId) ?? route.nodeId,
     route.state,
     ...hasRoles ? [role] : [],
+    ...hasMapped ? [route.to ?? "-"] : [],
   ];
   return formatTable(
-    ["NETWORK", "PREFIX", "VIA", "NODE", "STATE", ...hasRoles ? ["ROLE"] : []],
+    [
+      "NETWORK",
+      "PREFIX",
+      "VIA",
+      "NODE",
+      "STATE",
+      ...hasRoles ? ["ROLE"] : [],
+      ...hasMapped ? ["TO"] : [],
+    ],
     routes.flatMap((route) => [
       rowOf(route, "first"),
       ...(route.standbys ?? []).map((one) =>
