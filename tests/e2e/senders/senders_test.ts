@@ -162,12 +162,11 @@ const STEPS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     const { world, trusted, rogue, near } = scene;
     await powerCycle(world.lab, trusted.host);
     trusted.host.startAgent();
-    await waitFor("the agent", () => trusted.host.socket.get("/v1/self"));
-    const back = await trusted.host.addWorkload("trusted", ["vault"], { name: "trusted" });
-    await waitFor("the rogue to reach it", () => rogue.reaches(back.ip));
-    const { "own IPv4": own, "false stranger": stranger } = framesTo(scene, back);
-    const borrowed = own.slice(0, 24) + ipv4(near.ip, back.ip);
-    assert.deepEqual(await reaching(scene, back, { own, stranger, borrowed }), ["own"]);
+    await trusted.host.sh("ip netns add trusted");
+    await waitFor("the rogue to reach it", () => rogue.reaches(trusted.ip));
+    const { "own IPv4": own, "false stranger": stranger } = framesTo(scene, trusted);
+    const borrowed = own.slice(0, 24) + ipv4(near.ip, trusted.ip);
+    assert.deepEqual(await reaching(scene, trusted, { own, stranger, borrowed }), ["own"]);
   },
 };
 
