@@ -1,6 +1,6 @@
 /**
- * The receiver checks the sender: an address that the leader has granted to a host is taken only from that host. These sets and
- * chains belong to the table of `vxlan_filter.ts`. They read the frame at fixed places behind the outer UDP header, and bind its
+ * The receiver checks the sender: an address that the leader has granted to a host is taken only from that host. These chains
+ * belong to the table of `vxlan_filter.ts`, and `sender_sets.ts` fills their sets. They read the frame at fixed places behind the outer UDP header, and bind its
  * source to the outer one. In ESP, the selector of the SA proves the outer source.
  *
  * | a frame from a member, with                          | is                                             |
@@ -16,30 +16,20 @@
  *
  * MAC addresses of packets are not checked. Balancers share theirs across hosts, and a false one changes no entry.
  */
-import { Cidr, IpAddress, type IpFamily } from "../../base/mod.ts";
+import { IpAddress, type IpFamily } from "../../base/mod.ts";
 import {
   addressField,
   ETH_P,
   IPPROTO,
   type NftChain,
   type NftField,
-  type NftKey,
   type NftRule,
-  type NftSet,
   type NftStatement,
   type NftType,
   packetField,
 } from "../../lib/netlink/mod.ts";
-import { ipv6AddressOf, linkLocalOf, type Reach } from "../../protocol/mod.ts";
-import {
-  ECHO_ETHER_TYPE,
-  ECHO_SENDER_AT,
-  ECHO_SOURCES,
-  Memo,
-  PROBE_SOURCE,
-} from "../access/mod.ts";
+import { ECHO_ETHER_TYPE, ECHO_SENDER_AT, ECHO_SOURCES, PROBE_SOURCE } from "../access/mod.ts";
 import { TUNNEL_VNI } from "../gateway/mod.ts";
-import type { DesiredGrants, GrantedAddress } from "../round/mod.ts";
 import { ICMPV6, IPV6_CHAIN, ipv6Chains } from "./port_ipv6.ts";
 import { DISCARD_CHAIN, REFUSE_CHAIN } from "./untracked.ts";
 
@@ -49,13 +39,14 @@ export const SENDERS_CHAIN = "senders";
 /** The set of the hosts of each network. */
 export const MEMBERS = "members";
 
-/** Maximum number of pairs of a member and a network whose refused frames are counted. Frames of further ones are dropped, too. */
-const MAX_COUNTED = 4096;
+/** The set in which the kernel counts the refused frames of each member on each network. */
+export const REFUSED = "refused";
 
 /** The headers of UDP and VXLAN, and that of Ethernet. */
 const [FRAME_AT, PACKET_AT] = [16, 30];
 
-type RawField = Extract<NftField, { offset: number }>;
+/** Bytes at a fixed place behind the outer IP header. */
+export type RawField = Extract<NftField, { offset: number }>;
 
 /** `nft` can load its own listing of such a field only if the type is an integer. */
 function raw(type: NftType, offset: number): RawField {
@@ -63,9 +54,10 @@ function raw(type: NftType, offset: number): RawField {
 }
 
 const VNI = packetField.vxlanVni;
-const SOURCE_MAC = raw("integer48", FRAME_AT + packetField.etherSaddr.offset);
-const SOURCE4 = raw("integer32", PACKET_AT + packetField.ipSaddr.offset);
-const SOURCE6 = raw("integer128", PACKET_AT + packetField.ip6Saddr.offset);
+/** The sources of the frame. */
+export const SOURCE_MAC = raw("integer48", FRAME_AT + packetField.etherSaddr.offset);
+export const SOURCE4 = raw("integer32", PACKET_AT + packetField.ipSaddr.offset);
+export const SOURCE6 = raw("integer128", PACKET_AT + packetField.ip6Saddr.offset);
 const NEXT_HEADER = raw("inet_proto", PACKET_AT + packetField.ip6Nexthdr.offset);
 const BEHIND_IPV6_HEADER = raw("inet_proto", PACKET_AT + 40);
 
@@ -77,35 +69,18 @@ const REFUSE: NftStatement = { jump: REFUSE_CHAIN };
 const DISCARD: NftStatement = { jump: DISCARD_CHAIN };
 const INNER = "inner_";
 const FIRST_64_BITS = IpAddress.parse("ffff:ffff:ffff:ffff::");
-const [UNSPECIFIED, LINK_LOCAL] = [IpAddress.parse("::"), IpAddress.parse("fe80::")];
+const UNSPECIFIED = IpAddress.parse("::");
 const NFPROTO: Readonly<Record<IpFamily, number>> = { 4: 2, 6: 10 };
 
-/** A network whose frames are checked. */
-export interface GrantingNetwork {
-  readonly vni: number;
-  readonly grants: DesiredGrants;
-  readonly answersEchoes?: true | undefined;
-}
-
-/** What only the host's own namespace has. */
-export interface PlainPackets {
-  /** The outer addresses of the gateways that may use the plain tunnel. */
-  readonly tunnelPeers: readonly string[];
+/** What differs between the chains of two hosts. */
+export interface SenderLookups {
+  /** Each matches a frame from a prefix of its sender. */
+  readonly routes: readonly NftStatement[];
+  /** Each matches a frame from the subnet of its network. */
+  readonly subnets: readonly NftStatement[];
   /** Each matches packets that `untracked.ts` counts. */
   readonly untracked: readonly NftRule[];
 }
-
-/** What the check adds to the table. */
-export interface SenderRules {
-  readonly sets: readonly NftSet[];
-  readonly chains: readonly NftChain[];
-  /** Accepts most honest packets by one lookup. A VNI at the wrong port reaches no device, so it needs no port. */
-  readonly shortcut: NftRule;
-}
-
-/** The sets that have elements for each address. */
-const ADDRESS_SETS = ["senders4", "senders6", "macs", "owned4", "owned6"] as const;
-type AddressElements = Readonly<Record<typeof ADDRESS_SETS[number], readonly NftKey[]>>;
 
 /** Matches the outer family. Each rule with an outer address has it, or `nft` cannot load what it lists. */
 export function isOfFamily(family: IpFamily): NftStatement {
@@ -117,185 +92,21 @@ export function memberFields(family: IpFamily): readonly RawField[] {
   return [addressField[family].saddr, VNI];
 }
 
-/** Counts the refused frames of each member on each network. The kernel adds the elements. */
-export function refusedSet(family: IpFamily): NftSet {
-  return { ...setOf("refused", memberFields(family), []), maxElements: MAX_COUNTED };
-}
-
-/** A set that does not count, for the values of these fields. */
-export function setOf(
-  name: string,
-  fields: readonly RawField[],
-  elements: readonly NftKey[],
-): NftSet {
-  return { name, key: fields.map(({ type }) => type), typeOf: fields, counting: false, elements };
-}
-
-/** Plans the check for the hosts of one side. An element that stays is the same object in the next plan. */
-export class SenderPlanner {
-  readonly #side: Reach["side"];
-  readonly #elements = new Memo<AddressElements>();
-  readonly #members = new Memo<NftKey>();
-
-  constructor(side: Reach["side"]) {
-    this.#side = side;
-  }
-
-  /** @param family of the outer packets */
-  plan(
-    family: IpFamily,
-    networks: readonly GrantingNetwork[],
-    { tunnelPeers, untracked }: PlainPackets = { tunnelPeers: [], untracked: [] },
-  ): SenderRules {
-    const outerOf = this.#outerAddresses(family);
-    const ofAddress: Record<keyof AddressElements, NftKey[]> = {
-      senders4: [],
-      senders6: [],
-      macs: [],
-      owned4: [],
-      owned6: [],
-    };
-    const members = tunnelPeers.flatMap((address): NftKey[] => {
-      const outer = outerOf({ side: "near", address });
-      return outer === null ? [] : [[outer, TUNNEL_VNI]];
-    });
-    this.#elements.begin();
-    this.#members.begin();
-    for (const network of networks) {
-      const { vni, grants: { subnet, subnet6, addresses }, answersEchoes } = network;
-      const ofNetwork = `${vni} ${subnet} ${subnet6} ${answersEchoes}`;
-      const hosts = new Map<string, IpAddress>();
-      for (const one of addresses) {
-        const outer = outerOf(one.sender);
-        const from = outer && one.sender?.address;
-        if (outer && from) hosts.set(from, outer);
-        const elements = this.#elements.of(
-          `${one.ip} ${one.mac} ${from} ${one.isStopped} ${ofNetwork}`,
-          () => elementsOf(network, one, outer),
-        );
-        for (const name of ADDRESS_SETS) ofAddress[name].push(...elements[name]);
-      }
-      for (const [address, outer] of hosts) {
-        members.push(this.#members.of(`${address} ${vni}`, () => [outer, vni]));
-      }
-    }
-    const member = memberFields(family);
-    const routes = prefixSets(
-      "routes",
-      member,
-      networks.flatMap(({ vni, grants }) =>
-        grants.prefixes.flatMap(({ prefix, sender }) => {
-          const outer = outerOf(sender);
-          return outer === null ? [] : [{ key: [outer, vni], prefix }];
-        })
-      ),
-    );
-    const subnets = prefixSets(
-      "subnets",
-      [VNI],
-      networks.map(({ vni, grants }) => ({ key: [vni], prefix: grants.subnet })),
-    );
-    return {
-      sets: [
-        setOf(MEMBERS, member, members),
-        setOf("senders4", [...member, SOURCE4], ofAddress.senders4),
-        setOf("senders6", [...member, SOURCE6], ofAddress.senders6),
-        setOf("macs", [...member, SOURCE_MAC], ofAddress.macs),
-        setOf("owned4", [VNI, SOURCE4], ofAddress.owned4),
-        setOf("owned6", [VNI, SOURCE6], ofAddress.owned6),
-        setOf(
-          "with_echoes",
-          [VNI],
-          networks.flatMap((one) => one.answersEchoes ? [[one.vni]] : []),
-        ),
-        ...ipv6Sets(networks),
-        refusedSet(family),
-        ...[...routes, ...subnets].map(({ set }) => set),
-      ],
-      chains: chainsOf(family, routes, subnets, untracked),
-      shortcut: [
-        isOfFamily(family),
-        { field: packetField.l4proto, is: IPPROTO.udp },
-        IS_IPV4,
-        { fields: [...member, SOURCE4], in: "senders4" },
-        "accept",
-      ],
-    };
-  }
-
-  /** Parses each address once. Null: it is on the other side, or its family would make the whole table fail. */
-  #outerAddresses(family: IpFamily): (host: Reach | null) => IpAddress | null {
-    const parsed = new Map<string, IpAddress>();
-    return (host) => {
-      if (host?.side !== this.#side) return null;
-      const outer = parsed.get(host.address) ?? IpAddress.parse(host.address);
-      parsed.set(host.address, outer);
-      return outer.family === family ? outer : null;
-    };
-  }
-}
-
-function elementsOf(
-  { vni, grants, answersEchoes }: GrantingNetwork,
-  { ip, mac, isStopped }: GrantedAddress,
-  outer: IpAddress | null,
-): AddressElements {
-  const ip4 = Number(IpAddress.parse(ip).value);
-  const ip6 = ipv6AddressOf(grants, ip);
-  const all6 = (ip6 === undefined ? [] : [ip6, linkLocalOf(mac)]).map((one) =>
-    IpAddress.parse(one)
-  );
-  return {
-    senders4: outer === null ? [] : [[outer, vni, ip4]],
-    senders6: outer === null ? [] : all6.map((one) => [outer, vni, one]),
-    // A stopped endpoint has no forwarding entry. With multicast, the reply to its request would go to all hosts.
-    macs: outer === null || isStopped || !answersEchoes ? [] : [[outer, vni, mac]],
-    owned4: [[vni, ip4]],
-    owned6: all6.map((one) => [vni, one]),
-  };
-}
-
-/** The IPv4 prefixes of one length. */
-interface PrefixSet {
-  readonly set: NftSet;
-  /** Matches if the frame's source lies in one of them. */
-  readonly lookup: NftStatement;
-}
-
-/** One hash set for each length. Unlike ranges, their elements change in place. */
-function prefixSets(
-  name: string,
-  fields: readonly RawField[],
-  entries: readonly { readonly key: NftKey; readonly prefix: string }[],
-): readonly PrefixSet[] {
-  const parsed = entries.map(({ key, prefix }) => ({ key, prefix: Cidr.parse(prefix) }));
-  const byLength = Map.groupBy(parsed, ({ prefix }) => prefix.prefixLength);
-  return [...byLength].sort(([one], [other]) => one - other).map(([length, all]) => {
-    const elements = all.map(({ key, prefix }) => [...key, Number(prefix.address.value)]);
-    const set = setOf(`${name}${length}`, [...fields, SOURCE4], elements);
-    const mask = 2 ** 32 - 2 ** (32 - length);
-    const source = length === 32 ? SOURCE4 : { ...SOURCE4, mask };
-    return { set, lookup: { fields: [...fields, source], in: set.name } };
-  });
-}
-
-function ipv6Sets(networks: readonly GrantingNetwork[]): readonly NftSet[] {
-  const prefixes = networks.flatMap(({ vni, grants: { subnet6 } }) =>
-    subnet6 === undefined ? [] : [{ vni, address: Cidr.parse(subnet6).address }]
-  );
-  const elements = prefixes.flatMap(({ vni, address }) => [[vni, address], [vni, LINK_LOCAL]]);
+/** Accepts most honest packets by one lookup. A VNI at the wrong port reaches no device, so it needs no port. */
+export function shortcutRule(family: IpFamily): NftRule {
   return [
-    setOf("with_ipv6", [VNI], prefixes.map(({ vni }) => [vni])),
-    setOf("prefixes6", [VNI, SOURCE6], elements),
+    isOfFamily(family),
+    { field: packetField.l4proto, is: IPPROTO.udp },
+    IS_IPV4,
+    { fields: [...memberFields(family), SOURCE4], in: "senders4" },
+    "accept",
   ];
 }
 
-/** A load beyond the packet's end ends its rule. So only a rule that has read the source accepts. */
-function chainsOf(
+/** A load beyond the packet's end ends its rule. So only a rule that has read the source accepts. Pure. */
+export function senderChains(
   family: IpFamily,
-  routes: readonly PrefixSet[],
-  subnets: readonly PrefixSet[],
-  untracked: readonly NftRule[],
+  { routes, subnets, untracked }: SenderLookups,
 ): readonly NftChain[] {
   const [isOuter, member] = [isOfFamily(family), memberFields(family)];
   const fromOwner: NftStatement = { jump: "ipv6_headers" };
@@ -306,7 +117,7 @@ function chainsOf(
   const chains: Readonly<Record<string, readonly NftRule[]>> = {
     [SENDERS_CHAIN]: [
       [isOuter, IS_IPV6, { fields: [...member, SOURCE6], in: "senders6" }, fromOwner],
-      ...routes.map(({ lookup }): NftRule => [isOuter, IS_IPV4, lookup, "accept"]),
+      ...routes.map((lookup): NftRule => [isOuter, IS_IPV4, lookup, "accept"]),
       [isOuter, { fields: member, in: MEMBERS }, { jump: "from_member" }],
       ["drop"],
     ],
@@ -317,7 +128,7 @@ function chainsOf(
       [IS_ECHO, { fields: [VNI], in: "with_echoes" }, { jump: "echo" }],
       [IS_ECHO, DISCARD],
       [IS_IPV4, { fields: [VNI, SOURCE4], in: "owned4" }, REFUSE],
-      ...subnets.map(({ lookup }): NftRule => [IS_IPV4, lookup, "accept"]),
+      ...subnets.map((lookup): NftRule => [IS_IPV4, lookup, "accept"]),
       [IS_IPV6, { fields: [VNI], in: "with_ipv6" }, { jump: "other_ipv6" }],
       [IS_IPV6, DISCARD],
       [REFUSE],
@@ -349,7 +160,7 @@ function chainsOf(
       [{ field: BEHIND_IPV6_HEADER, within: [0, 0xff] }, { jump: INNER + IPV6_CHAIN }],
       [DISCARD],
     ],
-    [REFUSE_CHAIN]: [[isOuter, { fields: member, countIn: refusedSet(family).name }], ...drop],
+    [REFUSE_CHAIN]: [[isOuter, { fields: member, countIn: REFUSED }], ...drop],
     [DISCARD_CHAIN]: drop,
   };
   return [

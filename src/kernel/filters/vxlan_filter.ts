@@ -25,16 +25,8 @@ import { FAR_NAMESPACE } from "../far/mod.ts";
 import { type DesiredTunnel, TUNNEL_VNI } from "../gateway/mod.ts";
 import type { Desired, DesiredNetwork } from "../round/mod.ts";
 import type { HostFilter } from "./host_filter.ts";
-import {
-  type GrantingNetwork,
-  isOfFamily,
-  memberFields,
-  MEMBERS,
-  refusedSet,
-  SenderPlanner,
-  SENDERS_CHAIN,
-  setOf,
-} from "./senders.ts";
+import { type GrantingNetwork, refusedSet, SenderPlanner, setOf } from "./sender_sets.ts";
+import { isOfFamily, memberFields, MEMBERS, SENDERS_CHAIN, shortcutRule } from "./senders.ts";
 import { type Tracking, untrackingChains, type VxlanPackets } from "./untracked.ts";
 
 /** Its family and name. */
@@ -112,7 +104,7 @@ export function vxlanTable(
   const inEsp = checkInEsp(networks.filter(({ encryption }) => encryption !== null));
   const input = packets.map(({ toPort }): NftRule => [...toPort, { jump: SENDERS_CHAIN }]);
   const chains: NftChain[] = [
-    { ...HOOKS.host.vxlanInput, rules: [senders.shortcut, ...input, ...inEsp.rules] },
+    { ...HOOKS.host.vxlanInput, rules: [shortcutRule(family), ...input, ...inEsp.rules] },
   ];
   if (plain.length > 0) {
     const forward = packets.flatMap(({ fromMember, ofOwnNetwork }): NftRule[] => [
@@ -183,12 +175,12 @@ export function farVxlanFilter(): HostFilter {
     title: "the filter of packets from other sites",
     build: ({ networks, far }) => {
       if (far === undefined || networks.length === 0) return null;
-      const { sets, chains, shortcut } = check.plan(4, networks);
+      const { sets, chains } = check.plan(4, networks);
       const inEsp = checkInEsp(far.networks);
       return {
         ...VXLAN_TABLE,
         sets: [...sets, ...inEsp.sets],
-        chains: [{ ...HOOKS.host.vxlanInput, rules: [shortcut, ...inEsp.rules] }, ...chains],
+        chains: [{ ...HOOKS.host.vxlanInput, rules: [shortcutRule(4), ...inEsp.rules] }, ...chains],
       };
     },
     guards: () => false,
