@@ -41,7 +41,8 @@ export const WORKLOAD_FAULTS = {
         `${subject} keeps sending to ${host} with addresses of ${network} that are not its own`,
       text: `${host} has dropped such frames several times within the last 5 minutes. ` +
         "If one of the two hosts has no leader, it may not know that an address or a route has moved: connect it again. " +
-        `Otherwise a program with root's rights on ${subject} forges them. Then remove that host with agent node rm.`,
+        `Otherwise a program with root's rights on ${subject} forges them: remove that host with agent node rm. ` +
+        "On a plain network, a different machine of the site may also pose as that host.",
       command: "agent node ls",
     }),
   },
