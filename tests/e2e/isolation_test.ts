@@ -240,7 +240,8 @@ async function forgeVnis(scene: Scene): Promise<void> {
         toMac: victim.mac,
         fromMac: at(reds, 0).mac,
         toIp: victim.ip,
-        fromIp: at(reds, 0).ip,
+        // Each member may send with a free address. So the check of senders hides no hole here.
+        fromIp: red.subnet.replace("0/24", "250"),
       }),
     );
     return file;
