@@ -73,6 +73,9 @@ async function byForeignSa(
   // The attacker installs a key twice, which its agent would prevent.
   ledger.forget(from.lab);
   await from.killAgent();
+  // The check of senders would drop these packets before IPsec judges them.
+  await to.killAgent();
+  await to.sh("nft delete table inet agent_vxlan");
   const crossing = { from: from.lab, to: to.lab, own: { slot }, other: { port } };
   let delivered = -1;
   const refused = await xfrmChanges(to.lab.netns, async () => {
@@ -80,6 +83,8 @@ async function byForeignSa(
   }, 1);
   assert.equal(delivered, 0);
   assert((refused.XfrmInStateMismatch ?? 0) + (refused.XfrmInTmplMismatch ?? 0) > 0, `${refused}`);
+  to.startAgent();
+  await to.ready();
 }
 
 async function replay(scene: EncryptedScene, { workloads }: EncryptedNetwork): Promise<void> {
