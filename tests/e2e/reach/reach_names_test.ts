@@ -12,7 +12,7 @@ import {
 } from "../../lab/cluster/cluster.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 import { Capture } from "../../lab/traffic/capture.ts";
-import { UdpSocket } from "../../lab/traffic/sockets.ts";
+import { FrameSocket } from "../../lab/traffic/sockets.ts";
 
 /** How long a changed name may take to be known everywhere. Without a fault it takes some 0.1 s. */
 const KNOWN_MS = 5_000;
@@ -25,7 +25,6 @@ interface Scene {
   readonly one: ClusterHost;
   readonly two: ClusterHost;
   /** Of their network. */
-  readonly vni: number;
   readonly web: Workload;
   readonly client: Workload;
   /** Address of the name server. */
@@ -82,7 +81,7 @@ Deno.test(
 
 async function setUp({ hosts: [one, two] }: Cluster): Promise<Scene> {
   assert(one !== undefined && two !== undefined);
-  const { vni } = await one.createNetwork("shop");
+  await one.createNetwork("shop");
   const web = await one.addWorkload("web", ["shop"], { name: "web" });
   const client = await two.addWorkload("client", ["shop"], { name: "client" });
   const [server] = client.attachment.dns.nameservers;
@@ -93,7 +92,7 @@ async function setUp({ hosts: [one, two] }: Cluster): Promise<Scene> {
   const resolver = fileURLToPath(new URL("../../lab/traffic/host_resolver.ts", import.meta.url));
   two.start([Deno.execPath(), "run", "-A", "--quiet", resolver], { output: "null" });
   await two.sh("until dig +short +tries=1 +time=1 @127.0.0.1 ready >/dev/null; do :; done");
-  return { one, two, vni, web, client, server };
+  return { one, two, web, client, server };
 }
 
 /** Runs a command on the network `shop`, which must succeed. */
@@ -177,7 +176,7 @@ async function noOtherPort({ client, server }: Scene): Promise<void> {
 }
 
 /** Claims to the client that two addresses have the MAC address of `web`: that of `cart`, and the name server's. */
-async function noPoser({ one, two, vni, web, client, server }: Scene): Promise<void> {
+async function noPoser({ one, two, web, client, server }: Scene): Promise<void> {
   const cart = await one.addWorkload("cart", ["shop"], { name: "cart" });
   assert(await client.reaches(cart.ip));
   const macOf = async (ip: string) => {
@@ -185,22 +184,14 @@ async function noPoser({ one, two, vni, web, client, server }: Scene): Promise<v
   };
   const before = await macOf(server);
   assert.equal(await macOf(cart.ip), cart.mac);
-  // The network accepts VXLAN packets from each of its hosts. The VXLAN device itself would not send ARP replies.
-  using underlay = UdpSocket.open(one.lab.netns);
+  // The check of senders refuses ARP. The name server's entry must also hold while that is missing, so these frames begin behind it.
+  using bridge = FrameSocket.open(two.lab.path("/run/netns/agent-shop"), "bridge0");
   await waitFor("the claim about `cart` to be believed", async () => {
-    for (const ip of [server, cart.ip]) {
-      const frame = arpReply(client, { ip, mac: web.mac });
-      underlay.send(concatBytes(vxlanHeader(vni), frame), two.address, 19_999);
-    }
+    for (const ip of [server, cart.ip]) bridge.send(arpReply(client, { ip, mac: web.mac }));
     return await macOf(cart.ip) === web.mac;
   });
   assert.equal(await macOf(server), before);
   await cart.detach();
-}
-
-/** RFC 7348 section 5. */
-function vxlanHeader(vni: number): Uint8Array {
-  return Uint8Array.of(8, 0, 0, 0, vni >> 16, vni >> 8, vni, 0);
 }
 
 /** An ARP reply to a workload that has not asked (RFC 826). */
@@ -273,7 +264,7 @@ async function restarts(scene: Scene): Promise<void> {
   const { two, web } = scene;
   await two.killAgent();
   two.startAgent();
-  await waitFor("an answer", async () => await dig(scene, "web") === `NOERROR ${web.ip}`, KNOWN_MS);
+  await waitFor("an answer", async () => await dig(scene, "web") === `NOERROR ${web.ip}`);
   await two.ready();
 }
 
