@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { Cidr } from "../../../src/base/mod.ts";
-import { hostRoutes, sourceAddressFor, underlayMtu } from "../../../src/kernel/mod.ts";
+import {
+  buildDesired,
+  hostRoutes,
+  sourceAddressFor,
+  underlayMtu,
+} from "../../../src/kernel/mod.ts";
 import { identifyProcess } from "../../../src/lib/sys/mod.ts";
 import {
   attempt,
@@ -274,15 +279,9 @@ overlayTest("a changed VTEP address takes effect, also that of a remote host", 2
   await startShop(lab);
   await run(`ip -n ${lab.host(2)} address add 192.0.2.22/24 dev under0`);
   const moved = (host: number) => {
-    const desired = lab.desired(host, [SHOP]);
-    const networks = desired.networks.map((network) => ({
-      ...network,
-      vtepAddress: host === 2 ? "192.0.2.22" : network.vtepAddress,
-      remotes: network.remotes.map((remote) =>
-        remote.vtepAddress === "192.0.2.2" ? { ...remote, vtepAddress: "192.0.2.22" } : remote
-      ),
-    }));
-    return { ...desired, networks };
+    const [projection, endpoints] = lab.inputs(host, [SHOP]);
+    const text = JSON.stringify(projection).replaceAll('"192.0.2.2"', '"192.0.2.22"');
+    return buildDesired(JSON.parse(text), endpoints);
   };
   for (const host of [1, 2]) {
     lab.reconciler(host).setDesired(moved(host));
