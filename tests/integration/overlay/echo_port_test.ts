@@ -1,5 +1,6 @@
 // needs: root vxlan nft
 import assert from "node:assert/strict";
+import { parseMac } from "../../../src/base/mod.ts";
 import { type EchoFrame, EchoPort } from "../../../src/kernel/mod.ts";
 import { overlayTest, until } from "./overlay_lab.ts";
 
@@ -25,7 +26,7 @@ overlayTest(
     const port = new EchoPort(lab.testHost(1), "shop", (frame) => heard.push(frame));
     try {
       port.keep(new Set(["near"]));
-      const body = new Uint8Array(26).fill(7);
+      const body = Uint8Array.of(...parseMac(peer.mac), ...new Uint8Array(20).fill(7));
       await until("an idle peer in spite of echoes", () => {
         port.send("near", { kind: "request", to: peer.mac, from: own.mac, body });
         return heard.length > 0 && port.idleMs(peer.mac) >= 1_000;
