@@ -8,7 +8,8 @@
  * | one of its own addresses, or one of its routes       | accepted                                       |
  * | an address of the subnet that has no known owner     | accepted                                       |
  * | a probe, or an echo that names one of its endpoints  | accepted                                       |
- * | neighbour discovery, or what this host does not use  | dropped: honest hosts send these, too          |
+ * | an advertisement of one of its own IPv6 addresses    | accepted                                       |
+ * | other neighbour discovery, or what this host lacks   | dropped: honest hosts send these, too          |
  * | anything else, such as ARP and VLAN tags             | counted for that member, and dropped           |
  *
  * An address without an owner passes, so a new workload does not wait until this host has heard of it. That gives a member nothing:
@@ -60,6 +61,8 @@ export const SOURCE4 = raw("integer32", PACKET_AT + packetField.ipSaddr.offset);
 export const SOURCE6 = raw("integer128", PACKET_AT + packetField.ip6Saddr.offset);
 const NEXT_HEADER = raw("inet_proto", PACKET_AT + packetField.ip6Nexthdr.offset);
 const BEHIND_IPV6_HEADER = raw("inet_proto", PACKET_AT + 40);
+/** The target of a neighbour advertisement: RFC 4861, section 4.4. */
+const ADVERTISED = raw("integer128", PACKET_AT + 48);
 
 const typeIs = (is: number): NftStatement => (
   { field: raw("integer16", FRAME_AT + packetField.etherType.offset), is }
@@ -110,7 +113,7 @@ export function senderChains(
 ): readonly NftChain[] {
   const [isOuter, member] = [isOfFamily(family), memberFields(family)];
   const fromOwner: NftStatement = { jump: "ipv6_headers" };
-  const { routerSolicitation, redirect } = ICMPV6;
+  const { routerSolicitation, neighbourAdvertisement, redirect } = ICMPV6;
   const drop: readonly NftRule[] = [...untracked.map((match): NftRule => [...match, "counter"]), [
     "drop",
   ]];
@@ -150,6 +153,13 @@ export function senderChains(
       [REFUSE],
     ],
     ipv6_headers: [
+      [
+        { field: NEXT_HEADER, is: IPPROTO.icmpv6 },
+        { field: BEHIND_IPV6_HEADER, is: neighbourAdvertisement },
+        isOuter,
+        { fields: [...member, ADVERTISED], in: "senders6" },
+        "accept",
+      ],
       // Each host answers for the neighbours itself. Multicast carries a workload's solicitations of routers all the same.
       [
         { field: NEXT_HEADER, is: IPPROTO.icmpv6 },

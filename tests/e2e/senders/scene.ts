@@ -122,6 +122,7 @@ function vaultPackets(scene: Scene, to: Workload): Record<string, string> {
     "own IPv4": from(rogue.ip),
     "own IPv6": from6(six(rogue.ip)),
     "own link-local": from6(linkLocal(rogue.mac)),
+    "own advertisement": from6(six(rogue.ip), "3a", `8800000020000000${digits(six(rogue.ip))}`),
     "own route as a standby": from("172.21.3.9"),
     "own kept endpoint": from(ownKept.ip),
     "own spare": from(spareOn(rogue.host)),
