@@ -109,7 +109,8 @@ const STEPS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     }
   },
 
-  async "a trace names the check"({ world: { manager }, rogue, trusted }) {
+  async "a trace names the check"({ world: { manager, hosts }, rogue, trusted }) {
+    for (const host of hosts) await host.ready();
     const nft = "ip netns exec agent-vault nft";
     const rewrite =
       `${nft} 'table bridge planted { chain out { type filter hook postrouting priority 0;
