@@ -1,7 +1,7 @@
 /** Which host may send with which address of a network, from a projection. Pure. */
 import { Cidr, findOrdered, type Id, IpAddress } from "../base/mod.ts";
 import type { LeftOutEndpoint, ProjectedNetwork, Projection } from "../model/mod.ts";
-import { defaultMac, nameServerIn, type ReachOf } from "../protocol/mod.ts";
+import { defaultMac, nameServerIn, projectedRoutersOf, type ReachOf } from "../protocol/mod.ts";
 import type { DesiredGrants, GrantedAddress, GrantedHost } from "./round/mod.ts";
 
 /** The grants of one network. */
@@ -15,13 +15,14 @@ export function buildGrants(
   const grant = ({ ip, mac, nodeId }: LeftOutEndpoint): GrantedAddress => (
     { ip, mac, sender: hosts.get(nodeId) ?? null }
   );
-  const prefixes = routes.flatMap(({ prefix, endpointId, routers }) => {
-    const single = findOrdered(endpoints, ({ id }) => id, endpointId ?? "");
-    return (routers ?? (single ? [single] : [])).flatMap(({ nodeId }) => {
-      const sender = hosts.get(nodeId);
-      return sender ? [{ prefix, sender }] : [];
-    });
-  });
+  const prefixes = routes.flatMap((route) =>
+    projectedRoutersOf(route).flatMap(({ nodeId, endpointId }) => {
+      // A router may start before this host hears of it. So its host has the prefix all the time, if the leader names that host.
+      const host = nodeId ?? findOrdered(endpoints, ({ id }) => id, endpointId ?? "")?.nodeId;
+      const sender = hosts.get(host ?? "");
+      return sender ? [{ prefix: route.prefix, sender }] : [];
+    })
+  );
   const addresses = [
     ...reservedIn(network),
     ...endpoints.map(grant),

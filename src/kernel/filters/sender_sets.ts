@@ -49,7 +49,7 @@ export interface SenderRules {
 }
 
 /** The sets that have elements for each address. */
-const ADDRESS_SETS = ["senders4", "senders6", "macs", "owned4", "owned6"] as const;
+const ADDRESS_SETS = ["senders4", "senders6", "macs", "owned4", "owned6", "owned_macs"] as const;
 type AddressElements = Readonly<Record<typeof ADDRESS_SETS[number], readonly NftKey[]>>;
 
 /** Counts the refused frames of each member on each network. The kernel adds the elements. */
@@ -89,6 +89,7 @@ export class SenderPlanner {
       macs: [],
       owned4: [],
       owned6: [],
+      owned_macs: [],
     };
     const members = tunnelPeers.flatMap((address): NftKey[] => {
       const outer = outerOf({ side: "near", address });
@@ -138,6 +139,7 @@ export class SenderPlanner {
         setOf("macs", [...member, SOURCE_MAC], ofAddress.macs),
         setOf("owned4", [VNI, SOURCE4], ofAddress.owned4),
         setOf("owned6", [VNI, SOURCE6], ofAddress.owned6),
+        setOf("owned_macs", [VNI, SOURCE_MAC], ofAddress.owned_macs),
         setOf(
           "with_echoes",
           [VNI],
@@ -177,13 +179,15 @@ function elementsOf(
   const all6 = (ip6 === undefined ? [] : [ip6, linkLocalOf(mac)]).map((one) =>
     IpAddress.parse(one)
   );
+  // A stopped endpoint has no forwarding entry. With multicast, the reply to its request would go to all hosts.
+  const isEchoed = answersEchoes && !isStopped;
   return {
     senders4: outer === null ? [] : [[outer, vni, ip4]],
     senders6: outer === null ? [] : all6.map((one) => [outer, vni, one]),
-    // A stopped endpoint has no forwarding entry. With multicast, the reply to its request would go to all hosts.
-    macs: outer === null || isStopped || !answersEchoes ? [] : [[outer, vni, mac]],
+    macs: outer === null || !isEchoed ? [] : [[outer, vni, mac]],
     owned4: [[vni, ip4]],
     owned6: all6.map((one) => [vni, one]),
+    owned_macs: isEchoed ? [[vni, mac]] : [],
   };
 }
 

@@ -10,6 +10,7 @@
  * | a probe, or an echo that names one of its endpoints  | accepted                                       |
  * | an advertisement of one of its own IPv6 addresses    | accepted                                       |
  * | other neighbour discovery, or what this host lacks   | dropped: honest hosts send these, too          |
+ * | an echo that names no endpoint that is known to run  | the same                                       |
  * | anything else, such as ARP and VLAN tags             | counted for that member, and dropped           |
  *
  * An address without an owner passes, so a new workload does not wait until this host has heard of it. That gives a member nothing:
@@ -137,13 +138,16 @@ export function senderChains(
       [REFUSE],
     ],
     echo: [
-      ...(["request", "reply", "notice"] as const).map((kind): NftRule => [
-        isOuter,
-        { field: SOURCE_MAC, is: ECHO_SOURCES[kind] },
-        { fields: [...member, raw("integer48", FRAME_AT + ECHO_SENDER_AT[kind])], in: "macs" },
-        "accept",
-      ]),
-      [REFUSE],
+      ...(["request", "reply", "notice"] as const).flatMap((kind): NftRule[] => {
+        const isOfKind = { field: SOURCE_MAC, is: ECHO_SOURCES[kind] };
+        const named = raw("integer48", FRAME_AT + ECHO_SENDER_AT[kind]);
+        return [
+          [isOuter, isOfKind, { fields: [...member, named], in: "macs" }, "accept"],
+          [isOfKind, { fields: [VNI, named], in: "owned_macs" }, REFUSE],
+        ];
+      }),
+      // It may name an endpoint whose start this host has not heard of.
+      [DISCARD],
     ],
     other_ipv6: [
       // The links of a new balancer report their groups, and multicast carries that here.

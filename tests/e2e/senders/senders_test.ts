@@ -58,11 +58,14 @@ const STEPS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
           [`${word} notice`, echo(3, named, to)],
         ]),
       );
+      frames["request of a stopped endpoint"] = echo(1, scene.ownKept, to);
       const way = wayTo(scene, to);
+      const before = sum(await refusedFrames(to.host));
       assert.deepEqual(
         await arriving(way, { ...way, host: to.host }, frames, framesTo(scene, to)["own IPv4"]),
         ["own request", "own reply", "own notice"],
       );
+      assert.equal(sum(await refusedFrames(to.host)) - before, 3, "only false ones are counted");
     }
   },
 
