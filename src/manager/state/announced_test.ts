@@ -68,6 +68,13 @@ const LOSES_ENCRYPTION = [
   `describe host2 level=${OWN_LEVEL} encryption=none`,
 ];
 
+const GETS_NEW_NAME = [
+  ...[1, 2].map((number) => `publish host${number} key=a number=1`),
+  "endpoint plain/x1@host1",
+  "endpoint plain/x2@host2",
+  `describe host1 level=${OWN_LEVEL} hostname=other`,
+];
+
 function digests(state: ClusterState): Map<string, string | undefined> {
   return new Map(
     state.nodes.keys().map((id) => [id, project(state, id, NOTHING_INSTALLED)?.digest]),
@@ -96,6 +103,6 @@ Deno.test("with sites, ports and routes, a command names each node whose project
         before = after;
       }
     }),
-    { numRuns: 40, examples: [[LOSES_ENCRYPTION]] },
+    { numRuns: 40, examples: [[LOSES_ENCRYPTION], [GETS_NEW_NAME]] },
   );
 });

@@ -441,6 +441,7 @@ function projectedTogether(tables: Tables, node: Node, facts: NodeFacts): Set<Id
   const nodes = new Set<Id>(isAsAble ? [] : [node.id]);
   const exchangesAlike = exchangesKeys(facts) === exchangesKeys(node.facts) &&
     signsStatements(facts) === signsStatements(node.facts) &&
+    facts.hostname === node.facts.hostname &&
     (!exchangesKeys(facts) || facts.controlAddress === node.facts.controlAddress);
   if (!exchangesAlike) { for (const other of exchangingWith(tables, node.id)) nodes.add(other); }
   const moved = facts.vtepAddress !== node.facts.vtepAddress;
