@@ -1,3 +1,4 @@
+import { pause } from "../../lab/cluster/wait.ts";
 import { run } from "./overlay_lab.ts";
 
 /** The lines that `nft monitor` prints for a named namespace while `during` runs. */
@@ -10,10 +11,11 @@ export async function nftChanges(netns: string, during: () => Promise<unknown>):
   const reading = (async () => {
     for await (const text of monitor.stdout.pipeThrough(new TextDecoderStream())) said += text;
   })();
-  // It prints nothing when it begins to listen.
+  // It prints nothing when it begins to listen. Before that it reads the ruleset, and begins again at each change.
   const mark = async (name: string) => {
-    while (!said.includes(`delete table ip ${name}`)) {
+    for (let pauseMs = 20; !said.includes(`delete table ip ${name}`); pauseMs *= 2) {
       await run(`ip netns exec ${netns} nft 'add table ip ${name}; delete table ip ${name}'`);
+      await pause(pauseMs);
     }
   };
   try {
