@@ -74,9 +74,9 @@ Deno.test("a host's name is unique among members, in either case", () => {
     > describe host2 hostname=host1
     node-exists /facts/hostname: A member is called "host1" already (<host1>, at 192.0.2.1). Give this host a different hostname. Or, if that host is gone: agent node rm host1 | {"node":"<host1>"}
     > describe host2 hostname=Host2
-    <host2> | rev 4
+    <host2> | rev 4 | changed <host2>
     > describe host2 hostname=renamed
-    <host2> | rev 5
+    <host2> | rev 5 | changed <host2>
     > join other hostname=host2
     <other> other | rev 6 | changed <other>
   `);
