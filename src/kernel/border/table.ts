@@ -11,6 +11,7 @@ import {
   addressField,
   conntrackState,
   IPPROTO,
+  isOfFamily,
   type NftBaseChain,
   type NftChain,
   type NftField,
@@ -48,9 +49,8 @@ export interface BorderScene {
 
 const FAMILIES: readonly IpFamily[] = [4, 6];
 const ACTIONS = ["deny", "count"] as const;
-const NFPROTO = { 4: 2, 6: 10 } as const;
 
-const { ctMark, ctProtocol, ctState, l4proto, nfproto, thSport } = packetField;
+const { ctMark, ctProtocol, ctState, l4proto, thSport } = packetField;
 const WITH_PORTS = [IPPROTO.tcp, IPPROTO.udp];
 
 /** The addresses that are judged in one way. */
@@ -136,7 +136,7 @@ function entryRules(scene: BorderScene, direction: BorderDirection): readonly Nf
       // A packet without a connection has no tuple to be judged by.
       return action === "count" ? [judge] : [judge, [
         { field: ctState, hasAnyOf: conntrackState.invalid | conntrackState.untracked },
-        { field: nfproto, is: NFPROTO[family] },
+        isOfFamily(family),
         { fields: [addressField[family][direction === "egress" ? "saddr" : "daddr"]], in: name },
         "drop",
       ]];
@@ -177,7 +177,7 @@ function errorChain(direction: BorderDirection): NftChain {
     rules: [
       ...FAMILIES.map((
         family,
-      ): NftRule => [{ field: nfproto, is: NFPROTO[family] }, {
+      ): NftRule => [isOfFamily(family), {
         fields: [addressField[family].saddr],
         in: subjectSet(direction, "deny", family).name,
       }, "return"]),

@@ -5,6 +5,7 @@
 import { Cidr } from "../../base/mod.ts";
 import {
   IPPROTO_ESP,
+  isOfFamily,
   type NewPolicy,
   type NftRule,
   type NftTable,
@@ -20,8 +21,6 @@ export const FAR_TABLE = { family: "inet", name: "agent_far" } as const;
 
 /** All far addresses. */
 export const FAR_ADDRESSES: Cidr = Cidr.parse(FAR_PREFIX);
-
-const NFPROTO_IPV4 = 2;
 
 function between(prefix: Cidr, protocol: number | null): Selector {
   const anyPort = { sourcePort: null, destinationPort: null };
@@ -54,10 +53,10 @@ export function isAsMade(found: Policy, { priority, action, icmp = false }: NewP
 
 /** The table. Pure. */
 export function farTable({ isRelay }: { readonly isRelay: boolean }): NftTable {
-  const { l4proto, rtIpsec, metaIpsec, nfproto, ipSaddr, ipDaddr } = packetField;
+  const { l4proto, rtIpsec, metaIpsec, ipSaddr, ipDaddr } = packetField;
   const acceptEsp: NftRule = [{ field: l4proto, is: IPPROTO_ESP }, "accept"];
   const passOn: NftRule = [
-    { field: nfproto, is: NFPROTO_IPV4 },
+    isOfFamily(4),
     { field: ipSaddr, is: FAR_ADDRESSES },
     { field: ipDaddr, is: FAR_ADDRESSES },
     ...acceptEsp,

@@ -11,6 +11,7 @@ import {
   deleteNftTable,
   dumpNftElements,
   hasNftTable,
+  isOfFamily,
   NetlinkError,
   type NftKey,
   type NftRule,
@@ -34,7 +35,7 @@ export interface CarrierSources {
   readonly ports: ReadonlySet<number>;
 }
 
-const { nfproto, l4proto, udpSport, thDport, vxlanVni, ipSaddr, ip6Saddr } = packetField;
+const { l4proto, udpSport, thDport, vxlanVni, ipSaddr, ip6Saddr } = packetField;
 
 /** The end of the frame's destination MAC address, behind the headers of UDP and VXLAN: see `carrierMacOf`. */
 const HOP = { type: "integer16", from: "transport", offset: 20 } as const;
@@ -42,8 +43,8 @@ const HOP = { type: "integer16", from: "transport", offset: 20 } as const;
 const VXLAN_FLAGS = { type: "integer16", from: "transport", offset: 8 } as const;
 
 const MAPS = [
-  { name: "from4", field: ipSaddr, only: [{ field: nfproto, is: 2 }] },
-  { name: "from6", field: ip6Saddr, only: [{ field: nfproto, is: 10 }] },
+  { name: "from4", field: ipSaddr, only: [isOfFamily(4)] },
+  { name: "from6", field: ip6Saddr, only: [isOfFamily(6)] },
   { name: "from_port", field: udpSport, only: [] },
 ] as const;
 

@@ -23,6 +23,7 @@ import {
   addressField,
   ETH_P,
   IPPROTO,
+  isOfFamily,
   type NftChain,
   type NftField,
   type NftRule,
@@ -74,7 +75,6 @@ const DISCARD: NftStatement = { jump: DISCARD_CHAIN };
 const INNER = "inner_";
 const FIRST_64_BITS = IpAddress.parse("ffff:ffff:ffff:ffff::");
 const UNSPECIFIED = IpAddress.parse("::");
-const NFPROTO: Readonly<Record<IpFamily, number>> = { 4: 2, 6: 10 };
 
 /** What differs between the chains of two hosts. */
 export interface SenderLookups {
@@ -84,11 +84,6 @@ export interface SenderLookups {
   readonly subnets: readonly NftStatement[];
   /** Each matches packets that `untracked.ts` counts. */
   readonly untracked: readonly NftRule[];
-}
-
-/** Matches the outer family. Each rule with an outer address has it, or `nft` cannot load what it lists. */
-export function isOfFamily(family: IpFamily): NftStatement {
-  return { field: packetField.nfproto, is: NFPROTO[family] };
 }
 
 /** The outer source and the VNI. */

@@ -12,6 +12,7 @@ import {
   type Connection,
   dumpNftElements,
   IPPROTO,
+  isOfFamily,
   type NftChain,
   type NftRule,
   type NftSet,
@@ -26,7 +27,7 @@ import { type DesiredTunnel, TUNNEL_VNI } from "../gateway/mod.ts";
 import type { Desired, DesiredNetwork } from "../round/mod.ts";
 import type { HostFilter } from "./host_filter.ts";
 import { type GrantingNetwork, refusedSet, SenderPlanner, setOf } from "./sender_sets.ts";
-import { isOfFamily, memberFields, MEMBERS, SENDERS_CHAIN, shortcutRule } from "./senders.ts";
+import { memberFields, MEMBERS, SENDERS_CHAIN, shortcutRule } from "./senders.ts";
 import { type Tracking, untrackingChains, type VxlanPackets } from "./untracked.ts";
 
 /** Its family and name. */

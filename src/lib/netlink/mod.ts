@@ -180,7 +180,13 @@ export { prefixSet } from "./nft/prefix_set.ts";
 export type { NftRejection } from "./nft/reject.ts";
 export type { NftRewrite } from "./nft/rewrite.ts";
 export { changeNftTable, changeNftTableInParts, reshapeNftTable } from "./nft/reshape.ts";
-export { netmask, type NftRule, type NftStatement, type NftVerdict } from "./nft/rule.ts";
+export {
+  isOfFamily,
+  netmask,
+  type NftRule,
+  type NftStatement,
+  type NftVerdict,
+} from "./nft/rule.ts";
 export type { NftSet, NftSetId } from "./nft/set.ts";
 export {
   createNftTable,

@@ -1,8 +1,8 @@
-import { addressBits, Cidr, IpAddress } from "../../../base/mod.ts";
+import { addressBits, Cidr, IpAddress, type IpFamily } from "../../../base/mod.ts";
 import type { AttributeWriter } from "../attribute_writer.ts";
 import * as c from "./constants.ts";
 import { writeBitwise, writeConstant, writeExpression } from "./expression.ts";
-import { type NftField, type NftMark, writeLoad, writeStore } from "./field.ts";
+import { type NftField, type NftMark, packetField, writeLoad, writeStore } from "./field.ts";
 import { writeLimit } from "./limit.ts";
 import { writeAdding, writeCounting, writeLookup } from "./lookup.ts";
 import { type NftNatTarget, writeNat } from "./nat.ts";
@@ -216,4 +216,9 @@ function writeVerdict(writer: AttributeWriter, code: number, chain?: string): vo
           writer.u32be(c.NFTA_VERDICT_CODE, code);
           if (chain !== undefined) writer.string(c.NFTA_VERDICT_CHAIN, chain);
         })));
+}
+
+/** Matches the packets of one family in a table of the family `inet`. A rule with an address needs it, or `nft` cannot load what it lists. */
+export function isOfFamily(family: IpFamily): NftStatement {
+  return { field: packetField.nfproto, is: family === 4 ? c.NFPROTO_IPV4 : c.NFPROTO_IPV6 };
 }
