@@ -54,11 +54,11 @@ type AddressElements = Readonly<Record<typeof ADDRESS_SETS[number], readonly Nft
 
 /** Counts the refused frames of each member on each network. The kernel adds the elements. */
 export function refusedSet(family: IpFamily): NftSet {
-  return { ...setOf(REFUSED, memberFields(family), []), maxElements: MAX_COUNTED };
+  return { ...setOfFields(REFUSED, memberFields(family), []), maxElements: MAX_COUNTED };
 }
 
 /** A set that does not count, for the values of these fields. */
-export function setOf(
+export function setOfFields(
   name: string,
   fields: readonly RawField[],
   elements: readonly NftKey[],
@@ -133,14 +133,14 @@ export class SenderPlanner {
     );
     return {
       sets: [
-        setOf(MEMBERS, member, members),
-        setOf("senders4", [...member, SOURCE4], ofAddress.senders4),
-        setOf("senders6", [...member, SOURCE6], ofAddress.senders6),
-        setOf("macs", [...member, SOURCE_MAC], ofAddress.macs),
-        setOf("owned4", [VNI, SOURCE4], ofAddress.owned4),
-        setOf("owned6", [VNI, SOURCE6], ofAddress.owned6),
-        setOf("owned_macs", [VNI, SOURCE_MAC], ofAddress.owned_macs),
-        setOf(
+        setOfFields(MEMBERS, member, members),
+        setOfFields("senders4", [...member, SOURCE4], ofAddress.senders4),
+        setOfFields("senders6", [...member, SOURCE6], ofAddress.senders6),
+        setOfFields("macs", [...member, SOURCE_MAC], ofAddress.macs),
+        setOfFields("owned4", [VNI, SOURCE4], ofAddress.owned4),
+        setOfFields("owned6", [VNI, SOURCE6], ofAddress.owned6),
+        setOfFields("owned_macs", [VNI, SOURCE_MAC], ofAddress.owned_macs),
+        setOfFields(
           "with_echoes",
           [VNI],
           networks.flatMap((one) => one.answersEchoes ? [[one.vni]] : []),
@@ -210,7 +210,7 @@ function prefixSets(
   const byLength = Map.groupBy(parsed, ({ prefix }) => prefix.prefixLength);
   return [...byLength].sort(([one], [other]) => one - other).map(([length, all]) => {
     const elements = all.map(({ key, prefix }) => [...key, Number(prefix.address.value)]);
-    const set = setOf(`${name}${length}`, [...fields, SOURCE4], elements);
+    const set = setOfFields(`${name}${length}`, [...fields, SOURCE4], elements);
     const mask = 2 ** 32 - 2 ** (32 - length);
     const source = length === 32 ? SOURCE4 : { ...SOURCE4, mask };
     return { set, lookup: { fields: [...fields, source], in: set.name } };
@@ -223,7 +223,7 @@ function ipv6Sets(networks: readonly GrantingNetwork[]): readonly NftSet[] {
   );
   const elements = prefixes.flatMap(({ vni, address }) => [[vni, address], [vni, LINK_LOCAL]]);
   return [
-    setOf("with_ipv6", [VNI], prefixes.map(({ vni }) => [vni])),
-    setOf("prefixes6", [VNI, SOURCE6], elements),
+    setOfFields("with_ipv6", [VNI], prefixes.map(({ vni }) => [vni])),
+    setOfFields("prefixes6", [VNI, SOURCE6], elements),
   ];
 }

@@ -26,7 +26,7 @@ import { FAR_NAMESPACE } from "../far/mod.ts";
 import { type DesiredTunnel, TUNNEL_VNI } from "../gateway/mod.ts";
 import type { Desired, DesiredNetwork } from "../round/mod.ts";
 import type { HostFilter } from "./host_filter.ts";
-import { type GrantingNetwork, refusedSet, SenderPlanner, setOf } from "./sender_sets.ts";
+import { type GrantingNetwork, refusedSet, SenderPlanner, setOfFields } from "./sender_sets.ts";
 import { memberFields, MEMBERS, SENDERS_CHAIN, shortcutRule } from "./senders.ts";
 import { type Tracking, untrackingChains, type VxlanPackets } from "./untracked.ts";
 
@@ -40,8 +40,8 @@ interface PlainNetwork extends Pick<DesiredNetwork, "vni" | "port" | "vtepAddres
   readonly remotes: readonly { readonly vtepAddress: string }[];
 }
 
-/** The properties of a network that the table depends on. The tunnel has no grants. */
-type FilteredNetwork = PlainNetwork & Partial<GrantingNetwork>;
+/** The properties of a network that the table depends on. */
+type FilteredNetwork = PlainNetwork & GrantingNetwork;
 
 function asNetwork({ local, port, peers }: DesiredTunnel): PlainNetwork {
   return {
@@ -54,15 +54,18 @@ function asNetwork({ local, port, peers }: DesiredTunnel): PlainNetwork {
 }
 
 /** All that this host sends in the clear: its plain networks, and the plain tunnel as one more. */
-export function plainNetworksOf({ networks, gateway }: Desired): readonly FilteredNetwork[] {
-  return [
-    ...networks.filter(({ encryption }) => encryption === null),
-    ...gateway.tunnels.filter(({ way }) => way === "plain").map(asNetwork),
-  ];
+export function plainNetworksOf({ networks, gateway }: Desired): readonly PlainNetwork[] {
+  return [...networks.filter(({ encryption }) => encryption === null), ...plainTunnelsOf(gateway)];
 }
 
-/** The parts of the table that not every host has. By default it has neither. */
+function plainTunnelsOf({ tunnels }: Desired["gateway"]): readonly PlainNetwork[] {
+  return tunnels.filter(({ way }) => way === "plain").map(asNetwork);
+}
+
+/** The parts of the table that not every host has. By default it has none. */
 export interface VxlanOptions {
+  /** The plain tunnel between the gateways, if there is one. Its peers have no grants. */
+  readonly tunnels?: readonly PlainNetwork[];
   readonly tracking?: Tracking;
   /**
    * Whether packets leave only from an address that the host has. Over IPv4 the kernel sees to that. Over IPv6 it goes on
@@ -71,18 +74,18 @@ export interface VxlanOptions {
   readonly checksSource?: boolean;
 }
 
-/** The host's table for these networks; null without any. */
+/** The host's table for these networks; null without any, and without a tunnel. */
 export function vxlanTable(
   networks: readonly FilteredNetwork[],
-  { tracking = "tracked", checksSource = false }: VxlanOptions = {},
+  { tunnels = [], tracking = "tracked", checksSource = false }: VxlanOptions = {},
   check: SenderPlanner = new SenderPlanner("near"),
 ): NftTable | null {
-  const [first] = networks;
+  const plain = [...networks.filter(({ encryption }) => encryption === null), ...tunnels];
+  const first = plain[0] ?? networks[0];
   if (first === undefined) return null;
   // A host has one VTEP address for all its networks.
   const { family } = IpAddress.parse(first.vtepAddress);
-  const plain = networks.filter(({ encryption }) => encryption === null);
-  const own = setOf("networks", [packetField.vxlanVni], plain.map(({ vni }) => [vni]));
+  const own = setOfFields("networks", [packetField.vxlanVni], plain.map(({ vni }) => [vni]));
   const packets = [...new Set(plain.map(({ port }) => port))].map((port): VxlanPackets => {
     const toPort = [IS_UDP, { field: packetField.thDport, is: port }];
     const fromMember = [isOfFamily(family), ...toPort, {
@@ -92,16 +95,10 @@ export function vxlanTable(
     const ofOwnNetwork = [...toPort, { fields: [packetField.vxlanVni], in: own.name }];
     return { port, toPort, fromMember, ofOwnNetwork };
   });
-  const senders = check.plan(
-    family,
-    networks.filter((one): one is typeof one & GrantingNetwork => one.grants !== undefined),
-    {
-      tunnelPeers: networks.flatMap(({ grants, remotes }) => grants ? [] : remotes).map((one) =>
-        one.vtepAddress
-      ),
-      untracked: tracking === "untracked" ? packets.map(({ toPort }) => toPort) : [],
-    },
-  );
+  const senders = check.plan(family, networks, {
+    tunnelPeers: tunnels.flatMap(({ remotes }) => remotes.map((one) => one.vtepAddress)),
+    untracked: tracking === "untracked" ? packets.map(({ toPort }) => toPort) : [],
+  });
   const inEsp = checkInEsp(networks.filter(({ encryption }) => encryption !== null));
   const input = packets.map(({ toPort }): NftRule => [...toPort, { jump: SENDERS_CHAIN }]);
   const chains: NftChain[] = [
@@ -149,7 +146,7 @@ function checkInEsp(
 
 /** The filter for the hosts of this site. */
 export function vxlanFilter(
-  options: () => VxlanOptions & {
+  options: () => Omit<VxlanOptions, "tunnels"> & {
     /** False: the kernel cannot tell whether a packet came in ESP. */
     readonly seesEsp: boolean;
   },
@@ -158,10 +155,10 @@ export function vxlanFilter(
   return {
     table: VXLAN_TABLE,
     title: "the filter of other hosts' packets",
-    build: (desired) => {
+    build: ({ networks, gateway }) => {
       const { seesEsp, ...rest } = options();
-      const encrypted = desired.networks.filter(({ encryption }) => seesEsp && encryption !== null);
-      return vxlanTable([...plainNetworksOf(desired), ...encrypted], rest, check);
+      const checked = networks.filter(({ encryption }) => seesEsp || encryption === null);
+      return vxlanTable(checked, { ...rest, tunnels: plainTunnelsOf(gateway) }, check);
     },
     guards: () => true,
   };
