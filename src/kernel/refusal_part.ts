@@ -58,11 +58,7 @@ export class RefusalPart implements KernelPart {
     if (nowMs - this.#readAtMs < READING_MS) return [];
     this.#readAtMs = nowMs;
     try {
-      this.#peers = this.#follow(
-        desired,
-        desired.networks.length > 0 ? this.#read(desired) : [],
-        nowMs,
-      );
+      this.#peers = this.#follow(desired, hasPeers(desired) ? this.#read(desired) : [], nowMs);
     } catch {
       // The table's own part reports why it is missing.
       return [];
@@ -111,6 +107,11 @@ export class RefusalPart implements KernelPart {
     }
     return peers;
   }
+}
+
+/** Only a host with an address on one of the networks can have a count. */
+function hasPeers({ networks }: Desired): boolean {
+  return networks.some(({ grants }) => grants.addresses.some(({ sender }) => sender !== null));
 }
 
 /** Whether a host has got an address from a different owner, or a prefix. It may have known that before this host did. */

@@ -73,3 +73,12 @@ Deno.test("a new workload with a free address does not clear its host", () => {
   grant({ "10.64.0.9": 2 });
   assert.deepEqual(pass(5, 10), ["host2"]);
 });
+
+Deno.test("a host reads no counts until it has a peer", () => {
+  let [nowMs, readings] = [0, 0];
+  const part = new RefusalPart({ monotonicMs: () => nowMs += 5000 }, () => (readings++, []));
+  for (const [sender, expected] of [[null, 0], [hostOf(2), 1]]) {
+    part.poll({ networks: [{ grants: { addresses: [{ ip: "10.64.0.2", sender }] } }] });
+    assert.equal(readings, expected);
+  }
+});
