@@ -6,7 +6,7 @@ const endpoint = (id: string, vtepAddress: string) => (
 );
 const projection = (...endpoints) => ({ networks: [{ id: "shop", endpoints }] });
 
-Deno.test("a stopped endpoint stays its host's, and one at a stranger's address is nobody's to use", () => {
+Deno.test("a stopped endpoint keeps its host, and one whose host is not located has no sender", () => {
   const running = endpoint("running", "192.0.2.1");
   const leader = projection(
     running,
