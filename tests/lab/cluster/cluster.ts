@@ -146,7 +146,9 @@ export class ClusterHost {
   ready(): Promise<HostStatus> {
     return waitFor(`the agent on ${this.name} to be ready`, async () => {
       const status = await this.socket.get<HostStatus>("/v1/self");
-      return status.ready && status.connected ? status : null;
+      if (status.ready && status.connected) return status;
+      const { ready, connected, applied, hostFaults, faults } = status;
+      throw new Error(JSON.stringify({ ready, connected, applied, hostFaults, faults }));
     });
   }
 
