@@ -150,7 +150,7 @@ export class HostAgent {
     return this.#role;
   }
 
-  /** Resolves when the kernel first has the newest projection, and the leader has accepted a report. */
+  /** Resolves when the kernel is first up to date, and the leader has accepted a report. */
   get ready(): Promise<void> {
     return this.#condition.ready;
   }
@@ -353,6 +353,7 @@ export class HostAgent {
           this.#identity.writeRecord({ ...this.#identity.readRecord(), addressPool });
         }
         this.place.take(projection);
+        this.#condition.projected(projection.digest);
         this.#desired.take(projection, revision);
       },
       onAccepted: ({ incarnation }) => this.#options.onAccepted(incarnation),

@@ -25,6 +25,38 @@ Deno.test(
   },
 );
 
+Deno.test(
+  "a restarted agent becomes ready while changes outrun its kernel",
+  sanitized,
+  async () => {
+    await using manager = await JoinableManager.start();
+    const host = await manager.join("one");
+    await host.agent.ready;
+    await host.stop();
+    host.start();
+    // The kernel finishes each projection only when the next one has come.
+    const { overlay } = host;
+    const apply = overlay.setDesired.bind(overlay);
+    const given: Parameters<typeof apply>[] = [];
+    overlay.setDesired = (...next) => {
+      const last = given.at(-1);
+      if (last?.[0].digest === next[0].digest) return;
+      given.push(next);
+      if (last !== undefined) apply(...last);
+    };
+    let isStarted = false;
+    void host.agent.ready.then(() => isStarted = true);
+    await eventually(() => given.length > 0);
+    while (!isStarted || !host.agent.status().ready) {
+      const { length } = given;
+      assert(length < 60, "The host is not ready, although its kernel follows");
+      await manager.cluster.network(`net${length}`);
+      await eventually(() => given.length > length);
+    }
+    assert.notEqual(overlay.status.applied, host.agent.projection()?.digest);
+  },
+);
+
 Deno.test("a workload is attached, shown by the leader, and detached", sanitized, async () => {
   await using manager = await JoinableManager.start();
   const host = await manager.join("one");

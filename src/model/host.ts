@@ -264,7 +264,10 @@ export interface HostStatus extends ClockSkew {
   readonly certificateNotAfter: Timestamp;
   /** Digest of the desired state that the kernel has; null before the first one. */
   readonly applied: string | null;
-  /** Whether the kernel has all of the newest desired state, and nothing is known that keeps it from a peer. */
+  /**
+   * Whether the kernel has all of the newest desired state, and nothing is known that keeps it from a peer. While changes come
+   * without a pause, a recent desired state is enough.
+   */
   readonly ready: boolean;
   /** All that this host knows to be wrong, at most 32 faults. Absent in the answer of an older agent. */
   readonly hostFaults?: readonly Fault[] | undefined;

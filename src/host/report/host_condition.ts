@@ -19,6 +19,7 @@ import type { DesiredState } from "../offline/mod.ts";
 import type { OverlayStatus } from "../ports.ts";
 import type { HostWorkloads } from "../workloads/host_workloads.ts";
 import type { FaultSources } from "./fault_sources.ts";
+import { KernelLag } from "./kernel_lag.ts";
 import { PathNews } from "./path_news.ts";
 import { outlineOf, reportOf, type ReportParts } from "./report.ts";
 import type { Reporter } from "./reporter.ts";
@@ -53,6 +54,7 @@ export class HostCondition {
   readonly #options: HostAgentOptions;
   readonly #parts: Parts;
   readonly #pathNews: PathNews;
+  readonly #lag: KernelLag;
   readonly #ready = Promise.withResolvers<void>();
   /** Whether the leader has accepted a report of this process. */
   #isHeard = false;
@@ -70,6 +72,7 @@ export class HostCondition {
   constructor(options: HostAgentOptions, parts: Parts) {
     this.#options = options;
     this.#parts = parts;
+    this.#lag = new KernelLag(options.clock);
     this.#pathNews = new PathNews(options.clock, () => options.paths?.() ?? null);
   }
 
@@ -95,6 +98,11 @@ export class HostCondition {
   streamOpened(): void {
     this.#pathNews.tellAgain();
     this.#parts.reporter.forgetWhole();
+  }
+
+  /** The leader has sent a different projection. The kernel gets it afterwards. */
+  projected(digest: string): void {
+    this.#lag.received(digest, this.#options.overlay.status.applied);
   }
 
   overlayChanged(status: OverlayStatus): void {
@@ -256,6 +264,6 @@ export class HostCondition {
   }
 
   #isApplied({ applied }: OverlayStatus): boolean {
-    return applied === this.#parts.desired.leader.received?.digest;
+    return this.#lag.isUpToDate(applied);
   }
 }
