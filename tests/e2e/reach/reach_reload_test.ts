@@ -30,19 +30,26 @@ Deno.test("translated connections outlast a reload of the host's firewall", () =
     });
     await waitFor("the repair", () => host.sh("nft list table ip agent_gateway"));
 
-    await host.sh("nft -f /run/saved.nft && nft -j list ruleset");
+    await host.sh("nft -f /run/saved.nft");
     assert.equal(await host.sh("nft list tables | grep -c agent_nat"), "1\n");
-    // The manual's command for JSON.
-    await host.sh(`set -e; nft -j list ruleset ip >/run/saved.json
-      sed 's/"agent_nat "/"agent_nat"/g' /run/saved.json | nft -c -j -f /dev/stdin`);
     await host.killAgent();
     await waitFor(
       "the end of the anchor",
       async () => !/agent_nat/.test(await host.sh("nft list tables")),
     );
 
+    // For a table with an owner, `nft` 1.0.6 prints freed memory, or breaks off its JSON. So a copy stands in for the anchor.
+    const copy = { nftables: [{ table: { family: "ip", name: "agent_nat " } }] };
+    await host.sh(`set -e; echo '${JSON.stringify(copy)}' >/run/copy.json; nft -j -f /run/copy.json
+      nft -j list ruleset ip >/run/saved.json`);
+
     // As at a boot, the JSON loads as it is. Its copy of the anchor must not keep the real one away.
     await host.sh("nft flush ruleset && nft -j -f /run/saved.json");
     await host.restartAgent();
     await waitFor("a new anchor", () => host.sh("nft list ruleset ip | grep 'flags owner'"));
+
+    // The manual's command for JSON. From a pipe, `nft` would accept text that is no JSON.
+    await assert.rejects(host.sh("nft -c -j -f /run/saved.json"), /Operation not permitted/);
+    await host.sh(`set -e; sed 's/"agent_nat "/"agent_nat"/g' /run/saved.json >/run/edited.json
+      nft -c -j -f /run/edited.json`);
   }));
