@@ -126,6 +126,25 @@ Deno.test("one more element is one request, and the dry run changes nothing", ()
     assert.equal(await nft("list ruleset"), before);
   }));
 
+Deno.test("a long map is made in parts, and a look finds two elements that have swapped their data", () =>
+  withTables(async (tables) => {
+    const elements = Array.from({ length: 1201 }, (_, port) => [port, port + 1]);
+    const ports = { name: "ports", key: ["inet_service"], data: ["inet_service"], counting: false };
+    const long = { ...TABLE, sets: [{ ...ports, elements }], chains: [] };
+    tables.readAgain();
+    assert.equal(await tables.set([long]), "changed");
+    assert.deepEqual(changeNftTable(tables.connection, long), []);
+    tables.readAgain();
+    assert.equal(await tables.set([long]), "right");
+
+    await byHand(
+      tables,
+      "delete element kept ports { 1, 2 }; add element kept ports { 1 : 3, 2 : 2 }",
+    );
+    assert.equal(await tables.set([long]), "repaired");
+    assert.deepEqual(changeNftTable(tables.connection, long), []);
+  }));
+
 Deno.test("an element stays when only its second copy goes", () =>
   withTables(async (tables) => {
     const sets = FIRST.sets.map((set) => ({ ...set, elements: set.elements.slice(0, 2) }));

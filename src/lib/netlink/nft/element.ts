@@ -6,7 +6,7 @@ import type { Dump, Request } from "../request.ts";
 import * as c from "./constants.ts";
 import { type NftCounter, readCounter } from "./counter.ts";
 import { describeTable, encodeNfgenmsg, NFGENMSG_BYTES, type NftTableId } from "./nfgenmsg.ts";
-import type { NftSetId } from "./set.ts";
+import type { NftSet, NftSetId } from "./set.ts";
 import { decodeKey, encodeKey, type NftKey, type NftType } from "./value.ts";
 
 /** An element of a set or a map, with the packets that matched it in a rule: 0 if the set does not count. */
@@ -16,7 +16,15 @@ export interface NftElement extends NftCounter {
 }
 
 /** Maximum number of elements in one request: with the longest keys they just fit an attribute. */
-const MAX_ELEMENTS = 500;
+export const MAX_ELEMENTS = 500;
+
+/** Number of elements that are hashed between two pauses. */
+const ELEMENTS_AT_ONCE = 1_000;
+
+const HASH_SEED = 0x811c9dc5;
+
+/** Declared elements never change, and most are the same object in each plan. */
+const hashes = new WeakMap<NftKey, number>();
 
 /** Adds elements to a set. An element that the set already has stays as it is, with its counter. */
 export function addNftElements(
@@ -167,4 +175,71 @@ function readValues(types: readonly NftType[], reader: AttributeReader): NftKey 
     if (reader.type === c.NFTA_DATA_VALUE) return decodeKey(types, reader.bytes());
   }
   return [];
+}
+
+/**
+ * Whether these answers to `dumpNftElements` have just the elements of the set. Also false if the set declares one twice.
+ *
+ * This takes a fraction of the time that decoding takes. Each side adds up a hash of each element, so their order does not count.
+ * A difference goes unnoticed with a probability of 2⁻³², as with a `TableDigest`.
+ *
+ * @throws {DecodeError}
+ * @throws {RangeError} and {TypeError}, as `encodeKey`
+ */
+export async function hasNftElements(
+  messages: readonly Message[],
+  set: NftSet,
+  pause: () => Promise<void>,
+): Promise<boolean> {
+  let difference = 0;
+  for (const message of messages) {
+    difference += sumOfMessage(message);
+    await pause();
+  }
+  for (let start = 0; start < set.elements.length; start += ELEMENTS_AT_ONCE) {
+    for (const key of set.elements.slice(start, start + ELEMENTS_AT_ONCE)) {
+      difference -= hashes.get(key) ?? hashOfKey(set, key);
+    }
+    await pause();
+  }
+  return difference === 0;
+}
+
+function hashOfKey({ key, data }: NftSet, values: NftKey): number {
+  const ofKey = mix(HASH_SEED, encodeKey(key, data ? values.slice(0, key.length) : values));
+  const hash = data ? mix(ofKey, encodeKey(data, values.slice(key.length))) : ofKey;
+  hashes.set(values, hash);
+  return hash;
+}
+
+function sumOfMessage({ payload }: Message): number {
+  let sum = 0;
+  const reader = new AttributeReader(payload, NFGENMSG_BYTES);
+  while (reader.next()) {
+    if (reader.type !== c.NFTA_SET_ELEM_LIST_ELEMENTS) continue;
+    // An element without a key, such as `*`, counts with the seed.
+    for (const list = reader.nest(); list.next();) sum += hashOfElement(list.nest());
+  }
+  return sum;
+}
+
+function hashOfElement(element: AttributeReader): number {
+  let hash = HASH_SEED;
+  while (element.next()) {
+    if (element.type !== c.NFTA_SET_ELEM_KEY && element.type !== c.NFTA_SET_ELEM_DATA) continue;
+    const value = element.nest();
+    if (value.next()) hash = mix(hash, value.bytes());
+  }
+  return hash;
+}
+
+/** Each byte is mixed into all bits. Otherwise two elements could swap a value, and the sum would stay. */
+function mix(seed: number, bytes: Uint8Array): number {
+  let hash = seed;
+  for (let at = 0; at < bytes.length; at++) {
+    hash = Math.imul(hash ^ (bytes[at] ?? 0), 0x85ebca6b);
+    hash ^= hash >>> 15;
+  }
+  hash = Math.imul(hash, 0xc2b2ae35);
+  return (hash ^ hash >>> 16) >>> 0;
 }

@@ -13,7 +13,13 @@ import { equalBytes, IpAddress, isSameJson } from "../../../base/mod.ts";
 import type { Connection } from "../connection.ts";
 import type { Request } from "../request.ts";
 import * as c from "./constants.ts";
-import { addNftElements, changeNftElements, dumpNftElements } from "./element.ts";
+import {
+  addNftElements,
+  changeNftElements,
+  dumpNftElements,
+  hasNftElements,
+  MAX_ELEMENTS,
+} from "./element.ts";
 import {
   isMadeBy,
   type NftContent,
@@ -30,7 +36,7 @@ import {
   type NftTable,
   replaceNftTable,
 } from "./table.ts";
-import type { NftKey } from "./value.ts";
+import type { NftKey, NftValue } from "./value.ts";
 
 /** How a table compares with the wanted one, apart from elements. */
 interface Frame {
@@ -60,12 +66,48 @@ export async function changeNftTableInParts(
   pause: () => Promise<void>,
 ): Promise<readonly Request[]> {
   const frame = compareFrame(await readNftTableInParts(connection, table, pause), table);
+  if (!frame.hasChains) return await planWholeInParts(table, frame, pause);
   const elements = new Map<string, readonly NftKey[]>();
   for (const set of setsToRead(frame)) {
-    const parts = await connection.dumpInParts(dumpNftElements(table, set), pause);
-    elements.set(set.name, parts.flat().map(({ key }) => key));
+    elements.set(set.name, await readKeysInParts(connection, table, set, pause));
   }
   return planChange(table, frame, elements);
+}
+
+/** If the kernel has the wanted elements, these are the result, and none is decoded. */
+async function readKeysInParts(
+  connection: Connection,
+  table: NftTable,
+  set: NftSet,
+  pause: () => Promise<void>,
+): Promise<readonly NftKey[]> {
+  const dump = dumpNftElements(table, set);
+  const messages = await connection.dumpInParts({ ...dump, decode: (message) => message }, pause);
+  if (!set.isInterval && await hasNftElements(messages, set, pause)) return set.elements;
+  const keys: NftKey[] = [];
+  for (const message of messages) {
+    for (const { key } of dump.decode(message) ?? []) keys.push(key);
+    await pause();
+  }
+  return keys;
+}
+
+/** Makes the table anew. The elements of long sets come last in the transaction, and are encoded between pauses. */
+async function planWholeInParts(
+  table: NftTable,
+  frame: Frame,
+  pause: () => Promise<void>,
+): Promise<readonly Request[]> {
+  const long = table.sets.filter((set) => !set.isInterval && set.elements.length > MAX_ELEMENTS);
+  const sets = table.sets.map((set) => long.includes(set) ? { ...set, elements: [] } : set);
+  const requests = [...planChange({ ...table, sets }, frame, new Map())];
+  for (const set of long) {
+    for (let start = 0; start < set.elements.length; start += MAX_ELEMENTS) {
+      await pause();
+      requests.push(...addNftElements(table, set, set.elements.slice(start, start + MAX_ELEMENTS)));
+    }
+  }
+  return requests;
 }
 
 /** The plan for a kernel that is known to have `before`; null: no such table. Pure. */
@@ -152,13 +194,19 @@ function planChange(
 /** Elements that are the same object need no comparison as text, unless a changed element may be a second copy of them. */
 function changeKeys(table: NftTable, set: NftSet, had: readonly NftKey[]): readonly Request[] {
   if (isSameJson(had, set.elements)) return [];
-  const startOf = ([first]: NftKey) => first instanceof IpAddress ? first.value : first;
-  const changed = new Set(
-    [...new Set(had).symmetricDifference(new Set(set.elements))].map(startOf),
-  );
-  const mayDiffer = (key: NftKey): boolean => changed.has(startOf(key));
+  const gone = new Set(had);
+  const changed = [...set.elements.filter((key) => !gone.delete(key)), ...gone];
+  // One value is not enough: all elements of a network may begin or end with its VNI.
+  const firsts = new Set(changed.map((key) => primitiveOf(key[0])));
+  const lasts = new Set(changed.map((key) => primitiveOf(key.at(-1))));
+  const mayDiffer = (key: NftKey): boolean =>
+    lasts.has(primitiveOf(key.at(-1))) && firsts.has(primitiveOf(key[0]));
   const installed = had.filter(mayDiffer).map((key) => ({ key }));
   return changeNftElements(table, set, set.elements.filter(mayDiffer), installed);
+}
+
+function primitiveOf(value: NftValue | undefined): bigint | number | string | undefined {
+  return value instanceof IpAddress ? value.value : value;
 }
 
 /** `nft` adds a bound at 0.0.0.0 or :: when it loads a saved set. */
