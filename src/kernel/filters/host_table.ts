@@ -77,7 +77,9 @@ export class HostTable implements KernelPart {
   async apply(round: Round): Promise<void> {
     if (this.#isRightFor(round)) return;
     const table = this.#tableOf(round.desired);
-    if (table !== null) await this.#set(table, round);
+    if (table === null) return;
+    await this.#options.slicer.pause();
+    await this.#set(table, round);
   }
 
   /** Deletes the table when nothing needs it. */

@@ -7,10 +7,16 @@ import {
   type NftStatement,
   packetField,
 } from "../../lib/netlink/mod.ts";
-import { ipv6AddressOf, linkLocalOf, type Reach } from "../../protocol/mod.ts";
+import type { Reach } from "../../protocol/mod.ts";
 import { Memo } from "../access/mod.ts";
 import { TUNNEL_VNI } from "../gateway/mod.ts";
-import type { DesiredGrants, GrantedAddress } from "../round/mod.ts";
+import {
+  type GrantingNetwork,
+  NetworkElements,
+  NONE,
+  type OuterOf,
+  type PlannedElements,
+} from "./sender_elements.ts";
 import {
   memberFields,
   MEMBERS,
@@ -29,13 +35,6 @@ const MAX_COUNTED = 4096;
 const VNI = packetField.vxlanVni;
 const LINK_LOCAL = IpAddress.parse("fe80::");
 
-/** A network whose frames are checked. */
-export interface GrantingNetwork {
-  readonly vni: number;
-  readonly grants: DesiredGrants;
-  readonly answersEchoes?: true | undefined;
-}
-
 /** What only the host's own namespace has. */
 export interface PlainPackets extends Pick<SenderLookups, "untracked"> {
   /** The outer addresses of the gateways that may use the plain tunnel. */
@@ -47,10 +46,6 @@ export interface SenderRules {
   readonly sets: readonly NftSet[];
   readonly chains: readonly NftChain[];
 }
-
-/** The sets that have elements for each address. */
-const ADDRESS_SETS = ["senders4", "senders6", "macs", "owned4", "owned6", "owned_macs"] as const;
-type AddressElements = Readonly<Record<typeof ADDRESS_SETS[number], readonly NftKey[]>>;
 
 /** Counts the refused frames of each member on each network. The kernel adds the elements. */
 export function refusedSet(family: IpFamily): NftSet {
@@ -69,8 +64,8 @@ export function setOfFields(
 /** Plans the check for the hosts of one side. An element that stays is the same object in the next plan. */
 export class SenderPlanner {
   readonly #side: Reach["side"];
-  readonly #elements = new Memo<AddressElements>();
-  readonly #members = new Memo<NftKey>();
+  readonly #networks = new Memo<NetworkElements>();
+  readonly #outers = new Memo<IpAddress>();
 
   constructor(side: Reach["side"]) {
     this.#side = side;
@@ -83,38 +78,18 @@ export class SenderPlanner {
     { tunnelPeers, untracked }: PlainPackets = { tunnelPeers: [], untracked: [] },
   ): SenderRules {
     const outerOf = this.#outerAddresses(family);
-    const ofAddress: Record<keyof AddressElements, NftKey[]> = {
-      senders4: [],
-      senders6: [],
-      macs: [],
-      owned4: [],
-      owned6: [],
-      owned_macs: [],
-    };
-    const members = tunnelPeers.flatMap((address): NftKey[] => {
+    const tunnel = tunnelPeers.flatMap((address): NftKey[] => {
       const outer = outerOf({ side: "near", address });
       return outer === null ? [] : [[outer, TUNNEL_VNI]];
     });
-    this.#elements.begin();
-    this.#members.begin();
-    for (const network of networks) {
-      const { vni, grants: { subnet, subnet6, addresses }, answersEchoes } = network;
-      const ofNetwork = `${vni} ${subnet} ${subnet6} ${answersEchoes}`;
-      const hosts = new Map<string, IpAddress>();
-      for (const one of addresses) {
-        const outer = outerOf(one.sender);
-        const from = outer && one.sender?.address;
-        if (outer && from) hosts.set(from, outer);
-        const elements = this.#elements.of(
-          `${one.ip} ${one.mac} ${from} ${one.isStopped} ${ofNetwork}`,
-          () => elementsOf(network, one, outer),
-        );
-        for (const name of ADDRESS_SETS) ofAddress[name].push(...elements[name]);
-      }
-      for (const [address, outer] of hosts) {
-        members.push(this.#members.of(`${address} ${vni}`, () => [outer, vni]));
-      }
-    }
+    this.#networks.begin();
+    const planned = networks.map((network) => {
+      const { vni, grants: { subnet, subnet6 }, answersEchoes } = network;
+      const key = `${family} ${vni} ${subnet} ${subnet6} ${answersEchoes}`;
+      return this.#networks.of(key, () => new NetworkElements()).plan(network, outerOf);
+    });
+    const all = (name: keyof PlannedElements): readonly NftKey[] =>
+      NONE.concat(...planned.map((one) => one[name]));
     const member = memberFields(family);
     const routes = prefixSets(
       "routes",
@@ -133,13 +108,13 @@ export class SenderPlanner {
     );
     return {
       sets: [
-        setOfFields(MEMBERS, member, members),
-        setOfFields("senders4", [...member, SOURCE4], ofAddress.senders4),
-        setOfFields("senders6", [...member, SOURCE6], ofAddress.senders6),
-        setOfFields("macs", [...member, SOURCE_MAC], ofAddress.macs),
-        setOfFields("owned4", [VNI, SOURCE4], ofAddress.owned4),
-        setOfFields("owned6", [VNI, SOURCE6], ofAddress.owned6),
-        setOfFields("owned_macs", [VNI, SOURCE_MAC], ofAddress.owned_macs),
+        setOfFields(MEMBERS, member, tunnel.concat(all("members"))),
+        setOfFields("senders4", [...member, SOURCE4], all("senders4")),
+        setOfFields("senders6", [...member, SOURCE6], all("senders6")),
+        setOfFields("macs", [...member, SOURCE_MAC], all("macs")),
+        setOfFields("owned4", [VNI, SOURCE4], all("owned4")),
+        setOfFields("owned6", [VNI, SOURCE6], all("owned6")),
+        setOfFields("owned_macs", [VNI, SOURCE_MAC], all("owned_macs")),
         setOfFields(
           "with_echoes",
           [VNI],
@@ -158,37 +133,14 @@ export class SenderPlanner {
   }
 
   /** Parses each address once. Null: it is on the other side, or its family would make the whole table fail. */
-  #outerAddresses(family: IpFamily): (host: Reach | null) => IpAddress | null {
-    const parsed = new Map<string, IpAddress>();
+  #outerAddresses(family: IpFamily): OuterOf {
+    this.#outers.begin();
     return (host) => {
       if (host?.side !== this.#side) return null;
-      const outer = parsed.get(host.address) ?? IpAddress.parse(host.address);
-      parsed.set(host.address, outer);
+      const outer = this.#outers.of(host.address, () => IpAddress.parse(host.address));
       return outer.family === family ? outer : null;
     };
   }
-}
-
-function elementsOf(
-  { vni, grants, answersEchoes }: GrantingNetwork,
-  { ip, mac, isStopped }: GrantedAddress,
-  outer: IpAddress | null,
-): AddressElements {
-  const ip4 = Number(IpAddress.parse(ip).value);
-  const ip6 = ipv6AddressOf(grants, ip);
-  const all6 = (ip6 === undefined ? [] : [ip6, linkLocalOf(mac)]).map((one) =>
-    IpAddress.parse(one)
-  );
-  // A stopped endpoint has no forwarding entry. With multicast, the reply to its request would go to all hosts.
-  const isEchoed = answersEchoes && !isStopped;
-  return {
-    senders4: outer === null ? [] : [[outer, vni, ip4]],
-    senders6: outer === null ? [] : all6.map((one) => [outer, vni, one]),
-    macs: outer === null || !isEchoed ? [] : [[outer, vni, mac]],
-    owned4: [[vni, ip4]],
-    owned6: all6.map((one) => [vni, one]),
-    owned_macs: isEchoed ? [[vni, mac]] : [],
-  };
 }
 
 /** The IPv4 prefixes of one length. */

@@ -26,7 +26,8 @@ import { FAR_NAMESPACE } from "../far/mod.ts";
 import { type DesiredTunnel, TUNNEL_VNI } from "../gateway/mod.ts";
 import type { Desired, DesiredNetwork } from "../round/mod.ts";
 import type { HostFilter } from "./host_filter.ts";
-import { type GrantingNetwork, refusedSet, SenderPlanner, setOfFields } from "./sender_sets.ts";
+import type { GrantingNetwork } from "./sender_elements.ts";
+import { refusedSet, SenderPlanner, setOfFields } from "./sender_sets.ts";
 import { memberFields, MEMBERS, SENDERS_CHAIN, shortcutRule } from "./senders.ts";
 import { type Tracking, untrackingChains, type VxlanPackets } from "./untracked.ts";
 
