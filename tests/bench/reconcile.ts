@@ -364,9 +364,10 @@ function report(rounds: readonly Figures[]): Figures {
   const names = Object.keys(rounds[0] ?? {});
   const of = (name: string) => rounds.map((figures) => figures[name] ?? Number.NaN);
   console.log(`\nmedian (min–max) of ${rounds.length} rounds`);
+  const width = Math.max(...names.map(({ length }) => length)) + 2;
   for (const name of names) {
     const { median, min, max } = spread(of(name));
-    console.log(`${name.padEnd(20)}${median.toFixed(1)} (${min.toFixed(1)}–${max.toFixed(1)})`);
+    console.log(`${name.padEnd(width)}${median.toFixed(1)} (${min.toFixed(1)}–${max.toFixed(1)})`);
   }
   const ratios: readonly (readonly [string, ...string[]])[] = [
     ["full_ms", "replay_ms"],
