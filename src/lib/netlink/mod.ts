@@ -96,6 +96,7 @@ export {
   deleteLinkGroup,
   dumpLinks,
   getLink,
+  GSO_MAX_SEGS,
   type LinkChanges,
   type LinkFilter,
   type LinkRef,

@@ -190,6 +190,14 @@ testRequests("links", [
     refused: { code: "EINVAL", message: /kernel: mtu less than device minimum/ },
   },
   { command: "ip link del dev port9", request: deleteLink(32) },
+  {
+    command: "ip link add bridge4 index 14 gso_max_segs 1 type bridge",
+    request: createLink({ name: "bridge4", index: 14, gsoMaxSegments: 1, kind: { kind: "bridge" } }),
+  },
+  {
+    command: "ip link set dev bridge4 gso_max_segs 65535",
+    request: setLink(14, { gsoMaxSegments: 65_535 }),
+  },
   { command: "ip link del group 7", request: deleteLinkGroup(7) },
   {
     command: "ip link del group 77",
@@ -237,6 +245,7 @@ Deno.test("golden: ip -d link show type vxlan", () => {
     mtuBytes: 1416,
     master: null,
     group: 7,
+    gsoMaxSegments: 65_535,
     alias: null,
     linkIndex: null,
     linkNamespaceId: null,

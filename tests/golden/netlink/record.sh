@@ -87,6 +87,9 @@ record links $NEWLINK ip link set dev vxlan0 mtu 20
 record links $DELLINK ip link del dev port9
 record links $DELLINK ip link del group 7
 record links $DELLINK ip link del group 77
+record links $NEWLINK ip link add bridge4 index 14 gso_max_segs 1 type bridge
+record links $NEWLINK ip link set dev bridge4 gso_max_segs 65535
+quiet ip link del bridge4
 
 # --- addresses
 quiet ip link add eth1 index 40 address 02:00:00:00:00:40 type veth peer name eth2 index 41 address 02:00:00:00:00:41

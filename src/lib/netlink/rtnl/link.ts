@@ -13,6 +13,9 @@ import type { VxlanChanges } from "./vxlan.ts";
 /** A link by its ifindex, or by its name. */
 export type LinkRef = number | string;
 
+/** The default and the highest value of `gsoMaxSegments`. */
+export const GSO_MAX_SEGS = 65_535;
+
 /** A link to make. Omitted options have the kernel's default. */
 export interface NewLink {
   /** 1 … 15 bytes. */
@@ -29,6 +32,8 @@ export interface NewLink {
   readonly master?: number;
   /** Group number, with which many links can be deleted at once. */
   readonly group?: number;
+  /** The kernel cuts a GSO burst with more segments into packets, before the link gets it. */
+  readonly gsoMaxSegments?: number | undefined;
   /** Make the link in the namespace that this file descriptor of this process refers to. */
   readonly namespaceFd?: number;
   /** Set it up at once. */
@@ -49,6 +54,8 @@ export interface LinkChanges {
   readonly master?: number | null;
   /** Group number, with which many links can be deleted at once. */
   readonly group?: number;
+  /** The kernel cuts a GSO burst with more segments into packets, before the link gets it. */
+  readonly gsoMaxSegments?: number;
   /** At most 255 bytes; an empty one removes it. The kernel ignores the alias when a link is made. */
   readonly alias?: string;
   /**
@@ -84,6 +91,7 @@ export function createLink(link: NewLink): Request {
   if (link.address !== undefined) writer.mac(c.IFLA_ADDRESS, link.address);
   if (link.master !== undefined) writer.u32(c.IFLA_MASTER, link.master);
   if (link.group !== undefined) writer.u32(c.IFLA_GROUP, link.group);
+  if (link.gsoMaxSegments !== undefined) writer.u32(c.IFLA_GSO_MAX_SEGS, link.gsoMaxSegments);
   writer.string(c.IFLA_IFNAME, link.name);
   writeLinkKind(writer, link.kind);
   return {
@@ -108,6 +116,7 @@ export function setLink(link: LinkRef, changes: LinkChanges): Request {
   if (changes.address !== undefined) writer.mac(c.IFLA_ADDRESS, changes.address);
   if (changes.master !== undefined) writer.u32(c.IFLA_MASTER, changes.master ?? 0);
   if (changes.group !== undefined) writer.u32(c.IFLA_GROUP, changes.group);
+  if (changes.gsoMaxSegments !== undefined) writer.u32(c.IFLA_GSO_MAX_SEGS, changes.gsoMaxSegments);
   if (changes.alias !== undefined) {
     const alias = encodeUtf8(changes.alias);
     checkRange("length of alias", alias.length, 0, 255);

@@ -31,6 +31,8 @@ export interface Link {
   readonly master: number | null;
   /** Group number, by default 0. */
   readonly group: number;
+  /** Maximum number of segments in a GSO burst that it takes; 0 when the message does not say. */
+  readonly gsoMaxSegments: number;
   /** A free text for administrators. */
   readonly alias: string | null;
   /** Ifindex of the link below it, or of a veth's peer; see {@linkcode linkNamespaceId}. */
@@ -84,6 +86,7 @@ export function decodeLink(message: Message): Link {
     mtuBytes: 0,
     master: null,
     group: 0,
+    gsoMaxSegments: 0,
     alias: null,
     linkIndex: null,
     linkNamespaceId: null,
@@ -116,6 +119,9 @@ function readLinkAttribute(link: Filling<Link>, reader: AttributeReader): void {
       break;
     case c.IFLA_GROUP:
       link.group = reader.u32();
+      break;
+    case c.IFLA_GSO_MAX_SEGS:
+      link.gsoMaxSegments = reader.u32();
       break;
     case c.IFLA_IFALIAS:
       link.alias = reader.string();

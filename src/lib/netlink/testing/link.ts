@@ -13,6 +13,7 @@ export const LINK: Link = {
   mtuBytes: 1500,
   master: null,
   group: 0,
+  gsoMaxSegments: 65_535,
   alias: null,
   linkIndex: null,
   linkNamespaceId: null,
