@@ -53,13 +53,14 @@ export const allowed: Readonly<Record<string, string>> = {
   "manager/access": "manager/state manager/cluster protocol protocol/trust lib/ca lib/sys lib/tls",
 
   "kernel":
-    "kernel/access kernel/border kernel/check kernel/far kernel/filters kernel/gateway kernel/host_interfaces kernel/host_namespace kernel/ipsec kernel/networks kernel/round kernel/rules kernel/services protocol lib/netlink lib/esp",
+    "kernel/access kernel/border kernel/bursts kernel/check kernel/far kernel/filters kernel/gateway kernel/host_interfaces kernel/host_namespace kernel/ipsec kernel/networks kernel/round kernel/rules kernel/services protocol lib/netlink lib/esp",
   "kernel/access": "protocol lib/netlink",
   "kernel/ipsec": "kernel/access protocol lib/netlink lib/esp lib/paths",
   "kernel/far": "kernel/access kernel/ipsec protocol lib/netlink lib/paths:type",
   "kernel/host_namespace": "kernel/access lib/netlink",
   "kernel/gateway": "kernel/access kernel/host_namespace kernel/far:type protocol lib/netlink",
   "kernel/round": "kernel/gateway:type kernel/ipsec:type protocol",
+  "kernel/bursts": "kernel/access kernel/gateway kernel/round lib/netlink",
   "kernel/filters":
     "kernel/access kernel/far kernel/gateway kernel/host_namespace kernel/ipsec kernel/round protocol lib/netlink",
   "kernel/networks": "kernel/access kernel/far kernel/filters kernel/round protocol lib/netlink",

@@ -5,7 +5,7 @@
  * 1. `support` finds out which guards this kernel can have. Later parts refuse what would lack one.
  * 2. `hostGuards` close the overlay's subnets, filter the host's packets, and check the senders of this site. No link may exist
  *    without them. A part that decides what a table has comes before that table.
- * 3. `transport` is IPsec, then the far side with its filter. A VXLAN device must not send before they are there.
+ * 3. `transport` is the limit on bursts, IPsec, then the far side with its filter. A VXLAN device must not send before they are there.
  * 4. `sandboxes` are the networks' namespaces with their bridges and VXLAN devices. The next phase works in them.
  * 5. `policy` is all that a workload's first packet must meet: rules, balancers, small tables, names and the border.
  *    Rules come before the balancers, whose frames they let pass.
@@ -15,6 +15,7 @@
 import { type Clock, Slicer } from "../base/mod.ts";
 import type { Host } from "./access/mod.ts";
 import { BorderPart } from "./border/mod.ts";
+import { BurstPart } from "./bursts/mod.ts";
 import { ECHO_TABLE } from "./check/mod.ts";
 import { DropPart } from "./drop_part.ts";
 import { EndpointPart } from "./endpoint_part.ts";
@@ -109,7 +110,9 @@ export class HostKernel {
     const { hostNamespace: namespace, hostConnection: connection } = sandboxes;
     const endpoints = new Endpoints(host, namespace);
     const support = new GuardSupport(host, namespace, slicer);
-    const applier = new SandboxApplier(host, sandboxes, slicer, support);
+    const bursts = new BurstPart(host, slicer);
+    const beforeSending = () => bursts.beforeSending();
+    const applier = new SandboxApplier(host, sandboxes, slicer, support, bursts);
     const ofHost = { host, namespace, slicer, onNews: onWork };
     const ipsec = new IpsecPart(
       new HostIpsec({
@@ -117,11 +120,20 @@ export class HostKernel {
         connection,
         clock,
         keys,
+        beforeSending,
         canGuard: () => !support.lacks("cleartext"),
         portsInUse: () => new Set([...sandboxes.encryptedPorts, ...gateway.sealedPorts]),
       }),
     );
-    const far: FarPart = new FarPart({ ...ofHost, connection, clock, keys, support, near: ipsec });
+    const far: FarPart = new FarPart({
+      ...ofHost,
+      connection,
+      clock,
+      keys,
+      support,
+      beforeSending,
+      near: ipsec,
+    });
     const tracking = new TrackingPart({ ...ofHost, support });
     const subnets = new SubnetPart({ ...ofHost, connection, support, family: 4 });
     const subnets6 = new SubnetPart({ ...ofHost, connection, support, family: 6 });
@@ -141,6 +153,7 @@ export class HostKernel {
       clock,
       hostNamespace,
       far: farSide,
+      bursts,
       isSealed: (port) => ipsec.isSealed(port),
       firstProbe: gatewayProbe,
       describeHolder: ({ protocol, hostPort }) => describeHolder(host, protocol, hostPort),
@@ -169,7 +182,7 @@ export class HostKernel {
         tracking,
         tracking.table,
       ],
-      transport: [ipsec, far, farMembers, refusals],
+      transport: [bursts, ipsec, far, farMembers, refusals],
       sandboxes: [
         new NetworkPart({ sandboxes, applier, slicer, support, ipsec, endpoints, farMembers }),
       ],

@@ -35,6 +35,7 @@ import {
   writeSysctl,
 } from "../../lib/sys/mod.ts";
 import type { NamespaceIdentity, PublishedPort, WorkloadTarget } from "../../model/mod.ts";
+import { EspOffload } from "./esp_offload.ts";
 import { PortRelays } from "./port_relay.ts";
 import { processesWith } from "./processes.ts";
 import { type MachineWorkloads, nullIfAbsent } from "./workloads.ts";
@@ -43,6 +44,7 @@ import { type MachineWorkloads, nullIfAbsent } from "./workloads.ts";
 export class MachineHost implements Host {
   readonly #watcher: Watcher;
   readonly #relays = new PortRelays(systemClock);
+  readonly #espOffload = new EspOffload(Deno.osRelease());
   readonly #workloads: Pick<MachineWorkloads, "open">;
 
   /** Gets notifications through `watcher`, and namespaces of workloads from `workloads`. */
@@ -59,6 +61,11 @@ export class MachineHost implements Host {
   /** What `uname -r` prints. */
   kernelRelease(): string {
     return Deno.osRelease();
+  }
+
+  /** Whether the kernel has the offload of ESP now, or may have it. */
+  hasEspOffload(): Promise<boolean> {
+    return this.#espOffload.isPresent();
   }
 
   /** The namespace whose routes are the underlay. */

@@ -90,6 +90,8 @@ export interface Host {
   hostname(): string;
   /** What `uname -r` prints, for a message about what this kernel lacks. */
   kernelRelease(): string;
+  /** Whether the kernel has `esp4_offload` or `esp6_offload` now, loaded or built in. True when that cannot be ruled out. */
+  hasEspOffload(): Promise<boolean>;
 
   /** The namespace whose routes are the underlay. */
   openHostNamespace(): Namespace;

@@ -25,6 +25,7 @@
  */
 export { Ability, findTableLack, isLack } from "./ability.ts";
 export { UNTRIED } from "../../protocol/mod.ts";
+export type { BurstLimit } from "./bursts.ts";
 export { encryptedVxlan } from "./encrypted_vxlan.ts";
 export type {
   FrameChannel,

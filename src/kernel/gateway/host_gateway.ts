@@ -2,6 +2,7 @@ import { type Cancel, type Clock, isSameJson, type Slicer } from "../../base/mod
 import { type Connection, findLinkAt } from "../../lib/netlink/mod.ts";
 import {
   Ability,
+  type BurstLimit,
   type Host,
   type HostPort,
   isGatewayLink,
@@ -51,6 +52,8 @@ export interface HostGatewayOptions {
   readonly far: FarSide;
   /** Whether this UDP port of the host is blocked and guarded, so that nothing passes it but in ESP. */
   readonly isSealed: (port: number) => boolean;
+  /** What a new tunnel in ESP must have. */
+  readonly bursts: BurstLimit;
   /** Its time. */
   readonly clock: Clock;
   /** Gives the thread back in between. */
@@ -122,6 +125,7 @@ export class HostGateway {
       host,
       slicer,
       far,
+      bursts: options.bursts,
       hostNamespace,
       namespaces,
       open: namespaces.open,

@@ -9,9 +9,9 @@ import {
   NetlinkError,
   type NewLink,
 } from "../../lib/netlink/mod.ts";
-import { HOST, type Step, type StepContext, sysctl } from "../access/mod.ts";
+import { type BurstLimit, HOST, type Step, type StepContext, sysctl } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
-import type { DesiredGateway, GatewayWorkload } from "./desired.ts";
+import type { DesiredGateway, GatewayWorkload, TunnelWay } from "./desired.ts";
 import type { Family } from "./families/family.ts";
 import { type EndedFlows, findStale, isEnded } from "./flows.ts";
 import { GATEWAY } from "./names.ts";
@@ -24,6 +24,7 @@ export interface GatewayContext extends StepContext {
   readonly family: Family;
   readonly namespaces: GatewayNamespaces;
   readonly far: FarSide;
+  readonly bursts: BurstLimit;
 }
 
 /** One change that is due. */
@@ -56,13 +57,15 @@ export const REMOVE_GATEWAY: GatewayStep = {
 };
 
 /** Makes a VXLAN device in the gateway. The request goes to the namespace that is to have its socket. */
-export function makeTunnel(link: NewLink, from: "host" | "far"): GatewayStep {
-  const run = ({ open, far }: GatewayContext): Promise<void> => {
+export function makeTunnel(link: NewLink, way: TunnelWay): GatewayStep {
+  const from = way === "far" ? "far" : "host";
+  const run = ({ open, far, bursts }: GatewayContext): Promise<void> => {
     const { connection } = from === "host"
       ? open(HOST)
       : present(far.open, "The cross-site namespace");
     const namespaceFd = open(GATEWAY).namespace.fd;
-    return connection.requestOffThread(createLink({ ...link, namespaceFd }));
+    const gsoMaxSegments = way === "plain" ? undefined : bursts.gsoMaxSegments;
+    return connection.requestOffThread(createLink({ ...link, gsoMaxSegments, namespaceFd }));
   };
   return { where: GATEWAY, lines: [`create vxlan link ${link.name} from ${from}`], run };
 }

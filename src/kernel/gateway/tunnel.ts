@@ -154,7 +154,7 @@ function planDevice(desired: DesiredTunnel, observed: Observed): readonly Gatewa
   const stays = link !== undefined && isRight(link, desired, rangeEnd) &&
     link.linkNamespaceId === observed.underlays.get(way)?.namespaceId;
   const kept = stays ? gateway : NOTHING;
-  const make = makeTunnel(newLink(desired, rangeEnd), way === "far" ? "far" : "host");
+  const make = makeTunnel(newLink(desired, rangeEnd), way);
   return [
     // Both encrypted devices have the port of the transit keys.
     ...planSettings(

@@ -10,7 +10,7 @@ import { IpsecWatch } from "./guard/watch.ts";
 import type { KernelIpsec, KernelIpsecOptions } from "./kernel_ipsec.ts";
 import type { KeyRing } from "./key_ring.ts";
 import { SaKeys } from "./keys.ts";
-import { formatIpsecOperation, type HostSetting } from "./operation.ts";
+import { formatIpsecOperation, type HostSetting, type IpsecOperation } from "./operation.ts";
 import { IpsecPicture } from "./picture.ts";
 import { planBlocks } from "./plan_slot.ts";
 import {
@@ -45,6 +45,8 @@ export interface HostIpsecOptions extends KernelIpsecOptions {
   readonly keys: KeyRing;
   /** Ports of the VXLAN devices that exist now. */
   readonly portsInUse: () => ReadonlySet<number>;
+  /** Called after SAs were made, and before policies send through them. Says why they must not; null: they may. */
+  readonly beforeSending: () => Promise<string | null>;
 }
 
 /** The IPsec side of setting up a network. Each function returns why something was not done. */
@@ -330,11 +332,15 @@ export class HostIpsec {
     note: Note,
     why: "desired" | "repair",
   ): Promise<readonly string[]> {
-    const { slicer } = this.#options;
+    const { slicer, beforeSending } = this.#options;
     const failures: string[] = [];
     for (;;) {
-      const { value: group } = groups.next();
-      if (group === undefined || group === "devices" || this.#kernel === null) return failures;
+      const { value: planned } = groups.next();
+      if (planned === undefined || planned === "devices") return failures;
+      const refusal = planned.some(beginsToSend) ? await beforeSending() : null;
+      if (this.#kernel === null) return failures;
+      if (refusal !== null) failures.push(refusal);
+      const group = refusal === null ? planned : planned.filter((one) => !beginsToSend(one));
       note(group.length, why === "repair" ? group.map(formatIpsecOperation) : []);
       const context = { ...this.#kernel, slicer, settings: this.#settings, keys: this.#keys };
       failures.push(...await applyGroup({ ...context, slots: this.#slots.bySlot }, group));
@@ -378,4 +384,9 @@ export class HostIpsec {
     return (this.#kernel !== null && isGuarded(this.#kernel.guard.state, port)) ||
       (network?.mayBeUnguarded === true && !this.#options.canGuard());
   }
+}
+
+/** An outbound policy names one SA, which has sent nothing before. */
+function beginsToSend(operation: IpsecOperation): boolean {
+  return operation.kind === "set-policy" && operation.policy.direction === "out";
 }

@@ -5,11 +5,13 @@
  * 2³² − 1 the nonce of packet 2³³ − 1 (`esp_xmit`). So no key may reach the second of the two.
  *
  * The kernel has no limit for sequence numbers, only for packets and bytes (`xfrm_state_check_expire`). With those modules a
- * GSO burst counts as one packet, and takes a number for each segment. So three things end an SA:
+ * GSO burst would count as one packet, and take a number for each segment. `../bursts/burst_part.ts` keeps bursts away from such
+ * SAs. So each packet takes one number, and the limit of packets ends an SA at 3 × 2³⁰, before the low half wraps.
  *
- * 1. The limit of packets: single packets take at most 3 × 2³⁰ numbers.
- * 2. The limit of bytes: segments of 512 bytes or more take at most 2³² further numbers.
- * 3. The agent, at the same sequence number as the limit of packets. Only this stops bursts of smaller segments.
+ * Two more things end an SA that has got bursts anyway, under an earlier release or after a change by hand:
+ *
+ * 1. The limit of bytes: segments of 512 bytes or more take at most 2³² further numbers.
+ * 2. The agent, at the same sequence number as the limit of packets.
  *
  * Without ESN the kernel would stop at 2³² by itself. But ESN is part of each packet's ICV, so both ends would have to change together.
  */
@@ -35,9 +37,9 @@ export const OUTBOUND_LIMITS: OutboundLimits = {
 
 /** How far an SA is from its limits. */
 export interface Wear {
-  /** It has carried so much that a new key is needed. */
+  /** It has reached a soft limit, and needs a new key. */
   readonly nearEnd: boolean;
-  /** It must send no more, although the kernel has counted less. */
+  /** Its sequence number has reached the hard limit of packets, but the kernel's count has not. It must be deleted. */
   readonly pastEnd: boolean;
   /** The limits to give it if it sends; null: it has hard limits. */
   readonly missingLimits: OutboundLimits | null;

@@ -34,7 +34,7 @@ export interface SaPlan {
   /** The SA that is in its place and has to be deleted first. */
   readonly deletes: SaPlace | null;
   readonly make: "add" | "fill" | null;
-  /** It has carried so much that a new key is needed. */
+  /** It has reached a soft limit, and needs a new key. */
   readonly nearEnd: boolean;
   /** The limits to give it, because it sends and has none. */
   readonly limits: OutboundLimits | null;

@@ -16,7 +16,7 @@
  * 2. *Its VXLAN device goes up.*
  * 3. Policies that lead to a wrong SA go, then that SA.
  * 4. New SAs are made. An outbound SA without hard limits gets them.
- * 5. Policies let packets pass through these SAs.
+ * 5. Policies let packets pass through these SAs. Outbound ones wait for `HostIpsecOptions.beforeSending`.
  */
 import type { IpFamily } from "../../base/mod.ts";
 import {

@@ -13,7 +13,7 @@ import {
   setLink,
   throwIfRefused,
 } from "../../lib/netlink/mod.ts";
-import { type Host, type Namespace, quietSettings } from "../access/mod.ts";
+import { type BurstLimit, type Host, type Namespace, quietSettings } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
 import { type GuardSupport, supportedSender } from "../filters/mod.ts";
 import { endpointAlias, FAR_VXLAN, maybePortName, VXLAN } from "../round/mod.ts";
@@ -41,6 +41,7 @@ export interface ApplyContext {
   readonly far: FarSide;
   readonly slicer: Slicer;
   readonly support: Pick<GuardSupport, "lacks">;
+  readonly bursts: BurstLimit;
   /** Alias of the network's own links. */
   readonly alias: string;
   /** UDP port of its VXLAN device; an error names the program that holds it. */
@@ -242,11 +243,11 @@ function interfaceRequests(
 }
 
 async function makeVxlan(
-  { hostConnection, far, slicer }: ApplyContext,
+  { hostConnection, far, slicer, bursts }: ApplyContext,
   live: LiveSandbox,
   operation: Extract<Operation, { kind: "make-vxlan" }>,
 ): Promise<void> {
-  const request = vxlanRequest(operation, live.namespace.fd);
+  const request = vxlanRequest(operation, live.namespace.fd, bursts);
   for (let attempt = 1;; attempt++) {
     const underlay = operation.device.name === FAR_VXLAN ? far.open?.connection : hostConnection;
     if (underlay === undefined) throw new Error("the namespace for other sites is gone");

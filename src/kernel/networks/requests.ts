@@ -13,7 +13,7 @@ import {
   setBridgePort,
   setLink,
 } from "../../lib/netlink/mod.ts";
-import { ANY_SOURCE_PORT, encryptedVxlan, LINK_GROUP } from "../access/mod.ts";
+import { ANY_SOURCE_PORT, type BurstLimit, encryptedVxlan, LINK_GROUP } from "../access/mod.ts";
 import { endpointAlias } from "../round/mod.ts";
 import type { AttachOperation, DeviceChanges, Operation, PortOptions } from "./operation.ts";
 
@@ -89,12 +89,14 @@ function bridgeRequests(
 export function vxlanRequest(
   { device, vni, port, local, mtuBytes, encryptedFrom }: Extract<Operation, { kind: "make-vxlan" }>,
   sandboxFd: number,
+  bursts: BurstLimit,
 ): Request {
   return createLink({
     name: device.name,
     index: device.index,
     mtuBytes,
     group: LINK_GROUP,
+    gsoMaxSegments: encryptedFrom === null ? undefined : bursts.gsoMaxSegments,
     namespaceFd: sandboxFd,
     kind: {
       kind: "vxlan",

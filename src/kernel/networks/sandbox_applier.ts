@@ -1,6 +1,6 @@
 import type { Id, Slicer } from "../../base/mod.ts";
 import { setLink } from "../../lib/netlink/mod.ts";
-import type { Host } from "../access/mod.ts";
+import type { BurstLimit, Host } from "../access/mod.ts";
 import type { GuardSupport } from "../filters/mod.ts";
 import { type DesiredNetwork, FAR_VXLAN, networkAlias, VXLAN } from "../round/mod.ts";
 import { type ApplyContext, applyOperations } from "./apply.ts";
@@ -32,13 +32,16 @@ export class SandboxApplier {
   readonly #sandboxes: Sandboxes;
   readonly #slicer: Slicer;
   readonly #support: Pick<GuardSupport, "lacks">;
+  readonly #bursts: BurstLimit;
 
   constructor(
     host: Host,
     sandboxes: Sandboxes,
     slicer: Slicer,
     support: Pick<GuardSupport, "lacks">,
+    bursts: BurstLimit,
   ) {
+    this.#bursts = bursts;
     this.#support = support;
     this.#host = host;
     this.#sandboxes = sandboxes;
@@ -140,6 +143,7 @@ export class SandboxApplier {
       far,
       slicer: this.#slicer,
       support: this.#support,
+      bursts: this.#bursts,
     };
   }
 
