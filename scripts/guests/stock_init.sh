@@ -1,6 +1,6 @@
 #!/bin/bash
 # The first process of a guest with one of Debian's kernels. It runs /opt/tests.js, and writes the report to the last disk.
-export PATH=/usr/sbin:/usr/bin HOME=/root NO_COLOR=1 DENO_NO_UPDATE_CHECK=1 AGENT_LAB=guest AGENT=/opt/agent
+export PATH=/usr/sbin:/usr/bin HOME=/root NO_COLOR=1 DENO_NO_UPDATE_CHECK=1 AGENT_LAB=guest AGENT=/opt/agent AGENT_STOCK_KERNEL=1
 mount -t proc proc /proc
 mount -t sysfs sys /sys
 mount -t devtmpfs dev /dev

@@ -1,0 +1,156 @@
+/**
+ * The data plane with the module `esp4_offload`, which any program may load. All hosts of the guest have one kernel, and
+ * so the same modules. These checks come last, because the module stays as long as an SA has it.
+ *
+ * @module
+ */
+import assert from "node:assert/strict";
+import type { ClusterHost, Workload } from "../lab/cluster/cluster.ts";
+import { pause, waitFor } from "../lab/cluster/wait.ts";
+import { isWell } from "../lab/sites/doctor.ts";
+import { FAR } from "../lab/sites/world.ts";
+import { readProcNet, TcpPair } from "../lab/traffic/sockets.ts";
+import { opens } from "./flows.ts";
+import type { Scene } from "./scene.ts";
+
+const MODULE = "esp4_offload";
+
+/** Only a guest with one of Debian's kernels may load it. */
+export const MAY_LOAD_MODULES: boolean = Deno.env.get("AGENT_STOCK_KERNEL") === "1";
+
+const CHUNK = new Uint8Array(64 << 10);
+/** What each connection carries under each key. */
+const BULK_BYTES = 1 << 20;
+/** Maximum number of repeated segments, of about 1,500. TCP repeats a few without a loss, when an acknowledgement is late. */
+const FEW_REPEATS = 15;
+
+/** The devices of the manager whose packets pass in ESP. */
+const SEALED = [
+  "agent-plain vxlan1",
+  "agent-shop vxlan0",
+  "agent-shop vxlan1",
+  "agent-vault vxlan0",
+  "agent-vault vxlan1",
+  "agent_gateway agent_sealed",
+  "agent_gateway agent_sites",
+];
+
+async function modprobe(...args: readonly string[]): Promise<boolean> {
+  return (await new Deno.Command("modprobe", { args: [...args, MODULE] }).output()).success;
+}
+
+/** Unloads the module, once the kernel has freed the last SA that has it. */
+export async function unloadOffload(): Promise<void> {
+  if (MAY_LOAD_MODULES) await waitFor(`${MODULE} to be unused`, () => modprobe("--remove"));
+}
+
+/** The VXLAN devices in a host's namespaces that take no bursts. */
+async function limitedDevices(host: ClusterHost): Promise<readonly string[]> {
+  const text = await host.sh(
+    `for name in $(ls /run/netns | grep ^agent); do
+      ip -n $name -d -o link show type vxlan | sed "s/^/$name /"
+    done`,
+  );
+  return [...text.matchAll(/^(\S+) \d+: (\w+).* gso_max_segs 1\b/gm)]
+    .map(([, namespace, device]) => `${namespace} ${device}`).sort();
+}
+
+/** The SAs that a host has sent with, on both sides. */
+async function sendingSas(
+  host: ClusterHost,
+): Promise<readonly { readonly spi: string; readonly packets: number; readonly number: number }[]> {
+  const text = await host.sh(`ip -s xfrm state; ip -n ${FAR} -s xfrm state`);
+  return text.split(/^(?=src )/m).map((block) => ({
+    spi: / spi (0x[0-9a-f]+)/.exec(block)?.[1] ?? "",
+    packets: Number(/lifetime current:\s+\d+\(bytes\), (\d+)\(packets\)/.exec(block)?.[1]),
+    number: Number(/ oseq (0x[0-9a-f]+)/.exec(block)?.[1]),
+  })).filter(({ number }) => number > 0);
+}
+
+function repeatedSegments({ netns }: Workload): number {
+  const [names, values] = readProcNet(netns, "snmp").split("\n")
+    .filter((line) => line.startsWith("Tcp:")).map((line) => line.split(" "));
+  return Number(values[names.indexOf("RetransSegs")] ?? assert.fail("the kernel counts them"));
+}
+
+async function carry(pair: TcpPair, bytes: number): Promise<void> {
+  let arrived = 0;
+  await waitFor(`${bytes} bytes to arrive`, async () => {
+    for (let turn = 0; turn < 100 && arrived < bytes; turn++) {
+      arrived += pair.push(CHUNK);
+      await pause(1);
+    }
+    return arrived >= bytes;
+  });
+}
+
+/** Sends bulk TCP within the site and to the other one: before, during and after a rotation. */
+async function carriesBulkAcrossKey({ vault: { first }, world }: Scene, to: readonly Workload[]) {
+  const { manager } = world;
+  using all = new DisposableStack();
+  const pairs = to.map(({ netns, ip }) => all.use(TcpPair.connect(first.netns, netns, ip, 5100)));
+  const repeatedBefore = repeatedSegments(first);
+  for (const pair of pairs) await carry(pair, BULK_BYTES);
+  const before = await sendingSas(manager);
+  await manager.socket.post("/v1/networks/vault/rotate", undefined);
+  await waitFor("the old SAs of both peers to go", async () => {
+    for (const pair of pairs) pair.push(CHUNK);
+    const now = (await sendingSas(manager)).map(({ spi }) => spi);
+    return before.filter(({ spi }) => !now.includes(spi)).length >= to.length;
+  });
+  for (const pair of pairs) await carry(pair, BULK_BYTES);
+
+  const repeated = repeatedSegments(first) - repeatedBefore;
+  const sas = await sendingSas(manager);
+  const fresh = sas.filter(({ spi }) => !before.some((old) => old.spi === spi));
+  const said = `${repeated} segments were repeated; the new SAs: ${JSON.stringify(fresh)}`;
+  console.log(said);
+  assert.equal(fresh.filter(({ number }) => number > BULK_BYTES / 3000).length, to.length, said);
+  assert.deepEqual(sas.filter(({ packets, number }) => packets !== number), [], said);
+  assert(repeated <= FEW_REPEATS, said);
+}
+
+/** The checks, in their order. */
+export function offloadChecks(scene: Scene): Readonly<Record<string, () => Promise<void>>> {
+  const { vault: { first, near }, world } = scene;
+  const { manager } = world;
+  const peers = [near];
+  /** A plan makes the agent read everything again, as it does every 30 seconds. */
+  const comesTo = async (devices: readonly string[]) => {
+    await manager.plan();
+    await waitFor(
+      `bursts to be limited on [${devices}]`,
+      async () => `${await limitedDevices(manager)}` === `${devices}`,
+    );
+  };
+  return {
+    async "bulk TCP passes a new key without the module for offload, and no device is limited"() {
+      const far = await world.host("home1").addWorkload("vault-bulk", ["vault"], { name: "bulk" });
+      peers.push(far);
+      for (const to of peers) await opens({ from: first, to, ip: to.ip, port: 5000 });
+      await carriesBulkAcrossKey(scene, peers);
+      assert.deepEqual(await limitedDevices(manager), []);
+    },
+
+    async "an SA gets no offload later, and the limit on bursts comes and goes with the module"() {
+      assert(await modprobe());
+      await comesTo(SEALED);
+      assert(await modprobe("--remove"), "no SA has the module");
+      await comesTo([]);
+    },
+
+    async "with the module, bulk TCP passes a new key, and each counted packet takes one sequence number"() {
+      assert(await modprobe());
+      await carriesBulkAcrossKey(scene, peers);
+      assert(!await modprobe("--remove"), "the new SAs have the module");
+    },
+
+    async "a new device has the limit, and the agent has nothing to change or to report"() {
+      await manager.createNetwork("young", { encrypted: true });
+      await manager.addWorkload("young-first", ["young"]);
+      assert.deepEqual(await limitedDevices(manager), [...SEALED, "agent-young vxlan0"].sort());
+      assert.deepEqual(await manager.plan(), []);
+      await waitFor("the doctor", () => isWell(manager, /have refused connections/));
+    },
+  };
+}
