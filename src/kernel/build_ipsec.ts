@@ -17,6 +17,7 @@ import {
 } from "../protocol/mod.ts";
 import type {
   DesiredEncryption,
+  DesiredEpoch,
   DesiredHost,
   DesiredPeer,
   DesiredRetained,
@@ -121,7 +122,7 @@ function guarded(
 
 function divideEncryption(
   here: Id,
-  { slot, epochs, holders, upTo }: ProjectedEncryption,
+  { slot, epochs, holders, upTo, borrowed = [] }: ProjectedEncryption,
   members: readonly InstalledEpochs[],
   reachOf: ReachOf,
 ): Sides<DesiredEncryption> {
@@ -135,15 +136,20 @@ function divideEncryption(
     const report = reports.get(one.nodeId) ?? null;
     return buildPeer(one, (report?.upTo ?? 0) < (own?.revision ?? 0) ? null : report, own);
   });
-  const common = {
-    slot,
-    epochs: epochs.map(({ epoch, secret }) => ({
-      epoch,
-      secret: new SecretBytes(decodeBase64url(secret)),
-    })),
-    upTo,
+  const loans = new Map(borrowed.map((one) => [one.nodeId, buildEpoch(one)]));
+  const withLoan = (peer: DesiredPeer): DesiredPeer => {
+    const loan = loans.get(peer.nodeId);
+    return loan === undefined ? peer : { ...peer, borrowed: loan };
   };
-  return { near: { ...common, peers: near }, far: { ...common, peers: far } };
+  const common = { slot, epochs: epochs.map(buildEpoch), upTo };
+  return {
+    near: { ...common, peers: near.map(withLoan) },
+    far: { ...common, peers: far.map(withLoan) },
+  };
+}
+
+function buildEpoch({ epoch, secret }: ProjectedEncryption["epochs"][number]): DesiredEpoch {
+  return { epoch, secret: new SecretBytes(decodeBase64url(secret)) };
 }
 
 /** Far peers get their far addresses. A peer that cannot be reached is on neither side. */

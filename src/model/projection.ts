@@ -127,6 +127,18 @@ export interface ProjectedEncryption {
   readonly holders: readonly ProjectedHolder[];
   /** The highest revision of a holder. */
   readonly upTo: number;
+  /** No leader sends it: a host adds it. Absent: none. */
+  readonly borrowed?: readonly BorrowedEpoch[];
+}
+
+/** An epoch that is newer than all that the leader has named. A peer has lent it, and it serves that pair alone. */
+export interface BorrowedEpoch {
+  /** The peer. */
+  readonly nodeId: Id;
+  /** Its number. */
+  readonly epoch: number;
+  /** 32 bytes in base64url. */
+  readonly secret: string;
 }
 
 /**

@@ -421,6 +421,7 @@ Deno.test("status, plan, projection and health are the host's own", async () => 
       encryption: {
         slot: 5,
         epochs: [{ epoch: 3, secret: hashOf("the secret") }],
+        borrowed: [{ nodeId: "a".repeat(26), epoch: 4, secret: hashOf("the secret") }],
         holders: [],
         upTo: 0,
       },

@@ -173,7 +173,7 @@ function shownOf({ transit, ...projection }: Projection): ProjectionView {
 }
 
 function withoutSecrets(
-  encryption: ProjectedEncryption,
+  { borrowed: _, ...encryption }: ProjectedEncryption,
 ): NonNullable<ProjectionView["transit"]>["encryption"] {
   return { ...encryption, epochs: encryption.epochs.map(({ epoch }) => epoch) };
 }

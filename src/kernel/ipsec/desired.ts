@@ -47,6 +47,16 @@ export interface DesiredPeer {
   readonly receives: readonly number[] | null;
   /** Revision of its last change. */
   readonly revision: number;
+  /** An epoch for this peer alone, newer than those of the network. Reports never name it. */
+  readonly borrowed?: DesiredEpoch;
+}
+
+/** An epoch with its secret. */
+export interface DesiredEpoch {
+  /** 1 and above. */
+  readonly epoch: number;
+  /** 32 bytes. */
+  readonly secret: SecretBytes;
 }
 
 /** How a network is encrypted. */
@@ -54,7 +64,7 @@ export interface DesiredEncryption {
   /** 0 … 8191. */
   readonly slot: number;
   /** Newest first. */
-  readonly epochs: readonly { readonly epoch: number; readonly secret: SecretBytes }[];
+  readonly epochs: readonly DesiredEpoch[];
   /** Ordered by node. */
   readonly peers: readonly DesiredPeer[];
   /** The highest revision of any holder that this state includes. */

@@ -84,9 +84,9 @@ export class SaKeys {
    * @throws {KeyAgreementError} when the peer's boot key is weak
    */
   derive(desired: DesiredSlot, sa: DesiredSa): SecretBytes {
-    const secret = desired.network?.encryption?.epochs.find(({ epoch }) => epoch === sa.epoch)
-      ?.secret;
-    const peer = desired.peers.get(sa.peer)?.desired?.bootKey;
+    const { bootKey: peer, borrowed } = desired.peers.get(sa.peer)?.desired ?? {};
+    const epochs = sa.isBorrowed ? [borrowed] : desired.network?.encryption?.epochs;
+    const secret = epochs?.find((one) => one?.epoch === sa.epoch)?.secret;
     const { context } = sa;
     if (
       secret === undefined || peer === undefined || peer === null || context === null ||

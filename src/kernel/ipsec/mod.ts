@@ -39,6 +39,7 @@
  */
 export type {
   DesiredEncryption,
+  DesiredEpoch,
   DesiredHost,
   DesiredIpsec,
   DesiredPeer,

@@ -1,4 +1,10 @@
-import { decideSa, encodeSpi, type Journal, outboundEpoch } from "../../lib/esp/mod.ts";
+import {
+  decideSa,
+  encodeSpi,
+  epochsWithPeer,
+  type Journal,
+  outboundEpoch,
+} from "../../lib/esp/mod.ts";
 import type { OutboundLimits } from "./limits.ts";
 import type { IpsecOperation, PeerPolicy } from "./operation.ts";
 import type { DesiredSa, SaPlace } from "./slots/desired_sa.ts";
@@ -145,7 +151,8 @@ export function planOpening(
   const inUse = epochInUse(desired, peer, sas, picture);
   // A new leader does not know yet what the peer receives, so the epoch that is in use stays in use.
   const receives = peer.desired?.receives ?? (inUse === null ? [] : [inUse]);
-  const sending = outboundEpoch(desired.epochs, outbound, receives);
+  const epochs = epochsWithPeer(desired.epochs, peer.desired?.borrowed?.epoch);
+  const sending = outboundEpoch(epochs, outbound, receives);
   const { slot, self } = desired;
   const spi = sending === null
     ? null

@@ -1,5 +1,5 @@
 import type { IpFamily } from "../../base/mod.ts";
-import { decodeSpi } from "../../lib/esp/mod.ts";
+import { decodeSpi, epochTag } from "../../lib/esp/mod.ts";
 import { blocksOf, type IpsecOperation } from "./operation.ts";
 import { addressKey, blockKey, type IpsecPicture, type PictureSa } from "./picture.ts";
 import type { DesiredSlot } from "./slots/desired_slots.ts";
@@ -38,11 +38,17 @@ export function planSaSweep(
 /** Whether the slot should have an SA at this place, whatever its key. */
 function isWanted({ spi, slot, source, destination }: PictureSa, desired: DesiredSlot): boolean {
   const parts = decodeSpi(spi);
-  if (parts === null || parts.slot !== slot || !desired.tags.has(parts.tag)) return false;
+  if (parts === null || parts.slot !== slot) return false;
   const { key, host } = desired.self;
-  if (addressKey(destination) === key) return desired.peers.hasIndex(parts.sender);
-  return parts.sender === host.index && addressKey(source) === key &&
-    desired.peers.at(addressKey(destination)) !== null;
+  const isInbound = addressKey(destination) === key;
+  if (!isInbound && (parts.sender !== host.index || addressKey(source) !== key)) return false;
+  const peer = isInbound
+    ? desired.peers.withIndex(parts.sender)
+    : desired.peers.at(addressKey(destination));
+  if (peer === null) return false;
+  const borrowed = peer.desired?.borrowed;
+  return desired.tags.has(parts.tag) ||
+    (borrowed !== undefined && epochTag(borrowed.epoch) === parts.tag);
 }
 
 /** Operations that delete our policies for a port whose peer is gone. Pure. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { IpAddress } from "../../base/mod.ts";
+import { IpAddress, SecretBytes } from "../../base/mod.ts";
 import { Journal } from "../../lib/esp/mod.ts";
-import type { DesiredIpsec } from "./desired.ts";
+import type { DesiredIpsec, DesiredPeer } from "./desired.ts";
 import { OUTBOUND_LIMITS, UNWORN } from "./limits.ts";
 import { blockKey, peerKey, type PictureSa, saKey } from "./picture.ts";
 import {
@@ -515,4 +515,41 @@ Deno.test("IPsec plan: a new boot key of this host replaces every SA", () => {
   assert.equal(plan.match(/state add/g)?.length, 2);
   assert.match(plan, /^xfrm policy delete dir out/);
   assert.equal(idOf(1), host.nodeId);
+});
+
+/** Host 2, which has lent an epoch and receives only that. */
+function lenderOf(epoch: number): DesiredPeer {
+  const borrowed = { epoch, secret: new SecretBytes(new Uint8Array(32)) };
+  return peerOf(2, { receives: [epoch], borrowed });
+}
+
+Deno.test("IPsec plan: a borrowed epoch serves one peer, and stays when the leader names it", () => {
+  // Epoch 8 has the tag of epoch 1.
+  for (const epoch of [3, 8]) {
+    const kernel = new SimulatedIpsec();
+    kernel.reconcile(networkOf([1], [peerOf(2, { receives: [epoch] }), peerOf(3)]));
+    const offline = networkOf([1], [lenderOf(epoch), peerOf(3)]);
+    const plan = kernel.reconcile(offline);
+    assert.equal(plan.match(RegExp(`state add .* epoch ${epoch}`, "g"))?.length, 2);
+    assert.match(plan, /policy update dir out .* dst 192.0.2.2 /);
+    assert.doesNotMatch(plan, /192.0.2.3/);
+    assert.equal(kernel.reconcile(offline), "");
+    const peers = [2, 3].map((number) => peerOf(number, { receives: [epoch] }));
+    const back = kernel.reconcile(networkOf([epoch], peers));
+    assert.doesNotMatch(back, RegExp(`192.0.2.2 .*0x${epoch === 3 ? 6 : 2}001`));
+    assert.doesNotMatch(back, /policy .* 192.0.2.2 /);
+    assert.equal(kernel.status(), `installed ${epoch} up to 3, sending ${epoch}, wants after null`);
+  }
+});
+
+Deno.test("IPsec plan: no report names a borrowed epoch, and its SAs go with it", () => {
+  const kernel = shop();
+  const lent = networkOf([1], [lenderOf(Number.MAX_SAFE_INTEGER)]);
+  kernel.mayInstall = false;
+  kernel.reconcile(lent);
+  assert.equal(kernel.status(), "installed 1 up to 2, sending null, wants after null");
+  kernel.mayInstall = true;
+  kernel.reconcile(lent);
+  assert.equal(kernel.status(), "installed 1 up to 2, sending 1, wants after null");
+  assert.equal(kernel.reconcile(SHOP).match(/state delete/g)?.length, 2);
 });

@@ -74,6 +74,21 @@ export function outboundEpoch(
   return newest;
 }
 
+/**
+ * The epochs of which a host has SAs with one peer, newest first. One that the peer has lent displaces a live one with the same
+ * tag: that had retired before the lent one began.
+ *
+ * @param live newest first
+ * @param borrowed newer than all live ones
+ */
+export function epochsWithPeer(
+  live: readonly number[],
+  borrowed: number | undefined,
+): readonly number[] {
+  if (borrowed === undefined) return live;
+  return [borrowed, ...live.filter((epoch) => epochTag(epoch) !== epochTag(borrowed))];
+}
+
 /** The rules for retiring epochs. */
 export interface RetirementRules {
   /** The cluster's time. */

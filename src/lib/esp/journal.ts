@@ -19,6 +19,8 @@ export interface Installation {
   readonly spi: number;
   /** Digest of the key's context, both boot keys included, by `contextDigest`. */
   readonly context: string;
+  /** Only the peer has named this epoch. So its number says nothing about the network. */
+  readonly isBorrowed?: true;
 }
 
 /** By network, its live epochs, newest first. Every other epoch below the newest has retired. */
@@ -53,7 +55,7 @@ export class Journal {
   readonly #live = new Map<Id, readonly number[]>();
   readonly #newest = new Map<Id, number>();
 
-  /** By network, the highest epoch that has a record and has not retired. */
+  /** By network, the highest epoch that has a record, is not borrowed and has not retired. */
   get newestEpochs(): ReadonlyMap<Id, number> {
     return new Map(
       [...this.#newest].filter(([id, epoch]) => !isRetired(epoch, this.#live.get(id) ?? [])),
@@ -72,8 +74,8 @@ export class Journal {
 
   /** Adds a record that has been written. */
   add(installation: Installation): void {
-    const { network, epoch } = installation;
-    this.#newest.set(network, Math.max(epoch, this.#newest.get(network) ?? 0));
+    const { network, epoch, isBorrowed } = installation;
+    if (!isBorrowed) this.#newest.set(network, Math.max(epoch, this.#newest.get(network) ?? 0));
     this.#records.push(installation);
     this.#contexts.add(installation.context);
     this.#latest.set(placeOf(installation), installation);
@@ -128,11 +130,12 @@ export function encodeJournalHeader(bootKey: string): string {
   return `${VERSION} ${bootKey}\n`;
 }
 
-/** `install out <peer> <network> 12 0xa0050001 192.0.2.2 <digest>`, with the line's end. */
+/** `install out <peer> <network> 12 0xa0050001 192.0.2.2 <digest>`, with the line's end. A borrowed epoch has `borrow`. */
 export function encodeJournalRecord(installation: Installation): string {
   const { direction, peer, network, epoch, spi, context, destination } = installation;
   const hex = spi.toString(16).padStart(8, "0");
-  return `install ${direction} ${peer} ${network} ${epoch} 0x${hex} ${destination} ${context}\n`;
+  const verb = installation.isBorrowed ? "borrow" : "install";
+  return `${verb} ${direction} ${peer} ${network} ${epoch} 0x${hex} ${destination} ${context}\n`;
 }
 
 /**
@@ -170,7 +173,8 @@ function readLine(journal: Journal, line: string): boolean {
     context = "",
   ] = fields;
   if (
-    verb !== "install" || fields.length !== 7 || (direction !== "out" && direction !== "in") ||
+    (verb !== "install" && verb !== "borrow") || fields.length !== 7 ||
+    (direction !== "out" && direction !== "in") ||
     !isId(peer) || !isId(network) || !isEpoch(epoch) || !/^0x[0-9a-f]{8}$/.test(spi) ||
     !DIGEST.test(context) || destination === ""
   ) return false;
@@ -182,6 +186,7 @@ function readLine(journal: Journal, line: string): boolean {
     spi: Number(spi),
     context,
     destination,
+    ...(verb === "borrow" && { isBorrowed: true }),
   });
   return true;
 }

@@ -154,3 +154,12 @@ Deno.test("journal and kernel together decide what happens with an SA", () => {
     assert.equal(decideSa(kernel, record, journal), expected, `${kernel} ${journal.size}`);
   }
 });
+
+Deno.test("a borrowed epoch counts as used, but not as the network's newest", () => {
+  const borrowed: Installation = { ...later, epoch: 1_000, isBorrowed: true };
+  const reading = decodeJournal(written(record, borrowed).compact(KEY), KEY);
+  assert(reading.kind === "intact");
+  assert(reading.journal.has(borrowed));
+  assert.deepEqual(reading.journal.latest(borrowed), borrowed);
+  assert.deepEqual([...reading.journal.newestEpochs.values()], [record.epoch]);
+});

@@ -22,6 +22,7 @@ const LABELS: Readonly<Record<KeySide, Bytes>> = {
   near: encodeUtf8("agent/esp/1"),
   far: encodeUtf8("agent/esp/far/1"),
 };
+const LOAN_LABEL = encodeUtf8("agent/loan/1");
 const PARTY_BYTES = ID_BYTES + PUBLIC_KEY_BYTES;
 
 /**
@@ -163,6 +164,24 @@ export function deriveSaKey(
   return new SecretBytes(
     new Uint8Array(hkdfSync("sha256", material, salt, info, SA_KEY_BYTES)),
   );
+}
+
+/**
+ * Hides a network's secret from all but the receiver of a context. The same call reveals it there. The pad is used for one
+ * text only, because the context names the network and the epoch. It proves nothing: sign the result.
+ *
+ * @param agreed of the two hosts, by `agreeKey`
+ * @throws {RangeError} when a secret is not 32 bytes long
+ */
+export function maskSecret(
+  secret: Uint8Array,
+  agreed: SecretBytes,
+  { salt, info }: KeyContext,
+): Bytes {
+  const text = fixed("secret of the network", secret, NETWORK_SECRET_BYTES);
+  const material = fixed("agreed secret", agreed.reveal(), AGREED_BYTES);
+  const pad = hkdfSync("sha256", material, salt, concatBytes(LOAN_LABEL, info), text.length);
+  return new Uint8Array(pad).map((byte, at) => byte ^ (text[at] ?? 0));
 }
 
 /** Identifies a context without revealing a secret: SHA-256 of salt and info as base64url, 43 characters. */

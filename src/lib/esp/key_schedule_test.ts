@@ -9,6 +9,7 @@ import {
   KeyAgreementError,
   keyContext,
   type KeyInputs,
+  maskSecret,
 } from "./mod.ts";
 
 const secret = (hex: string) => new SecretBytes(decodeHex(hex));
@@ -139,5 +140,18 @@ Deno.test("secrets and keys are not shown in texts", () => {
     assert.ok(!shown.includes(encodeHex(hidden.reveal()).slice(0, 16)));
     assert.doesNotMatch(shown, new RegExp(`${first}, *${second}, *${third},`));
     assert.doesNotMatch(shown, new RegExp(`"0":${first},"1":${second}`));
+  }
+});
+
+Deno.test("a masked secret opens only with the same agreement and context", () => {
+  const [text, agreed] = [new Uint8Array(32).fill(9), secret("22".repeat(32))];
+  const sealed = maskSecret(text, agreed, keyContext(inputs));
+  assert.deepEqual(maskSecret(sealed, agreed, keyContext(inputs)), text);
+  assert.notDeepEqual(maskSecret(sealed, secret("33".repeat(32)), keyContext(inputs)), text);
+  const { sender, receiver } = inputs;
+  for (
+    const other of [{ epoch: 2 }, { networkId: id(8) }, { sender: receiver, receiver: sender }]
+  ) {
+    assert.notDeepEqual(maskSecret(sealed, agreed, keyContext({ ...inputs, ...other })), text);
   }
 });

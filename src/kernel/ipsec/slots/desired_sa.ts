@@ -41,12 +41,14 @@ export class DesiredSa implements SaToMake {
   readonly source: IpAddress;
   readonly destination: IpAddress;
   readonly spi: number;
+  /** Whether its epoch is the one that the peer has lent. */
+  readonly isBorrowed: boolean;
   /** Null while the boot key of either host is unknown. */
   readonly #parts: KeyParts | null;
   readonly #network: Id;
   #installation: Installation | null = null;
 
-  constructor(place: SaToMake, network: Id, parts: KeyParts | null) {
+  constructor(place: SaToMake, network: Id, parts: KeyParts | null, isBorrowed = false) {
     this.slot = place.slot;
     this.port = place.port;
     this.epoch = place.epoch;
@@ -55,6 +57,7 @@ export class DesiredSa implements SaToMake {
     this.source = place.source;
     this.destination = place.destination;
     this.spi = place.spi;
+    this.isBorrowed = isBorrowed;
     this.#network = network;
     this.#parts = parts;
   }
@@ -85,6 +88,7 @@ export class DesiredSa implements SaToMake {
         epoch,
         spi,
         context,
+        ...(this.isBorrowed && { isBorrowed: true }),
       };
     }
     return this.#installation;

@@ -123,7 +123,7 @@ function* makeSlot(
     if (known !== null && isSamePlace(known, peer)) kept++;
   }
   const made = { ...draft, tags: tagsOf(epochs), peers: new SlotPeers(peers) };
-  // SAs and policies may be left of a peer that is gone or has moved.
+  // SAs and policies may be left of a peer that is gone or has moved, or of an epoch that it has lent.
   if (before === null || kept < before.peers.size) return { made, change: "all" };
   if (changed.size === 0) return { made, change: null };
   // When two peers have the same address, the choice between them depends on both.
@@ -138,11 +138,12 @@ function isSamePeer(left: DesiredPeer | null, right: DesiredPeer): boolean {
     : equalNumbers(left.receives, right.receives);
   return receivesSame && left.index === right.index && left.vtepAddress === right.vtepAddress &&
     left.bootKey === right.bootKey && left.state === right.state &&
-    left.revision === right.revision;
+    left.revision === right.revision && left.borrowed?.epoch === right.borrowed?.epoch;
 }
 
 function isSamePlace(left: SlotPeer, right: SlotPeer): boolean {
-  return left.index === right.index && left.address.equals(right.address);
+  return left.index === right.index && left.address.equals(right.address) &&
+    left.desired?.borrowed?.epoch === right.desired?.borrowed?.epoch;
 }
 
 function makeRetained(retained: DesiredRetained, self: Self, reader: TextReader): DesiredSlot {

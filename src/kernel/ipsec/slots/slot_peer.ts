@@ -1,5 +1,5 @@
 import { type Bytes, decodeBase64url, type Id, IpAddress } from "../../../base/mod.ts";
-import { encodeParty, encodeSpi } from "../../../lib/esp/mod.ts";
+import { encodeParty, encodeSpi, epochsWithPeer } from "../../../lib/esp/mod.ts";
 import type { DesiredHost, DesiredPeer } from "../desired.ts";
 import { DesiredSa, type SaToMake } from "./desired_sa.ts";
 import type { AddressKey } from "../picture.ts";
@@ -77,7 +77,7 @@ export function makePeer(
   const other = bootKey === null ? null : reader.party(nodeId, bootKey);
   const sameKey = known?.desired?.bootKey === bootKey;
   const sas: DesiredSa[] = [];
-  for (const epoch of of.epochs) {
+  for (const epoch of epochsWithPeer(of.epochs, desired.borrowed?.epoch)) {
     for (const direction of ["out", "in"] as const) {
       const made = makeSa(of, desired, { address, other }, epoch, direction);
       const same = known?.sas.find((one) => one.epoch === epoch && one.direction === direction);
@@ -89,7 +89,7 @@ export function makePeer(
 
 function makeSa(
   { networkId, slot, port, self, salt }: SlotOfSas,
-  { nodeId, index }: DesiredPeer,
+  { nodeId, index, borrowed }: DesiredPeer,
   { address, other }: { readonly address: IpAddress; readonly other: Bytes | null },
   epoch: number,
   direction: "in" | "out",
@@ -107,15 +107,12 @@ function makeSa(
   };
   if (self.party === null || other === null) return new DesiredSa(place, networkId, null);
   const [sender, receiver] = out ? [self.party, other] : [other, self.party];
-  return new DesiredSa(place, networkId, {
-    salt,
-    sender,
-    receiver,
-    side: self.host.side ?? "near",
-  });
+  const parts = { salt, sender, receiver, side: self.host.side ?? "near" };
+  return new DesiredSa(place, networkId, parts, epoch === borrowed?.epoch);
 }
 
 function isSamePlace(left: DesiredSa, right: DesiredSa): boolean {
   return left.spi === right.spi && left.port === right.port &&
+    left.isBorrowed === right.isBorrowed &&
     left.source.equals(right.source) && left.destination.equals(right.destination);
 }

@@ -36,8 +36,8 @@ export class SlotPeers {
     return this.#byNode.values();
   }
 
-  hasIndex(index: number): boolean {
-    return this.#byIndex.has(index);
+  withIndex(index: number): SlotPeer | null {
+    return this.#byIndex.get(index) ?? null;
   }
 
   /** The peer that packets to this address go to; null when there is none. */

@@ -11,7 +11,7 @@ export interface PeerStatus {
   readonly nodeId: Id;
   /** Of its last change. */
   readonly revision: number;
-  /** The epoch that this host sends with to the peer. */
+  /** The epoch that this host sends with to the peer. A borrowed one counts as the network's newest. */
   readonly sending: number | null;
   /** Epochs whose inbound SA cannot be made yet. */
   readonly missing: readonly number[];
@@ -39,9 +39,9 @@ export function peerStatus(
   const [newest = null] = desired.epochs;
   const sas = planSas(desired, peer, picture, keys);
   const inbound = (wanted: SaState) =>
-    sas.filter(({ sa, state }) => sa.direction === "in" && state === wanted).map(({ sa }) =>
-      sa.epoch
-    );
+    sas.filter(({ sa, state }) => sa.direction === "in" && !sa.isBorrowed && state === wanted).map((
+      { sa },
+    ) => sa.epoch);
   const isWorn = sas.some(({ sa, state, nearEnd }) =>
     sa.epoch === newest && (state === "closed" || nearEnd)
   );
@@ -49,7 +49,7 @@ export function peerStatus(
   return {
     nodeId,
     revision,
-    sending,
+    sending: sending === null ? null : Math.min(sending, newest ?? sending),
     wear: outboundWear(sas, sending),
     // A peer without a known boot key sends nothing yet, so no inbound SA is missing.
     missing: peer.desired?.bootKey === null ? [] : inbound("waiting"),
@@ -123,7 +123,7 @@ function retiredEpochs(desired: DesiredSlot, picture: IpsecPicture, journal: Jou
     const tag = decodeSpi(spi)?.tag ?? 0;
     if (tag === 0 || desired.tags.has(tag)) continue;
     const recorded = journal.latest({ destination: `${destination}`, spi });
-    epochs.push(recorded?.epoch ?? lastWithTag(desired, tag));
+    if (!recorded?.isBorrowed) epochs.push(recorded?.epoch ?? lastWithTag(desired, tag));
   }
   return epochs;
 }
