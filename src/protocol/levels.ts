@@ -77,6 +77,7 @@ export const Level = {
    *
    * - A join token can replace a worker.
    * - A route can map its prefix to a different one, and a network can have more than 256 routes.
+   * - A host lends its newest epoch to a peer that has missed it.
    */
   spokes: 11,
 } as const;

@@ -56,7 +56,10 @@ export interface PeerExchangeOptions extends PeerLineOptions {
   readonly runFiles?: RunFiles | undefined;
   /** The kernel's boot id. */
   readonly bootId: string;
-  readonly bootKeys: Pick<BootKeys, "publicKey" | "needIn" | "setVouched" | "moved" | "saEnded">;
+  readonly bootKeys: Pick<
+    BootKeys,
+    "publicKey" | "pairOf" | "needIn" | "setVouched" | "moved" | "saEnded"
+  >;
   readonly overlay: Pick<Overlay, "status" | "settled">;
   readonly leader: NewestProjection;
   readonly addresses: Pick<AddressState, "vtepAddress">;
@@ -233,6 +236,7 @@ export class PeerExchange {
         statements: this.#keysFile.read(incarnation),
         store: (statements) => this.#keysFile.write(incarnation, statements),
         installed: () => overlay.status,
+        pairOf: (key) => bootKeys.pairOf(key),
         pairings: this.#pairingsFile.read(incarnation),
         storePairings: (pairings) => this.#pairingsFile.write(incarnation, pairings),
         addressOf: (peer) => this.#sourceOf(peer)?.address ?? null,

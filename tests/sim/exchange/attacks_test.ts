@@ -223,20 +223,20 @@ Deno.test("exchange: the leader's key counts when a peer no longer answers", () 
   assert(site.talk(a, b));
 });
 
-Deno.test("exchange: hosts without a common epoch stay closed, say so, and ask slowly", () => {
+Deno.test("exchange: hosts that lose their last common epoch stay closed, say so, and ask slowly", () => {
   const { site, a, b, c } = siteOfThree();
   site.cut(a, c);
+  site.reboot(a);
+  site.run(4_000);
   site.leader.rotate();
   site.retire({ isTimeUp: true });
   site.run(500);
-  b.writeDisk();
   site.cut(b);
-  site.reboot(a, b);
   site.run(15_000);
-  assert.deepEqual([reasonsOf(a), b.memory.sending.size], [["no-common-epoch"], 0]);
-  const sent = between(site, a, b).length;
+  assert.deepEqual([reasonsOf(b), b.memory.sending.size], [["no-common-epoch"], 0]);
+  const sent = between(site, b, a).length;
   site.run(40_000);
-  assert(between(site, a, b).length - sent <= 20);
+  assert(between(site, b, a).length - sent <= 20);
 });
 
 Deno.test("exchange: a host that loses its leader in the middle of a rotation moves to the new epoch", () => {

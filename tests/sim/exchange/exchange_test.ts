@@ -41,17 +41,22 @@ function happen(site: Site): void {
 /** Whether each knows the other as a member, and they have an epoch in common. */
 function canTalk(one: Host, other: Host): boolean {
   const [mine, theirs] = [one, other].map(({ projection }) => projection?.networks[0]?.encryption);
-  const has = (keys: typeof mine, { nodeId }: Host) =>
-    keys?.holders.some((holder) => holder.nodeId === nodeId) === true;
-  return has(mine, other) && has(theirs, one) &&
+  return areMembers(one, other) &&
     mine?.epochs.some(({ epoch }) => theirs?.epochs.some((its) => its.epoch === epoch)) === true;
 }
 
-function assertAllTalk(site: Site, when: string): number {
+/** Whether each knows the other as a member. */
+function areMembers(one: Host, other: Host): boolean {
+  const knows = ({ projection }: Host, { nodeId }: Host) =>
+    projection?.networks[0]?.encryption?.holders.some((its) => its.nodeId === nodeId) === true;
+  return knows(one, other) && knows(other, one);
+}
+
+function assertAllTalk(site: Site, when: string, should = canTalk): number {
   const pairs = site.hosts.flatMap((one, at) =>
     site.hosts.slice(at + 1).map((other) => [one, other] as const)
   )
-    .filter(([one, other]) => canTalk(one, other));
+    .filter(([one, other]) => should(one, other));
   for (const [one, other] of pairs) {
     assert(site.talk(one, other), `hosts ${one.index} and ${other.index} do not talk ${when}`);
   }
@@ -86,4 +91,49 @@ Deno.test("exchange: whatever happens, no key is used twice, and pairs open and 
     }
   }
   assert(pairs > SEEDS.length && datagrams > 10 * SEEDS.length, "the hosts have exchanged keys");
+});
+
+Deno.test("exchange: hosts that have missed any number of epochs talk after a boot, and use no key twice", () => {
+  let loans = 0;
+  for (const seed of SEEDS) {
+    try {
+      const site = new Site(seed, 3);
+      const { hosts, leader, random } = site;
+      for (let round = 0; round < 2; round++) {
+        site.weather = { loss: 0.2, delay: 0.1, replay: 0.02, lag: 0.5 };
+        for (const host of hosts) {
+          site.cut(host);
+          for (let left = random.below(9); left > 0; left--) {
+            leader.rotate();
+            site.retire({ isTimeUp: random.chance(0.8) });
+            site.run(200);
+          }
+        }
+        site.reboot(...hosts.filter((_, at) => at !== round));
+        for (let event = 0; event < 4; event++) {
+          site.run(random.pick([200, 3_200, 4_000]));
+          const host = random.pick(hosts);
+          random.pick([() => site.restartAgent(host), () => site.reboot(host)])();
+        }
+        site.weather = CALM;
+        site.run(20_000);
+        assertAllTalk(site, "without a leader", areMembers);
+        loans += hosts.filter(({ merged }) => merged?.networks[0]?.encryption?.borrowed).length;
+        site.weather = { ...CALM, lag: 0.5 };
+        for (const host of hosts) {
+          site.linked.add(host);
+          site.run(random.pick([50, 2_000]));
+        }
+        site.weather = CALM;
+        site.run(5_000);
+        assertAllTalk(site, "with the leader", areMembers);
+        for (const { memory } of hosts) {
+          assert.equal(memory.statements.size, 0, "a statement is left");
+        }
+      }
+    } catch (cause) {
+      throw new Error(`Repeat it with EXCHANGE_SEED=${seed}`, { cause });
+    }
+  }
+  assert(loans >= SEEDS.length, "the hosts have borrowed epochs");
 });

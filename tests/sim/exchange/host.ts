@@ -1,13 +1,23 @@
-import { type Bytes, encodeBase64url, type Id, newId, type Random } from "../../../src/base/mod.ts";
+import {
+  type Bytes,
+  encodeBase64url,
+  type Id,
+  newId,
+  type Random,
+  SecretBytes,
+} from "../../../src/base/mod.ts";
 import { afterBoot } from "../../../src/host/offline/kept/after_boot.ts";
 import { grantsOf } from "../../../src/host/offline/kept/grants.ts";
 import { type InstalledSas, KeyExchange } from "../../../src/host/offline/keys/key_exchange.ts";
 import { type Statements, withStatements } from "../../../src/host/offline/keys/statements.ts";
 import { buildIpsec } from "../../../src/kernel/build_ipsec.ts";
-import type { DesiredEncryption } from "../../../src/kernel/ipsec/mod.ts";
+import type { DesiredEncryption, DesiredEpoch } from "../../../src/kernel/ipsec/mod.ts";
 import { checkCsr, createKeyAndCsr, type NodeSigner, nodeSigner } from "../../../src/lib/ca/mod.ts";
 import {
+  type BootKeyPair,
+  bootKeyPair,
   decideSa,
+  epochsWithPeer,
   epochTag,
   type Installation,
   Journal,
@@ -31,6 +41,7 @@ export interface Surroundings {
 
 /** All that a boot ends. */
 export interface Memory {
+  readonly pair: BootKeyPair;
   readonly bootKey: string;
   journal: Journal;
   statements: Statements;
@@ -38,6 +49,8 @@ export interface Memory {
   projection: Projection | null;
   /** By direction, peer and tag. */
   readonly sas: Map<string, Installation>;
+  /** By context, the network's secret that the key of an SA was derived from. */
+  readonly secrets: Map<string, SecretBytes>;
   /** By peer, the SA that its policy names. */
   readonly sending: Map<Id, Installation>;
 }
@@ -190,6 +203,7 @@ export class Host {
       store: (statements) => !this.isFull && Boolean(this.memory.statements = statements),
       pairings: this.memory.pairings,
       storePairings: (pairings) => void (this.memory.pairings = new Map(pairings)),
+      pairOf: () => this.memory.pair,
       addressOf: ({ address }) => address,
       installed: () => this.#installed,
       send: (datagram, { address }) => world.send(datagram, this.vtepAddress, address),
@@ -205,39 +219,45 @@ export class Host {
     const { sas, sending, journal } = this.memory;
     const epochs = secrets.map(({ epoch }) => epoch);
     const isWanted = (sa: Installation) =>
-      peers.some(({ nodeId }) => nodeId === sa.peer) && epochs.map(epochTag).includes(sa.spi);
+      peers.some(({ nodeId, borrowed }) =>
+        nodeId === sa.peer && epochsWithPeer(epochs, borrowed?.epoch).map(epochTag).includes(sa.spi)
+      );
     for (const [place, sa] of sas) if (!isWanted(sa)) sas.delete(place);
     const inUse = new Map(sending);
     sending.clear();
     let reached = upTo;
-    for (const { nodeId, bootKey, receives, revision } of peers) {
+    for (const { nodeId, bootKey, receives, revision, borrowed } of peers) {
       if (bootKey === null) continue;
-      const both = epochs.map((epoch) => ({
-        out: this.#make("out", nodeId, epoch, `${ownKey} ${bootKey}`),
-        in: this.#make("in", nodeId, epoch, `${bootKey} ${ownKey}`),
-      }));
+      const ofPair = epochsWithPeer(epochs, borrowed?.epoch);
+      const both = [...borrowed ? [borrowed] : [], ...secrets]
+        .filter(({ epoch }) => ofPair.includes(epoch)).map((one) => ({
+          out: this.#make("out", nodeId, one, `${ownKey} ${bootKey}`, one === borrowed),
+          in: this.#make("in", nodeId, one, `${bootKey} ${ownKey}`, one === borrowed),
+        }));
       if (both.some((one) => one.in === "waiting")) reached = Math.min(reached, revision - 1);
       const usable = both.flatMap(({ out }) => typeof out === "string" ? [] : [out]);
       const kept = usable.filter(({ context }) => context === inUse.get(nodeId)?.context);
       const numbers = (all: readonly Installation[]) => all.map(({ epoch }) => epoch);
-      const chosen = outboundEpoch(epochs, numbers(usable), receives ?? numbers(kept));
+      const chosen = outboundEpoch(ofPair, numbers(usable), receives ?? numbers(kept));
       for (const sa of usable) if (sa.epoch === chosen) sending.set(nodeId, sa);
     }
     if (this.#mayInstall) journal.retireAllBut(new Map([[NETWORK, epochs]]));
     const sent = [...sending.values()].map(({ epoch }) => epoch);
-    const oldestSending = sent.length === 0 ? null : Math.min(...sent);
+    const oldestSending = sent.length === 0 ? null : Math.min(...sent, epochs[0]);
     return { installed: epochs.toReversed(), upTo: reached, oldestSending, wantsAfter: null };
   }
 
   #make(
     direction: "in" | "out",
     peer: Id,
-    epoch: number,
+    { epoch, secret }: DesiredEpoch,
     keys: string,
+    isBorrowed: boolean,
   ): Installation | "waiting" | "closed" {
     const { sas, journal, bootKey } = this.memory;
     const [destination, spi] = [`${direction} ${peer}`, epochTag(epoch)];
-    const sa = {
+    const sa: Installation = {
+      ...(isBorrowed && { isBorrowed }),
       direction,
       peer,
       destination,
@@ -251,16 +271,18 @@ export class Host {
     if (decision === "adopt" || decision === "closed") return decision === "adopt" ? sa : decision;
     if (!this.#mayInstall || !keys.includes(bootKey)) return "waiting";
     journal.add(sa);
+    this.memory.secrets.set(sa.context, secret);
     this.#world.installing(this, sa);
     sas.set(place, sa);
     return sa;
   }
 
   #newMemory(): Memory {
-    const bootKey = encodeBase64url(this.#world.random.bytes(32));
-    const kernel = { sas: new Map(), sending: new Map() };
+    const pair = bootKeyPair(new SecretBytes(this.#world.random.bytes(32)));
+    const kernel = { sas: new Map(), secrets: new Map(), sending: new Map() };
     return {
-      bootKey,
+      pair,
+      bootKey: encodeBase64url(pair.publicKey),
       journal: new Journal(),
       statements: new Map(),
       pairings: new Map(),

@@ -13,6 +13,8 @@ export interface Member {
   bootKey: string | null;
   revision: number;
   report: EncryptionStatus | null;
+  /** Absent: `attached`. */
+  state?: "left";
 }
 
 /** The managers of a cluster with one encrypted network. */
@@ -75,7 +77,7 @@ export class Leader {
     const epochs = this.epochs.map(({ epoch, secret }) => ({ epoch, secret }));
     const holders = all.map(({ report: _, ...member }) => ({
       ...member,
-      state: "attached" as const,
+      state: member.state ?? "attached" as const,
     }));
     const endpoints = all.map(({ nodeId, vtepAddress, index }) => {
       const addresses = { ip: `10.64.0.${index + 1}`, mac: "", vtepAddress };

@@ -5,7 +5,7 @@ import { HandClock } from "../../../src/base/testing/clock.ts";
 import { BootKeys } from "../../../src/host/keys/boot_keys.ts";
 import { DesiredState } from "../../../src/host/offline/mod.ts";
 import { buildIpsec } from "../../../src/kernel/build_ipsec.ts";
-import { outboundEpoch } from "../../../src/lib/esp/mod.ts";
+import { epochsWithPeer, outboundEpoch } from "../../../src/lib/esp/mod.ts";
 import { reachIn } from "../../../src/protocol/mod.ts";
 import { Prng } from "../esp/prng.ts";
 import { newNodeKey } from "./host.ts";
@@ -116,12 +116,13 @@ class Member {
       return sa;
     };
     const outbound = new Map();
-    for (const epoch of peer?.bootKey ? epochs : []) {
+    const ofPair = epochsWithPeer(epochs, peer?.borrowed?.epoch);
+    for (const epoch of peer?.bootKey ? ofPair : []) {
       make(epoch, peer, node);
       const sa = make(epoch, node, peer);
       if (sa !== null) outbound.set(epoch, sa);
     }
-    this.sending = outbound.get(outboundEpoch(epochs, [...outbound.keys()], peer?.receives ?? []));
+    this.sending = outbound.get(outboundEpoch(ofPair, [...outbound.keys()], peer?.receives ?? []));
     const status = { installed: epochs.toReversed(), upTo: mayInstall ? keys.upTo : 0 };
     this.#overlay.status = { projection, encryption: new Map([[NETWORK, status]]) };
     this.desired.peers.changed();

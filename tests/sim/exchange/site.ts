@@ -98,7 +98,9 @@ export class Site implements Surroundings {
   /** Whether packets of one host are decrypted by the other. */
   reaches(from: Host, to: Host): boolean {
     const sent = from.memory.sending.get(to.nodeId)?.context;
-    return [...to.memory.sas.values()].some((sa) => sa.direction === "in" && sa.context === sent);
+    const [mine, theirs] = [from, to].map(({ memory }) => memory.secrets.get(sent ?? ""));
+    return theirs !== undefined && mine?.equals(theirs) === true &&
+      [...to.memory.sas.values()].some((sa) => sa.direction === "in" && sa.context === sent);
   }
 
   talk(one: Host, other: Host): boolean {

@@ -10,7 +10,7 @@ const WORDS: Readonly<Record<ClosedPair["reason"], (peer: ClosedPair["peer"]) =>
     `${address} does not answer: is its agent running, and UDP ${port} open on both hosts?`,
   "no-sas": ({ address }) => `${address} answers, and has not set this network up.`,
   "no-common-epoch": ({ address }) =>
-    `${address} has no epoch in common with this host: one of the two has missed a rotation.`,
+    `${address} has no epoch in common with this host: one of the two has missed a rotation. Reboot either; both need release 0.5.0.`,
   "set-back": ({ address }) =>
     `${address} knows of keys that this host has forgotten. If this machine was set back to a snapshot, reboot it.`,
 };

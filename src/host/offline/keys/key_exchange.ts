@@ -15,6 +15,8 @@
  * 2. The challenge is drawn anew whenever this host learns of a different key of the peer, from the peer or from the leader.
  * 3. A key from the leader does not replace what the peer has said: it may be one that the peer had in between. The peer is asked.
  *
+ * If A has missed epochs, B lends it the newest one along with its first word of SAs: see `loans.ts`.
+ *
  * A host asks until it can send, and answers with or without a leader. Pure: time, chance and all effects are ports.
  */
 import {
@@ -29,9 +31,10 @@ import {
   type Random,
 } from "../../../base/mod.ts";
 import type { NodeSigner } from "../../../lib/ca/mod.ts";
-import { isWeakKey } from "../../../lib/esp/mod.ts";
+import { type BootKeyPair, isWeakKey } from "../../../lib/esp/mod.ts";
 import type { EncryptionStatus, Projection } from "../../../model/mod.ts";
 import { BOOT_KEY_PACE, receivedFrom } from "../../../protocol/mod.ts";
+import { type LoanParties, loansTo, newestEpochs, withLoans } from "./loans.ts";
 import { decodeMessage, encodeMessage, type EpochsByNetwork, type KeyMessage } from "./message.ts";
 import {
   encryptionIn,
@@ -43,6 +46,7 @@ import {
 import { MessageParts } from "../message_parts.ts";
 import { SenderCheck } from "../signed_datagram.ts";
 import {
+  borrowedOn,
   isInDoubt,
   isReported,
   knownEpochs,
@@ -82,6 +86,8 @@ export interface KeyExchangeOptions {
   /** By peer, the two keys under which it has once had SAs, as an earlier process has stored them. */
   readonly pairings: ReadonlyMap<Id, string>;
   storePairings(pairings: ReadonlyMap<Id, string>): void;
+  /** The boot key with this public half; null: the host no longer has it. */
+  pairOf(ownKey: string): BootKeyPair | null;
   /** The IP address at which a peer is known to be; null: it has not been found. */
   addressOf(peer: ExchangePeer): string | null;
   installed(): InstalledSas;
@@ -288,6 +294,20 @@ export class KeyExchange {
     return `${this.#situation.ownKey} ${this.#keyOf(peer)}`;
   }
 
+  /** Whether this host has ever heard that the peer has SAs under its own present key and the one of the statement. */
+  #isPaired(peer: ExchangePeer, statement: Statement | undefined): boolean {
+    const own = this.#own;
+    const keys = `${own.present} ${statement?.bootKey ?? peer.projectedKey}`;
+    return this.#pairings.get(peer.nodeId) === keys ||
+      peer.shared.some((network) => knownEpochs(peer, network, statement, own).length > 0);
+  }
+
+  #loanParties(peer: ExchangePeer): LoanParties | null {
+    const { projection, ownKey } = this.#situation;
+    const own = this.#options.pairOf(ownKey);
+    return own && { projection, own, peer };
+  }
+
   #notePairings(): void {
     const added = [...this.peers.values()].filter((peer) =>
       this.#pairings.get(peer.nodeId) !== this.#pairingWith(peer) && this.#hasSas(peer)
@@ -299,7 +319,9 @@ export class KeyExchange {
   }
 
   #canSend(peer: ExchangePeer, network: SharedNetwork): boolean {
-    return this.#knownEpochs(peer, network).some((epoch) => network.epochs.includes(epoch));
+    const loan = borrowedOn(network, this.#statements.get(peer.nodeId), this.#situation.ownKey);
+    return this.#knownEpochs(peer, network)
+      .some((epoch) => network.epochs.includes(epoch) || epoch === loan?.epoch);
   }
 
   #isInDoubt({ nodeId, projectedKey }: ExchangePeer): boolean {
@@ -316,8 +338,10 @@ export class KeyExchange {
     if (!this.#lacks(peer)) {
       this.#informed.add(peer.nodeId);
       // The leader was lost in the middle of a rotation, and the peer may go on to retire the epoch in use.
-      return this.#situation.isAlone &&
-        peer.shared.some((one) => !this.#knownEpochs(peer, one).includes(one.epochs[0] ?? 0));
+      return this.#situation.isAlone && peer.shared.some((one) => {
+        const loan = borrowedOn(one, this.#statements.get(peer.nodeId), this.#situation.ownKey);
+        return !this.#knownEpochs(peer, one).includes(loan?.epoch ?? one.epochs[0] ?? 0);
+      });
     }
     return this.#isUrgent(peer) || !this.#informed.has(peer.nodeId);
   }
@@ -367,7 +391,11 @@ export class KeyExchange {
   /** Takes a fresh message; false: it could not be stored. */
   #take(peer: ExchangePeer, message: KeyMessage): boolean {
     const before = this.#statements.get(peer.nodeId);
-    const statement = withMessage(before, message, peer, this.#situation.ownKey);
+    const { ownKey } = this.#situation;
+    const said = withMessage(before, message, peer, ownKey);
+    const sameKeys = withMessage(before, { ...message, receives: {} }, peer, ownKey);
+    const parties = this.#isPaired(peer, sameKeys) ? null : this.#loanParties(peer);
+    const statement = parties === null ? said : withLoans(said, message, parties);
     const next = new Map(this.#statements).set(peer.nodeId, statement);
     if (this.#isOutdated(peer, statement)) next.delete(peer.nodeId);
     if (!isSameJson(before ?? null, next.get(peer.nodeId) ?? null)) {
@@ -379,7 +407,9 @@ export class KeyExchange {
   }
 
   /** Whether the projection says all that the statement does. */
-  #isOutdated(peer: ExchangePeer, { bootKey, receives }: Statement): boolean {
+  #isOutdated(peer: ExchangePeer, statement: Statement): boolean {
+    const { bootKey, receives } = statement;
+    if (peer.shared.some((one) => borrowedOn(one, statement, this.#situation.ownKey))) return false;
     // The commit of the address will void the peer's report, and the pair would pause until the next one.
     if (this.#situation.isMoving) return false;
     return peer.projectedKey === bootKey && isReported(peer, this.#own) &&
@@ -433,20 +463,30 @@ export class KeyExchange {
       const holder = keys && holderIn(keys, peer.nodeId);
       if (status === undefined || holder?.bootKey !== peerKey || holder.state === "left") return [];
       const epochs = status.installed.filter((one) => keys?.epochs.some((e) => e.epoch === one));
-      return [[id, receivedFrom({ ...status, epochs }, holder)]];
+      const live = receivedFrom({ ...status, epochs }, holder);
+      // The status names no borrowed epoch. Its SAs are made in the same round as the others.
+      const loan = keys?.borrowed?.find(({ nodeId }) => nodeId === peer.nodeId);
+      return [[id, loan === undefined || live.length === 0 ? live : [...live, loan.epoch]]];
     }));
   }
 
   #send(peer: ExchangePeer, echo: Id | null, { asks }: Pick<KeyMessage, "asks">): void {
     const { projection, ownKey } = this.#situation;
     const talk = this.#talkWith(peer);
+    const statement = this.#statements.get(peer.nodeId);
+    const receives = this.#receivesFrom(peer);
+    const isPaired = this.#isPaired(peer, statement);
+    const parties = statement?.behind && statement.ownKey === ownKey && this.#loanParties(peer);
+    const lends = parties && loansTo(statement, parties);
     const message: KeyMessage = {
       from: projection.node.id,
       to: peer.nodeId,
       bootKey: ownKey,
       peerKey: this.#keyOf(peer),
-      receives: this.#receivesFrom(peer),
-      isPaired: this.#hasSas(peer) || this.#pairings.get(peer.nodeId) === this.#pairingWith(peer),
+      receives,
+      ...(!isPaired && { newest: newestEpochs(peer, receives) }),
+      ...(lends && { lends }),
+      isPaired,
       nonce: talk.challenge,
       echo,
       asks,

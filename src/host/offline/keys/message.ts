@@ -7,10 +7,18 @@ import { decodeSigned, encodeSigned, type Realm, type Unverified } from "../sign
 
 const HEAD = "agent-keys/1";
 /** 32 bytes in base64url. The last character has two spare bits: if they counted, a key would have four spellings. */
-const BOOT_KEY = /^[\w-]{42}[AEIMQUYcgkosw048]$/;
+const BYTES_32 = /^[\w-]{42}[AEIMQUYcgkosw048]$/;
 
 /** Epochs by the id of their network. */
 export type EpochsByNetwork = Readonly<Record<Id, readonly number[]>>;
+
+/** One epoch for each network, by its id. */
+export type EpochByNetwork = Readonly<Record<Id, number>>;
+
+/** An epoch with its secret, 32 bytes in base64url, by the id of its network. */
+export type SecretByNetwork = Readonly<
+  Record<Id, { readonly epoch: number; readonly secret: string }>
+>;
 
 /** All that one host tells a peer. It repeats the whole state, so a lost message needs no repair of its own. */
 export interface KeyMessage extends Divisible {
@@ -28,6 +36,10 @@ export interface KeyMessage extends Divisible {
   readonly echo: Id | null;
   /** Whether the sender wants an answer. */
   readonly asks: boolean;
+  /** Present while the sender would borrow epochs: its newest one of each network of which `receives` has none. */
+  readonly newest?: EpochByNetwork;
+  /** The epochs that the sender lends. Their secrets are sealed to the two keys. */
+  readonly lends?: SecretByNetwork;
 }
 
 /** The datagram of a message. */
@@ -42,7 +54,7 @@ export function decodeMessage(datagram: Uint8Array): Unverified<KeyMessage> | nu
 
 /** Whether a value from outside is the public half of a boot key. */
 export function isBootKey(value: unknown): value is string {
-  return typeof value === "string" && BOOT_KEY.test(value);
+  return is32Bytes(value);
 }
 
 /** Whether a value from outside has epochs by network. */
@@ -50,15 +62,38 @@ export function isEpochsByNetwork(value: unknown): value is EpochsByNetwork {
   return isObject(value) &&
     Object.entries(value).every(([id, epochs]) =>
       isId(id) && Array.isArray(epochs) && epochs.length <= EPOCH_TAGS &&
-      epochs.every((epoch) => Number.isSafeInteger(epoch) && epoch > 0)
+      epochs.every(isEpoch)
     );
+}
+
+/** Whether a value from outside has one epoch for each network. */
+export function isEpochByNetwork(value: unknown): value is EpochByNetwork {
+  return isObject(value) && Object.entries(value).every(([id, one]) => isId(id) && isEpoch(one));
+}
+
+/** Whether a value from outside has an epoch and its secret for each network. */
+export function isSecretByNetwork(value: unknown): value is SecretByNetwork {
+  return isObject(value) &&
+    Object.entries(value).every(([id, one]) =>
+      isId(id) && isObject(one) && isEpoch(one.epoch) && is32Bytes(one.secret)
+    );
+}
+
+function isEpoch(value: unknown): value is number {
+  return typeof value === "number" && Number.isSafeInteger(value) && value > 0;
+}
+
+function is32Bytes(value: unknown): value is string {
+  return typeof value === "string" && BYTES_32.test(value);
 }
 
 function isMessage(value: unknown): value is KeyMessage {
   if (!isObject(value)) return false;
   const { from, to, bootKey, peerKey, receives, isPaired, nonce, echo, asks } = value;
+  const { newest = {}, lends = {} } = value;
   return [from, to, nonce, echo === null ? nonce : echo].every((id) =>
     typeof id === "string" && isId(id)
   ) && isBootKey(bootKey) && (peerKey === null || isBootKey(peerKey)) &&
-    isEpochsByNetwork(receives) && typeof isPaired === "boolean" && typeof asks === "boolean";
+    isEpochsByNetwork(receives) && typeof isPaired === "boolean" && typeof asks === "boolean" &&
+    isEpochByNetwork(newest) && isSecretByNetwork(lends);
 }

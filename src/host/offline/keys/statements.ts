@@ -2,12 +2,22 @@
 import { type Id, isObject } from "../../../base/mod.ts";
 import { EPOCH_TAGS } from "../../../lib/esp/mod.ts";
 import type {
+  BorrowedEpoch,
   InstalledEpochs,
   InstalledNetwork,
   ProjectedEncryption,
   Projection,
 } from "../../../model/mod.ts";
-import { type EpochsByNetwork, isBootKey, isEpochsByNetwork, type KeyMessage } from "./message.ts";
+import {
+  type EpochByNetwork,
+  type EpochsByNetwork,
+  isBootKey,
+  isEpochByNetwork,
+  isEpochsByNetwork,
+  isSecretByNetwork,
+  type KeyMessage,
+  type SecretByNetwork,
+} from "./message.ts";
 import {
   encryptionIn,
   type ExchangePeer,
@@ -26,6 +36,10 @@ export interface Statement {
   readonly ownKey: string;
   /** All epochs that the peer has said to receive under these two keys. They only grow, so a late message undoes nothing. */
   readonly receives: EpochsByNetwork;
+  /** The peer's newest epochs when these two keys met, where this host had newer ones. Absent: none. */
+  readonly behind?: EpochByNetwork;
+  /** What the peer has lent for these two keys. Absent: nothing. */
+  readonly borrowed?: SecretByNetwork;
 }
 
 /** By peer. */
@@ -41,7 +55,9 @@ export interface OwnKeys {
 export function isStatement(value: unknown): value is Statement {
   return isObject(value) && isBootKey(value.bootKey) && isBootKey(value.ownKey) &&
     (value.projectedKey === null || typeof value.projectedKey === "string") &&
-    isEpochsByNetwork(value.receives);
+    isEpochsByNetwork(value.receives) &&
+    (value.behind === undefined || isEpochByNetwork(value.behind)) &&
+    (value.borrowed === undefined || isSecretByNetwork(value.borrowed));
 }
 
 /** The statement of a peer after a fresh message. */
@@ -51,10 +67,11 @@ export function withMessage(
   { projectedKey, shared }: ExchangePeer,
   ownKey: string,
 ): Statement {
-  const known = before?.bootKey === bootKey && before.ownKey === ownKey ? before.receives : {};
+  const same = before?.bootKey === bootKey && before.ownKey === ownKey ? before : undefined;
+  const known = same?.receives ?? {};
   const added = peerKey === ownKey ? said : {};
   const receives = shared.map(({ id }) => [id, union(known[id], added[id])] as const);
-  return { bootKey, projectedKey, ownKey, receives: Object.fromEntries(receives) };
+  return { ...same, bootKey, projectedKey, ownKey, receives: Object.fromEntries(receives) };
 }
 
 /** Whether the leader has named a third key since the statement. Only the peer knows which of the two is the newer. */
@@ -71,6 +88,16 @@ export function knownEpochs(
 ): readonly number[] {
   const said = statement?.ownKey === own.present ? statement.receives[id] : [];
   return union(said, hasBothKeys(peer.projectedKey, statement, own) ? reported : []);
+}
+
+/** The epoch that a peer has lent, until the leader names it or a later one. */
+export function borrowedOn(
+  { id, epochs: [newest = 0] }: SharedNetwork,
+  statement: Statement | undefined,
+  ownKey: string,
+): SecretByNetwork[Id] | undefined {
+  const loan = statement?.ownKey === ownKey ? statement.borrowed?.[id] : undefined;
+  return loan !== undefined && loan.epoch > newest ? loan : undefined;
 }
 
 /** Whether the leader has reports of the peer for this host's present key, on all networks of the two. */
@@ -97,21 +124,45 @@ export function withStatements(
     const statement = statements.get(host.nodeId);
     return statement === undefined ? host : { ...host, bootKey: statement.bootKey };
   };
-  const amend = (encryption: ProjectedEncryption): ProjectedEncryption => ({
-    ...encryption,
-    holders: encryption.holders.map(withKey),
-  });
+  const loans = loansOf(peers, statements, ownKey);
+  const amend = (id: Id, encryption: ProjectedEncryption): ProjectedEncryption => {
+    const borrowed = loans.get(id);
+    return {
+      ...encryption,
+      holders: encryption.holders.map(withKey),
+      ...(borrowed && { borrowed }),
+    };
+  };
   return {
     ...projection,
     node: { ...node, bootKey: ownKey },
     networks: networks.map((one) => ({
       ...one,
-      encryption: one.encryption && amend(one.encryption),
+      encryption: one.encryption && amend(one.id, one.encryption),
     })),
-    ...(transit && { transit: { ...transit, encryption: amend(transit.encryption) } }),
+    ...(transit && { transit: { ...transit, encryption: amend(transit.id, transit.encryption) } }),
     ...(sites && { sites: { ...sites, hosts: sites.hosts.map(withKey) } }),
     installed: amendReports(projection, peers, statements, own),
   };
+}
+
+/** By network. */
+function loansOf(
+  peers: ReadonlyMap<Id, ExchangePeer>,
+  statements: Statements,
+  ownKey: string,
+): ReadonlyMap<Id, readonly BorrowedEpoch[]> {
+  const loans = new Map<Id, BorrowedEpoch[]>();
+  for (const [nodeId, statement] of statements) {
+    for (const network of peers.get(nodeId)?.shared ?? []) {
+      const loan = borrowedOn(network, statement, ownKey);
+      if (loan === undefined) continue;
+      const all = loans.get(network.id) ?? [];
+      all.push({ nodeId, epoch: loan.epoch, secret: loan.secret });
+      loans.set(network.id, all);
+    }
+  }
+  return loans;
 }
 
 /** A peer of which nothing is known gets no entry: then the epoch that is in use stays in use. */
