@@ -49,15 +49,23 @@ export function cutList<Item extends object>(
   items: readonly Item[],
   idOf: (item: Item) => string,
 ): readonly Piece[] {
-  const pieces: Piece[] = [];
+  return cutIntoRuns(items, idOf).map((run) => makePiece(run));
+}
+
+/** The items of each piece of {@linkcode cutList}. */
+export function cutIntoRuns<Item>(
+  items: readonly Item[],
+  idOf: (item: Item) => string,
+): readonly (readonly Item[])[] {
+  const runs: (readonly Item[])[] = [];
   let start = 0;
   for (const [place, item] of items.entries()) {
     const isLast = CUT_CHARACTERS.includes(idOf(item)[CUT_PLACE] ?? "");
     if (!isLast && place + 1 < items.length) continue;
-    pieces.push(makePiece(items.slice(start, place + 1)));
+    runs.push(items.slice(start, place + 1));
     start = place + 1;
   }
-  return pieces;
+  return runs;
 }
 
 /** The names that replace a list of these pieces in JSON. */
