@@ -33,6 +33,8 @@ export interface Settings {
   readonly workAlone?: "on" | "off" | undefined;
   /** Link-local addresses of IPv4 that pods may reach on every port, at most 16. Absent: none. */
   readonly podLinkLocal?: readonly string[] | undefined;
+  /** Maximum number of addresses that a host of a spoke has on a network that other sites may use, 1 … 16384. Absent: 32. */
+  readonly spokeAddresses?: number | undefined;
   /** TCP port of every manager. */
   readonly controlPort: number;
   /** UDP port of the VXLAN devices of plain networks, 1 … 65535. */
@@ -85,6 +87,8 @@ export interface TokenGrants {
   readonly labels?: Labels;
   /** Each host still has to prove that it is there. Absent: the host chooses. */
   readonly site?: string;
+  /** True when that site is a spoke, or becomes one with its first host. */
+  readonly isSpoke?: boolean;
   /** The worker whose name, site, labels, routes and rules its one host gets. That join removes the worker. Absent: none. */
   readonly replacesNode?: Id;
 }
@@ -329,6 +333,8 @@ export interface Endpoint {
   readonly networkId: Id;
   /** The node of its host. */
   readonly nodeId: Id;
+  /** The site of that node, if it is a spoke. The names count only there. */
+  readonly spoke?: string;
   /** Unique in its network, or null. If it is also one of its aliases, it is shared, and unique only on its host. */
   readonly name: string | null;
   /** Further names, at most 8. Several endpoints can have an alias, but none has it as a name that is not shared. */

@@ -77,6 +77,8 @@ export interface EndpointNames {
   readonly name: string | null;
   /** Further names, which other endpoints can have, too. */
   readonly aliases: readonly string[];
+  /** The spoke to which these names belong. Absent: they are those of the hubs. */
+  readonly spoke?: string | undefined;
 }
 
 /** The leader's finding in a command that gives names. */
@@ -165,6 +167,12 @@ export interface CommandBodies extends AuthorityCommands, ServiceCommands {
   };
   /** Its endpoints and routes are deleted, too, and no rule names it any more. For a manager, a root rotation is due unless `keepRoot` is true. */
   readonly "node.remove": NodeConditions & { readonly id: Id; readonly keepRoot?: boolean };
+  /** Makes a site a spoke or a hub, with its tokens. Unless `force` is true, it is rejected if a rule would lose a workload. */
+  readonly "site.update": {
+    readonly site: string;
+    readonly isSpoke: boolean;
+    readonly force?: boolean;
+  };
   /** Absent `subnet`: the next free one of the pool. Absent `mtuBytes`: what the underlay carries. */
   readonly "network.create": NetworkOptions & {
     readonly id: Id;
@@ -289,7 +297,7 @@ export interface CommandBodies extends AuthorityCommands, ServiceCommands {
     readonly byWorker?: boolean;
   };
   /** Replaces the name, or all aliases. Absent fields do not change. */
-  readonly "endpoint.rename": Partial<EndpointNames> & SilentNodes & {
+  readonly "endpoint.rename": Partial<Omit<EndpointNames, "spoke">> & SilentNodes & {
     readonly id: Id;
     /** As in `endpoints.create`. Absent: it does not change. */
     readonly hasPods?: boolean;

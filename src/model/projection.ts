@@ -1,5 +1,6 @@
 import type { Id, MacText } from "../base/mod.ts";
 import type { PublishedPort } from "./cluster.ts";
+import type { EndpointNames } from "./command.ts";
 import type { ProjectedOptions } from "./network_options.ts";
 import type { KubernetesRanges, ProjectedRoute, RealPrefix } from "./routes.ts";
 import type { ProjectedRules } from "./rules.ts";
@@ -48,6 +49,10 @@ export interface ProjectedEndpoint {
   readonly name: string | null;
   /** Further names, which other endpoints can have, too. */
   readonly aliases: readonly string[];
+  /** The site of its host, if that is a spoke. */
+  readonly spoke?: string;
+  /** All its names, if some of them do not lead to it on this host. No leader sends it: a host adds it. */
+  readonly givenNames?: EndpointNames;
   /** Ports of the receiver that forward to the endpoint. Endpoints of other hosts have none here. */
   readonly ports: readonly PublishedPort[];
   /** Without prefix length: the subnet has it. */
@@ -299,12 +304,14 @@ export interface Projection {
     readonly vtepAddress: string;
     /** Its site. Absent: `default`. */
     readonly site?: string;
+    /** True when that is a spoke. Then no list here has anything of other spokes. */
+    readonly isSpoke?: true;
     /** Its own boot key as the managers have committed it in this incarnation, base64url, or null. */
     readonly bootKey: string | null;
   };
   /** Ordered by id. */
   readonly networks: readonly ProjectedNetwork[];
-  /** Every node gets all of them, whatever networks it is on. Ordered by protocol and port. */
+  /** Every host of a hub gets all of them, whatever networks it is on. Ordered by protocol and port. */
   readonly ingress: readonly IngressPort[];
   /** The members of this site with an IPv4 underlay, ordered by id. Empty when there is no ingress port. */
   readonly ingressHosts: readonly IngressHost[];

@@ -11,7 +11,7 @@ export type DefaultAction = "allow" | "count" | "deny";
 export type RuleEnd =
   /** Every address of the network, also those behind routes. */
   | { readonly kind: "any" }
-  /** The workloads that have this name or alias now. Never a host's interface. */
+  /** The hubs' workloads that have this name or alias now, or those of spokes: `spoke:till`, `spoke:till@shop7`. Never a host's interface. */
   | { readonly kind: "name"; readonly name: string }
   /** The own interface of this node's host. */
   | { readonly kind: "host"; readonly nodeId: Id }

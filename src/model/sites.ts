@@ -11,6 +11,8 @@ export interface NodePlace {
   readonly publicAddresses?: readonly string[];
   /** Whether it passes on the packets of pairs that have no direct path. Absent: it does if it is a manager. */
   readonly relay?: boolean;
+  /** True when its site is a spoke, which knows only itself and the hubs. All members of a site have the same. Absent: it is a hub. */
+  readonly isSpoke?: boolean;
 }
 
 /** A member that can exchange packets with other sites. */
@@ -29,6 +31,8 @@ export interface SiteHost {
   readonly publicHosts: readonly string[];
   /** Whether it is a relay. */
   readonly isRelay: boolean;
+  /** True when its site is a spoke. */
+  readonly isSpoke?: true;
   /** Public half, 32 bytes in base64url; null: not known yet. */
   readonly bootKey: string | null;
 }
@@ -39,9 +43,9 @@ export interface ProjectedSites {
   readonly own: string;
   /** Maximum size of a packet on the way between two sites, bytes. */
   readonly mtuBytes: number;
-  /** True while a member has an IPv6 underlay. Only then do hosts look for paths over IPv6, and leave room for its header. */
+  /** True while a member has an IPv6 underlay, or a site is a spoke. Only then do hosts look for paths over IPv6, and leave room for its header. */
   readonly hasIpv6?: boolean;
-  /** Ordered by node. A member that lacks IPsec or the format level is left out: it has no cross-site peers. */
+  /** Ordered by node. A spoke gets only its own hosts and those of the hubs. A member that lacks IPsec or the format level is left out: it has no cross-site peers. */
   readonly hosts: readonly SiteHost[];
   /** The other members of the receiver's site, which `hosts` leaves out. Ordered. */
   readonly nearOnly: readonly Id[];

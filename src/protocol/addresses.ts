@@ -87,6 +87,7 @@ export function takenNames(
   other: EndpointNames & { readonly nodeId: Id },
 ): readonly string[] {
   const { name, aliases } = claim;
+  if (claim.spoke !== other.spoke) return [];
   const hasName = name !== null &&
     (sharesName(claim)
       ? other.name === name && (!sharesName(other) || other.nodeId === claim.nodeId)

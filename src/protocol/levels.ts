@@ -75,6 +75,7 @@ export const Level = {
   /**
    * Release 0.5.0. Each change of a format until that release belongs to this level:
    *
+   * - A site can be a spoke, and a rule can name the workloads of spokes. The cluster has the setting `spokeAddresses`.
    * - A join token can replace a worker.
    * - A route can map its prefix to a different one, and a network can have more than 256 routes.
    * - A host lends its newest epoch to a peer that has missed it.

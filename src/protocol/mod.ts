@@ -142,6 +142,7 @@ export {
   formatRuleCommand,
   formatRuleEnd,
   formatRulePorts,
+  isRuleName,
   MAX_RULES,
   type NamedEnd,
   oneOffAliasOf,
@@ -194,6 +195,14 @@ export {
   WORKLOAD_TROUBLES,
 } from "./services/backends.ts";
 export { type IngressGroup, ingressGroupsOf } from "./services/ingress_groups.ts";
+export {
+  knowEachOther,
+  splitSpokeRuleName,
+  type Spoke,
+  spokeAddressesOf,
+  spokeOf,
+  spokeRuleName,
+} from "./spokes/spokes.ts";
 export { ingressPeersOf } from "./ingress.ts";
 export { joinableDigest, joinableOf } from "./joinable.ts";
 export {

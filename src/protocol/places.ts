@@ -30,11 +30,16 @@ const SITE_NAME = /^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/;
 
 /** The name of a site. @throws {SyntaxError} when the text cannot be one */
 export function parseSiteName(text: string): string {
-  if (SITE_NAME.test(text) && text.length <= MAX_SITE_NAME) return text;
+  if (isSiteName(text)) return text;
   throw new SyntaxError(
     `${quote(text)} cannot be a site: use up to ${MAX_SITE_NAME} small letters and digits, with ` +
       "hyphens between them",
   );
+}
+
+/** Whether a site can have this name. */
+export function isSiteName(text: string): boolean {
+  return SITE_NAME.test(text) && text.length <= MAX_SITE_NAME;
 }
 
 /**

@@ -6,12 +6,15 @@ import type {
   ProjectedNetwork,
   ProjectedRule,
   ProjectedRules,
+  ProjectedSites,
   ProjectedTransit,
   Projection,
   PublishedPort,
+  SiteHost,
 } from "../model/mod.ts";
 import { type PackedInstalled, unpackInstalled } from "./installed.ts";
 import { OWN_LEVEL } from "./levels.ts";
+import { inOrder } from "./spokes/projection_order.ts";
 
 /** Ports of the receiver that lead to one of its endpoints. They are sent apart from what all members get. */
 export interface PublishedPorts {
@@ -34,7 +37,11 @@ interface SentRules {
 }
 
 /** A projection as it is sent. Its endpoints have no ports, so they are equal for all members of a network. */
-interface SentProjection extends Omit<Projection, "digest" | "transit" | "installed"> {
+interface SentProjection extends Omit<Projection, "digest" | "transit" | "installed" | "sites"> {
+  readonly sites?: ProjectedSites & {
+    /** The hosts of spokes. An older program would take them for equals, so they are in a field that it ignores. */
+    readonly spokeHosts?: readonly SiteHost[];
+  };
   /** At most one item. It is a piece of its own, so that a projection names it with one digest. */
   readonly addresses?: readonly Pick<
     Projection,
@@ -95,6 +102,7 @@ export function readProjection(
     published6 = [],
     ingress6,
     addresses,
+    sites,
     transits: [transit] = [],
     ...rest
   } = content;
@@ -109,8 +117,9 @@ export function readProjection(
     other,
   ) => one.id < other.id ? -1 : 1);
   const keyed = new Map([...all, ...content.transits ?? []].map((one) => [one.id, one.encryption]));
-  return {
+  const projection: Projection = {
     ...rest,
+    ...(sites !== undefined && { sites: readSites(sites) }),
     installed: (content.installed ?? []).map((one) =>
       "members" in one ? one : unpackInstalled(one, keyed.get(one.networkId)?.holders ?? [])
     ),
@@ -126,6 +135,13 @@ export function readProjection(
     })),
     digest,
   };
+  return projection.node.isSpoke ? inOrder(projection) : projection;
+}
+
+function readSites({ spokeHosts, ...sites }: NonNullable<SentProjection["sites"]>): ProjectedSites {
+  if (spokeHosts === undefined) return sites;
+  const hosts = [...sites.hosts, ...spokeHosts];
+  return { ...sites, hosts: hosts.sort((one, other) => one.nodeId < other.nodeId ? -1 : 1) };
 }
 
 function readRules({ rules, trusts }: SentRules): ProjectedRules["rules"] {

@@ -12,6 +12,8 @@ import type {
   SpelledRule,
 } from "../model/mod.ts";
 import { isNamePattern, OUTSIDE, parseNamePattern } from "./border/ends.ts";
+import { isSiteName } from "./places.ts";
+import { splitSpokeRuleName, SPOKE_PREFIX, spokeRuleName } from "./spokes/spokes.ts";
 
 /** Maximum sizes of rules. */
 export const MAX_RULES = {
@@ -51,11 +53,23 @@ export function oneOffAliasOf(service: string): string {
   return service + ONE_OFF_SUFFIX;
 }
 
-/** The names by which rules know a workload, its own one first. */
-export function ruleNamesOf({ name, aliases }: EndpointNames): string[] {
+/** The names by which rules know a workload, its own one first. A plain name never stands for a workload of a spoke. */
+export function ruleNamesOf(
+  endpoint: EndpointNames & { readonly givenNames?: EndpointNames },
+): string[] {
+  const { name, aliases } = endpoint.givenNames ?? endpoint;
+  const { spoke } = endpoint;
   const services = aliases.filter((alias) => alias.endsWith(ONE_OFF_SUFFIX))
     .map((alias) => alias.slice(0, -ONE_OFF_SUFFIX.length));
-  return [...new Set([...name === null ? [] : [name], ...services, ...aliases])];
+  const plain = [...new Set([...name === null ? [] : [name], ...services, ...aliases])];
+  if (spoke === undefined) return plain;
+  return [undefined, spoke].flatMap((site) => plain.map((one) => spokeRuleName(one, site)));
+}
+
+/** Whether a text is among the names that {@linkcode ruleNamesOf} can return. */
+export function isRuleName(text: string): boolean {
+  const { name, site } = splitSpokeRuleName(text) ?? { name: text };
+  return isAlias(name) && (site === undefined || isSiteName(site));
 }
 
 /** An end of a rule as people name it: a host by its hostname or id. */
@@ -64,7 +78,7 @@ export type NamedEnd =
   | { readonly kind: "host"; readonly node: string };
 
 /**
- * Reads `web`, `host:host2`, `10.64.0.0/28`, an address, `any` or `outside:…`. `name:any` is the workload of that name.
+ * Reads `web`, `spoke:till`, `spoke:till@shop7`, `host:host2`, `10.64.0.0/28`, an address, `any` or `outside:…`. `name:any` is the workload of that name.
  *
  * @throws {SyntaxError} when it is none of these
  */
@@ -73,6 +87,7 @@ export function parseRuleEnd(given: string): NamedEnd {
   if (text === "any") return { kind: "any" };
   if (text.startsWith(OUTSIDE)) return parseOutside(text.slice(OUTSIDE.length));
   if (/^host:./.test(text)) return { kind: "host", node: given.slice("host:".length) };
+  if (text.startsWith(SPOKE_PREFIX)) return { kind: "name", name: parseSpokeName(text) };
   const name = text.replace(/^name:/, "");
   if (name === text && isLikeAddress(text)) return { kind: "subnet", prefix: parsePrefix(text) };
   if (isAlias(name)) return { kind: "name", name };
@@ -83,6 +98,8 @@ export function parseRuleEnd(given: string): NamedEnd {
     ? ". There are no patterns: give the workloads one alias"
     : text.includes(",")
     ? ". Each name needs a rule of its own"
+    : isRuleName(SPOKE_PREFIX + text)
+    ? `. For a workload of a spoke, write ${SPOKE_PREFIX}${text}`
     : "";
   throw new SyntaxError(
     `${quote(given)} is not a workload's name, host:HOSTNAME, a subnet or any${hint}`,
@@ -158,6 +175,14 @@ function termsOf(rule: SpelledRule): (readonly [key: string, value: string])[] {
     terms.push(["node-label", `${key}=${nodeLabels[key]}`]);
   }
   return terms;
+}
+
+function parseSpokeName(text: string): string {
+  // As a name, `any` would match nothing, and nobody would see why.
+  if (isRuleName(text) && splitSpokeRuleName(text)?.name !== "any") return text;
+  throw new SyntaxError(
+    `${quote(text)} does not name a workload of a spoke: write spoke:NAME or spoke:NAME@SITE`,
+  );
 }
 
 function parseOutside(text: string): OutsideEnd {

@@ -8,6 +8,7 @@ import { login, logout } from "./commands/cluster/login.ts";
 import { node } from "./commands/cluster/node.ts";
 import { operator } from "./commands/cluster/operator.ts";
 import { settings } from "./commands/cluster/settings.ts";
+import { site } from "./commands/cluster/site.ts";
 import { token } from "./commands/cluster/token.ts";
 import { advertise } from "./commands/host/advertise.ts";
 import { cni } from "./commands/host/cni.ts";
@@ -45,7 +46,7 @@ const sections: readonly Section[] = [
   { heading: "Addresses, routes and network policy", commands: [endpoint, service, route, rule] },
   { heading: "Networks as files", commands: [apply, exportNetworks] },
   { heading: "Watch the cluster", commands: [dashboard, events, metrics, plan] },
-  { heading: "Manage the cluster", commands: [node, token, settings, backup] },
+  { heading: "Manage the cluster", commands: [node, site, token, settings, backup] },
   { heading: "Access and keys", commands: [operator, login, logout, ca, autolock, unlock] },
   {
     heading: "This host",

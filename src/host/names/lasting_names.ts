@@ -171,10 +171,12 @@ function encodeNames(
       ...(subnet6 && { subnet6 }),
       ...(services && { services }),
       ...(egress && { egress }),
-      endpoints: endpoints.map(({ id, name, aliases, ip, nodeId }) => ({
+      endpoints: endpoints.map(({ id, name, aliases, spoke, givenNames, ip, nodeId }) => ({
         id,
         name,
         aliases,
+        ...(spoke && { spoke }),
+        ...(givenNames && { givenNames }),
         ip,
         nodeId,
       })),

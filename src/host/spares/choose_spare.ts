@@ -7,7 +7,7 @@ import type {
   Projection,
   PublishedPort,
 } from "../../model/mod.ts";
-import { isForIpv6, publishedPortOf } from "../../protocol/mod.ts";
+import { isForIpv6, publishedPortOf, spokeOf } from "../../protocol/mod.ts";
 import { HostError } from "../host_error.ts";
 import type { WantedEndpoint } from "../leader/leader_requests.ts";
 import { isSamePort, takenNames } from "../../protocol/mod.ts";
@@ -86,7 +86,7 @@ export function requireFreeNames(
 ): void {
   for (const other of network.endpoints) {
     if (other.id === ownId || (other.nodeId === node.id && !used.has(other.id))) continue;
-    const [taken] = takenNames({ ...names, nodeId: node.id }, other);
+    const [taken] = takenNames({ ...names, nodeId: node.id, spoke: spokeOf(node) }, other);
     if (taken === undefined) continue;
     throw new HostError(
       "name-taken",

@@ -24,7 +24,7 @@ import {
   type Route,
   type RouteSpec,
 } from "../../protocol/http/mod.ts";
-import { Header, Level } from "../../protocol/mod.ts";
+import { Header, knowEachOther, Level, spokeOf } from "../../protocol/mod.ts";
 import type { Control, View } from "./control.ts";
 
 /** What the cluster's routes need, and the caller. */
@@ -219,7 +219,11 @@ export class Found {
   /** The id of the node, and the node if there is one. */
   node(text: string, place: Place): { readonly id: Id; readonly object: Node | undefined } {
     const { state } = this.view;
-    const object = state.nodes.get(text) ?? state.nodeByName(text);
+    const { principal } = this.#call.context;
+    const found = state.nodes.get(text) ?? state.nodeByName(text);
+    const asking = principal.kind === "node" ? state.nodes.get(principal.id) : undefined;
+    // To a spoke, the hosts of other spokes do not exist.
+    const object = knowEachOther(spokeOf(asking), spokeOf(found)) ? found : undefined;
     return { id: object?.id ?? this.#absent("node", text, place), object };
   }
 

@@ -158,7 +158,7 @@ export class Leader implements LeaderControl {
         endpoints: () => ingressEndpoints(state()),
         isDrained: (endpointId) => state().isDrained(endpointId),
         lastResortsOn: (networkId) => this.#absent.lastResortsOn(networkId),
-        onChange: () => this.#streams.refreshAll(),
+        onChange: () => void this.#streams.refresh(state().hubHosts),
       }),
     );
     this.#absent = this.#add(
@@ -166,9 +166,9 @@ export class Leader implements LeaderControl {
         clock,
         presence: this.#presence,
         state,
-        onChange: (networkId) => {
+        onChange: (nodeIds) => {
           this.#serving.look();
-          void this.#streams.refresh(state().nodesOfNetwork(networkId));
+          void this.#streams.refresh(nodeIds);
         },
       }),
     );
@@ -180,7 +180,7 @@ export class Leader implements LeaderControl {
         stateTimeMs: () => log.stateTimeMs(),
         installed: (form) => this.#keys.installed(form),
         serving: () => this.#serving.ids,
-        absent: (networkId) => this.#absent.on(networkId).pieces,
+        absent: (networkId, spoke) => this.#absent.piecesFor(networkId, spoke),
         onSent: (nodeId, { digest, goneUpTo }) => this.#keys.sent(nodeId, digest, goneUpTo),
       }),
     );

@@ -40,6 +40,8 @@ const line = fc.oneof(
     `label ${HOST} labels=zone:a|labels=`,
     `remove ${HOST}`,
     `publish ${HOST} key=a|key=b number=1|number=2|number=3`,
+    "site shop|home spoke|spoke|hub force=yes",
+    `change ${NETWORK} allow=any|allow=host1,host2,host3|allow=host1,host2,host3,host4`,
     "transit open|open|close|rotate|retire transit 1|2|3",
     "rotate|retire sealed 1|2|3",
     `route ${NETWORK} ${PREFIX} @host1|@host2|x1@host2|x2@host3 |keep=yes`,
@@ -63,6 +65,15 @@ const BEGINNING = [
   "network pods pods=10.244.0.0/16",
 ];
 
+const HAS_SPOKES = [
+  "change plain allow=host1,host2,host3",
+  "change sealed allow=host1,host2,host3",
+  "place host2 site=shop",
+  "place host3 site=home",
+  "site shop spoke",
+  "site home spoke",
+];
+
 const LOSES_ENCRYPTION = [
   "endpoint sealed/x1@host1 ports=81:80/ingress",
   `describe host2 level=${OWN_LEVEL} encryption=none`,
@@ -83,7 +94,10 @@ function digests(state: ClusterState): Map<string, string | undefined> {
 
 // The leader makes a projection only for the nodes that a command names. Nothing else would tell a forgotten one.
 Deno.test("with sites, ports and routes, a command names each node whose projection it changes", () => {
-  const lines = fc.array(line, { minLength: 30, maxLength: 70, size: "max" });
+  const lines = fc.tuple(
+    fc.constantFrom([], HAS_SPOKES),
+    fc.array(line, { minLength: 30, maxLength: 70, size: "max" }),
+  ).map((parts) => parts.flat());
   fc.assert(
     fc.property(lines, (all) => {
       const talk = new StateConversation();

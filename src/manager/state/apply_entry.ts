@@ -37,6 +37,8 @@ import { changeRules } from "./rules/rules.ts";
 import { deleteService, drainEndpoint, setService } from "./services/services.ts";
 import { putNetwork } from "./spec/put.ts";
 import { conditional } from "./spec/tags.ts";
+import { confine } from "./spokes/confine.ts";
+import { updateSite } from "./spokes/conversion.ts";
 import type { Tables } from "./tables.ts";
 
 const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
@@ -50,6 +52,7 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "node.describe": describeNode,
   "node.update": updateNode,
   "node.remove": removeNode,
+  "site.update": updateSite,
   "node.retire-key": retireKey,
   "ca.rotate": rotateRoot,
   "ca.finish": finishRotation,
@@ -157,12 +160,14 @@ function decideAndCommit<Kind extends CommandKind>(
   const revision = ++tables.revision;
   const addEvent = beginEvent(tables, kind, checked, entry);
   const { commonChanges } = tables;
+  tables.changedSpokes.clear();
   const { value, touched } = decision.commit(revision);
   addEvent();
+  const common = tables.commonChanges !== commonChanges;
   return {
     outcome: { ok: true, revision, value: jsonOf(kind, value) },
     repeated: false,
-    changed: changeSetOf({ ...touched, common: tables.commonChanges !== commonChanges }),
+    changed: changeSetOf(confine(tables, kind, { ...touched, common })),
   };
 }
 

@@ -7,6 +7,7 @@ import type {
   CommandEntry,
   CommandKind,
   Endpoint,
+  KeyHolder,
   Moment,
   Network,
   NetworkKeys,
@@ -23,6 +24,7 @@ import type {
   Transit,
   WaitingNumber,
 } from "../../model/mod.ts";
+import type { Spoke } from "../../protocol/mod.ts";
 import { hostsOn } from "./nodes/sites.ts";
 import { networkMtuBytes, refusalOfVtep } from "./nodes/underlay.ts";
 import type { Applied } from "./applied.ts";
@@ -33,10 +35,12 @@ import { type NameClaim, nameHolders } from "./networks/endpoint_names.ts";
 import { type UnservedPorts, unservedPortsOf } from "./networks/unserved_ports.ts";
 import { AnsweredRequests } from "./requests.ts";
 import { contestedAddresses, countNotKept, isNotKept } from "./networks/kept_places.ts";
+import { revisionOf } from "./projection/project_keys.ts";
 import { endpointOfRoute } from "./routes/routes.ts";
 import { tryRuleChange } from "./rules/trial.ts";
 import { planPut } from "./spec/put.ts";
 import { type TaggedPart, tagOf } from "./spec/tags.ts";
+import { isSpokeSite } from "./spokes/joining.ts";
 import { ipv4Number, Tables } from "./tables.ts";
 import { tryCommand } from "./trial.ts";
 
@@ -174,6 +178,11 @@ export class ClusterState {
     return this.#tables.keysOf(id);
   }
 
+  /** Revision of a holder's last change that its peers' SAs depend on. */
+  revisionOf(holder: KeyHolder): number {
+    return revisionOf(this.#tables, holder);
+  }
+
   /** The transit keys; null while they are closed. */
   get transit(): Transit | null {
     return this.#tables.transit;
@@ -197,6 +206,16 @@ export class ClusterState {
   /** The ids of the members of each site. */
   get sites(): ReadonlyMap<string, ReadonlySet<Id>> {
     return this.#tables.sites.members;
+  }
+
+  /** The ids of the members that are in no spoke. */
+  get hubHosts(): ReadonlySet<Id> {
+    return this.#tables.sites.hubHosts;
+  }
+
+  /** Whether a site is a spoke, or a token would make it one. */
+  isSpoke(site: string): boolean {
+    return isSpokeSite(this.#tables, site);
   }
 
   /** All endpoints, with the kept places. The lists by network and by node leave those out. */
@@ -283,15 +302,15 @@ export class ClusterState {
     return this.#tables.tokenBySecret.get(secretHash);
   }
 
-  /** The endpoint of that name in a network; of several that share it, the first by id. */
-  endpointByName(networkId: Id, name: string): Endpoint | undefined {
+  /** The endpoint of that name among the hubs or in a spoke; of several that share it, the first by id. */
+  endpointByName(networkId: Id, name: string, spoke?: Spoke): Endpoint | undefined {
     if (!this.#tables.networks.has(networkId)) return undefined;
-    return this.#tables.networkIndex(networkId).names.called(name)[0];
+    return this.#tables.networkIndex(networkId).names.called(name, spoke)[0];
   }
 
   /** The endpoints that have one of the names that an endpoint wants, and would keep it from them. */
   nameHolders(claim: NameClaim): readonly Endpoint[] {
-    return nameHolders(this.#tables, claim);
+    return nameHolders(this.#tables, claim, this.#tables.spokeOfNode(claim.nodeId));
   }
 
   /** Endpoints of a network, ordered by id; none when there is no such network. */
@@ -342,7 +361,7 @@ export class ClusterState {
     return [...index.nodes.keys()].filter((id) => countNotKept(index, id) > 0);
   }
 
-  /** The MTU that the workloads of a network have, in bytes; null while it is on no host. */
+  /** The MTU that the workloads of a network have, in bytes; null while it is on no host. A spoke with a narrow underlay has less. */
   mtuBytesOf(network: Network): number | null {
     const hosts = this.#tables.networks.has(network.id) ? hostsOn(this.#tables, network.id) : [];
     return hosts.length === 0 ? null : networkMtuBytes(this.#tables, network, hosts);

@@ -140,6 +140,8 @@ export class StateConversation {
             role: options.role === "manager" ? "manager" : "worker",
             lifetimeMs: Number(options.seconds ?? 3600) * 1000,
             uses: Number(options.uses ?? 10),
+            ...(options.spoke !== undefined && { site: options.spoke, isSpoke: true }),
+            ...(options.site !== undefined && { site: options.site }),
             ...(options.replaces !== undefined && { replacesNode: this.id(options.replaces) }),
           },
         };
@@ -167,6 +169,10 @@ export class StateConversation {
         const relay = options.relay === "default" ? null : options.relay === "yes";
         const body = { id, ...placeOf(options), ...(options.relay !== undefined && { relay }) };
         return { kind: "node.update", body };
+      }
+      case "site": {
+        const body = { site: name, isSpoke: words[1] === "spoke" };
+        return { kind: "site.update", body: { ...body, ...options.force && { force: true } } };
       }
       case "transit":
         return this.#transit(name, words.slice(1));
@@ -482,7 +488,7 @@ function labelsOf(text: string | undefined): Labels {
 function settingsOf(options: Options) {
   const { addressPool, ...others } = options;
   const numbers = Object.entries(others).filter(([key]) =>
-    key in DEFAULT_SETTINGS || key === "siteMtuBytes"
+    key in DEFAULT_SETTINGS || key === "siteMtuBytes" || key === "spokeAddresses"
   )
     .map(([key, value]) => [key, Number(value)]);
   return { ...Object.fromEntries(numbers), ...(addressPool === undefined ? {} : { addressPool }) };

@@ -10,6 +10,7 @@ import type {
   NodeFacts,
   NodePlace,
   Rejection,
+  RuleTerms,
   Settings,
   SilentNodes,
   TagCondition,
@@ -22,6 +23,7 @@ import {
   NETWORK_OPTIONS,
   type NetworkOption,
   OPTION_NAMES,
+  splitSpokeRuleName,
   UNNAMED_LEVEL,
   type WithOptions,
 } from "../../protocol/mod.ts";
@@ -76,6 +78,21 @@ const POD_LINK_LOCAL: FeatureOf<{ readonly settings: Partial<Settings> }> = {
   what: "The setting pod-link-local",
   isIn: ({ settings }) => settings.podLinkLocal !== undefined,
 };
+
+const SPOKE_ADDRESSES: FeatureOf<{ readonly settings: Partial<Settings> }> = {
+  level: Level.spokes,
+  what: "The setting spoke-addresses",
+  isIn: ({ settings }) => settings.spokeAddresses !== undefined,
+};
+
+/** An older host would let a spoke's workloads pass by the names of the hubs. */
+export const SPOKE: Feature = { level: Level.spokes, what: "A spoke" };
+
+const SPOKE_RULE: Feature = { level: Level.spokes, what: "A rule for spokes" };
+
+function namesSpoke({ from, to }: RuleTerms): boolean {
+  return [from, to].some((end) => end.kind === "name" && splitSpokeRuleName(end.name) !== null);
+}
 
 const PATCH: Feature = { level: Level.edge, what: "A patch that the state merges" };
 
@@ -164,8 +181,9 @@ const COMMAND_FEATURES: {
     SITE_MTU,
     WORK_ALONE,
     POD_LINK_LOCAL,
+    SPOKE_ADDRESSES,
   ],
-  "cluster.update": [SITE_MTU, WORK_ALONE, POD_LINK_LOCAL],
+  "cluster.update": [SITE_MTU, WORK_ALONE, POD_LINK_LOCAL, SPOKE_ADDRESSES],
   "cluster.recover": [{ ...PLACE, isIn: ({ node }) => hasPlace(node) }],
   "cluster.raise": [{ level: Level.faults, what: "A higher level", isIn: () => true }],
   "token.create": [{
@@ -176,7 +194,8 @@ const COMMAND_FEATURES: {
     level: Level.spokes,
     what: "A token that replaces a node",
     isIn: ({ replacesNode }) => replacesNode !== undefined,
-  }],
+  }, { ...SPOKE, isIn: ({ isSpoke }) => isSpoke !== undefined }],
+  "site.update": [{ ...SPOKE, isIn: () => true }],
   "node.join": [{
     level: Level.faults,
     what: "A label in a join",
@@ -213,6 +232,7 @@ const COMMAND_FEATURES: {
     ...OPTIONS,
     { ...MAPPED_ROUTE, isIn: ({ routes = [] }) => routes.some(isMapped) },
     { ...MANY_ROUTES, isIn: ({ routes = [] }) => routes.length > FORMER_MAX_ROUTES },
+    { ...SPOKE_RULE, isIn: ({ rules = [] }) => rules.some(namesSpoke) },
   ],
   "route.add": [TAG, { ...STANDBY_ROUTER, isIn: ({ standby }) => standby !== undefined }, {
     ...ROUTES,
@@ -227,7 +247,7 @@ const COMMAND_FEATURES: {
     what: "A rule at the border",
     isIn: ({ add, egress, ingress }) =>
       (egress ?? ingress) !== undefined || add.some((rule) => directionOf(rule) !== null),
-  }],
+  }, { ...SPOKE_RULE, isIn: ({ add }) => add.some(namesSpoke) }],
   "service.set": SERVICE,
   "service.delete": SERVICE,
   "endpoint.drain": SERVICE,
@@ -284,6 +304,7 @@ export interface Restriction extends Feature {
 /** Those that the projection of a network names by their level. */
 export const LEVELLED_RESTRICTIONS: readonly Restriction[] = [
   ...RESTRICTING_OPTIONS,
+  { ...SPOKE, isIn: ({ id }, tables) => tables.hasSpokesOn(id) },
   { ...MAPPED_ROUTE, isIn: ({ id }, { routes }) => routes.hasMapped(id) },
   { ...MANY_ROUTES, isIn: ({ id }, { routes }) => routes.chosenCountOf(id) > FORMER_MAX_ROUTES },
 ];

@@ -38,6 +38,7 @@ export {
   cutInstalled,
   type InstalledForm,
   type InstalledSource,
+  type KnownHolders,
   NOTHING_INSTALLED,
 } from "./projection/project_keys.ts";
 export { hasMoved, holdsRotation, isRenewalDue, isTokenDead } from "./authority/root_history.ts";

@@ -36,6 +36,8 @@ export interface CommandValues {
   readonly "node.update": Node;
   /** The removed node, and the number of its endpoints, which were deleted with it. */
   readonly "node.remove": { readonly id: Id; readonly endpoints: number };
+  /** As it is from now on. */
+  readonly "site.update": { readonly site: string; readonly isSpoke: boolean };
   /** Which node it was. */
   readonly "node.retire-key": { readonly id: Id };
   /** Number of the new root. */

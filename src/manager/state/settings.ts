@@ -31,6 +31,7 @@ const fields = {
   siteMtuBytes: integer(712, 65535),
   workAlone: oneOf("on", "off"),
   podLinkLocal: array(linkLocal, 0, 16),
+  spokeAddresses: integer(1, 16_384),
   controlPort: integer(1, 65535),
   plainVxlanPort: integer(1, 65535),
   encryptedVxlanPortBase: integer(1024, 65536 - SLOTS),

@@ -16,7 +16,14 @@ import type {
   Token,
   Transit,
 } from "../../model/mod.ts";
-import { isMapped, Level, sharesName, UNNAMED_LEVEL } from "../../protocol/mod.ts";
+import {
+  isMapped,
+  Level,
+  sharesName,
+  type Spoke,
+  spokeOf,
+  UNNAMED_LEVEL,
+} from "../../protocol/mod.ts";
 import { EventList } from "./events/event_list.ts";
 import { KeyTables } from "./keys/key_tables.ts";
 import { type Restriction, RESTRICTIONS } from "./levels.ts";
@@ -30,8 +37,11 @@ import { RoundRobin } from "./networks/round_robin.ts";
 import { FormerAddresses } from "./nodes/former_addresses.ts";
 import { addressesInSubnets, addressesOf, hostPrefixes } from "./nodes/host_routes.ts";
 import { SiteIndex } from "./nodes/site_index.ts";
+import type { HubsPart } from "./projection/network_parts.ts";
+import type { KnownHolders } from "./projection/project_keys.ts";
+import type { ProjectedTransitKeys } from "./projection/project_sites.ts";
 import { ipv4Prefix, RouteTable, withoutRouter } from "./routes/route_table.ts";
-import { RuleTable } from "./rules/rule_table.ts";
+import { namesSubnet, RuleTable } from "./rules/rule_table.ts";
 import { ServiceTable } from "./services/service_table.ts";
 
 /** Data of the cluster as a whole. */
@@ -62,6 +72,16 @@ export interface NetworkPiece extends Piece {
   readonly isRouted: boolean;
   /** The format level that its restricting options need; 0: it has none. */
   readonly level: number;
+  /** Null: it is plain. */
+  readonly keyed: KnownHolders | null;
+}
+
+/** What projections show of a network. Each is made when the first host needs it. */
+export interface ProjectedViews {
+  /** For the hosts of hubs. */
+  whole?: NetworkPiece;
+  /** What all spokes share. */
+  ofHubs?: HubsPart;
 }
 
 /** Indexes for fast look-ups in one network. */
@@ -81,8 +101,10 @@ export interface NetworkIndex {
   readonly keptOnNodes: Map<Id, number>;
   /** Every address below it is taken, or is a former or revoked one: where the search begins. */
   lowestFree: number;
-  /** Null when it has changed since it was made. */
-  projected: NetworkPiece | null;
+  /** Number of its endpoints that are in spokes. */
+  spokeEndpoints: number;
+  /** Null when it has changed since they were made. */
+  projected: ProjectedViews | null;
 }
 
 /** Indexes for fast look-ups of one node. */
@@ -147,12 +169,14 @@ export class Tables {
   subnetsOfSite: ((site: string) => Piece) | null = null;
   readonly sites: SiteIndex = new SiteIndex();
   /** The transit keys as their holders see them; null when they have changed since it was made. */
-  projectedTransit: Piece | null = null;
+  projectedTransit: ProjectedTransitKeys | null = null;
   /** Grows with each change of the sites, the transit keys or a published service, which all projections show. It is not replicated. */
   commonChanges = 0;
+  /** Whose nodes, endpoints, routes and rules have changed since it was emptied. It is not replicated. */
+  readonly changedSpokes: Set<Spoke> = new Set();
   /** Routes and own addresses of nodes. */
   readonly hostPrefixes: PrefixIndex = new PrefixIndex();
-  /** Published ports of all hosts. */
+  /** Published ports of the hubs' hosts. Those of a spoke concern no other host. */
   readonly ports: PortIndex = new PortIndex();
   /** The nodes that are managers. */
   readonly managers: Map<Id, Node> = new Map();
@@ -221,6 +245,16 @@ export class Tables {
     return present(this.#networkIndex.get(id), "The network");
   }
 
+  /** Whether a spoke has an endpoint on a network, which need not exist. */
+  hasSpokesOn(networkId: Id): boolean {
+    return (this.#networkIndex.get(networkId)?.spokeEndpoints ?? 0) > 0;
+  }
+
+  /** The spoke of a member. */
+  spokeOfNode(nodeId: Id): Spoke {
+    return spokeOf(this.nodes.get(nodeId));
+  }
+
   /** Adds a node or replaces it. The caller takes its index. */
   putNode(node: Node): void {
     const old = this.nodes.get(node.id);
@@ -233,6 +267,10 @@ export class Tables {
     for (const address of addressesOf(node)) count(this.memberAddresses, address, 1);
     if (node.role === "manager") this.managers.set(node.id, node);
     this.#replaceInSites(old, node);
+    if (old !== undefined && old.isSpoke !== node.isSpoke) {
+      this.projectedSubnets.clear();
+      this.setCluster(this.#cluster);
+    }
     const isSame = old?.facts === node.facts && old.site === node.site && old.role === node.role;
     const hasSameLabels = old?.labels === node.labels && old.claimedLabels === node.claimedLabels;
     const hasSameKeys = old?.bootKey === node.bootKey && old.certificates === node.certificates;
@@ -285,6 +323,7 @@ export class Tables {
         kept: new EndpointSet(),
         keptOnNodes: new Map(),
         lowestFree: prefix.start + 2,
+        spokeEndpoints: 0,
         projected: null,
       });
       for (const [index, held] of this.#prefixesOf(network)) index.add(held, network.id);
@@ -360,7 +399,7 @@ export class Tables {
   /** Adds a route, or replaces one that has the same prefix and network. */
   putRoute(route: NetworkRoute): void {
     assert(this.nodes.has(route.nodeId), "a route has a node");
-    this.networkIndex(route.networkId).projected = null;
+    this.#noteRoute(route);
     this.routes.put(route);
     if (route.isPods === true) return;
     this.subnets.add(ipv4Prefix(route.prefix), route.networkId);
@@ -368,7 +407,7 @@ export class Tables {
   }
 
   deleteRoute(route: NetworkRoute): void {
-    this.networkIndex(route.networkId).projected = null;
+    this.#noteRoute(route);
     this.routes.delete(route);
     if (route.isPods === true) return;
     this.subnets.remove(ipv4Prefix(route.prefix), route.networkId);
@@ -378,6 +417,7 @@ export class Tables {
   /** Replaces all rules of a network. They are ordered by id. */
   putRules(networkId: Id, rules: readonly Rule[]): void {
     this.networkIndex(networkId).projected = null;
+    this.changedSpokes.add(undefined);
     this.rules.set(networkId, rules);
   }
 
@@ -414,10 +454,12 @@ export class Tables {
     this.endpoints.set(endpoint.id, endpoint);
     network.projected = null;
     network.endpoints.add(endpoint);
-    const { networkId, nodeId, name } = endpoint;
+    const { networkId, nodeId, name, spoke } = endpoint;
+    assert(spoke === this.spokeOfNode(nodeId), "an endpoint is in the spoke of its node");
+    this.changedSpokes.add(spoke);
     const ip = ipv4Number(endpoint.ip);
     this.former.forget(this.former.of(networkId).get(ip));
-    if (name !== null) this.former.forgetName(networkId, name, nodeId);
+    if (name !== null) this.former.forgetName({ networkId, name, nodeId, spoke });
     network.byIp.set(ip, endpoint);
     network.byMac.set(endpoint.mac, endpoint);
     network.names.add(endpoint);
@@ -430,10 +472,14 @@ export class Tables {
     if (network.nodes.size > 1) this.sharedNetworks.add(networkId);
     node.endpoints.add(endpoint);
     if (endpoint.aliases.length > 0) this.aliasedEndpoints++;
+    count(node.networks, endpoint.networkId, 1);
+    if (spoke !== undefined) {
+      network.spokeEndpoints++;
+      return;
+    }
     if (this.#hasEncryptedIngress(endpoint)) this.encryptedIngressEndpoints++;
     this.ports.add(endpoint);
     this.#noteIngress(this.services.servedBy(endpoint));
-    count(node.networks, endpoint.networkId, 1);
   }
 
   deleteEndpoint(endpoint: Endpoint): void {
@@ -447,15 +493,22 @@ export class Tables {
     network.byMac.delete(endpoint.mac);
     network.names.delete(endpoint);
     if (endpoint.isHost === true) network.hosts.delete(endpoint.nodeId);
-    const { networkId, nodeId, kept } = endpoint;
+    const { networkId, nodeId, kept, spoke } = endpoint;
+    this.changedSpokes.add(spoke);
     const { name } = kept ?? endpoint;
     const isShared = this.level >= Level.names && sharesName(kept ?? endpoint);
     // The name of a kept place may have had a different address since.
     const isOutdated = kept !== undefined && name !== null &&
-      (this.former.named(networkId, name, nodeId) !== undefined ||
-        network.names.called(name).some((one) => !isShared || one.nodeId === nodeId));
+      (this.former.named({ networkId, name, nodeId, spoke }) !== undefined ||
+        network.names.called(name, spoke).some((one) => !isShared || one.nodeId === nodeId));
     if (name === null || isOutdated) this.#freeAddress({ networkId, ip });
-    else this.former.add({ networkId, name, ip, ...(isShared && { nodeId }) });
+    else {this.former.add({
+        networkId,
+        name,
+        ip,
+        ...(isShared && { nodeId }),
+        ...(spoke && { spoke }),
+      });}
     if (kept !== undefined) {
       network.kept.delete(endpoint);
       count(network.keptOnNodes, nodeId, -1);
@@ -464,11 +517,15 @@ export class Tables {
     if (network.nodes.size < 2) this.sharedNetworks.delete(endpoint.networkId);
     node.endpoints.delete(endpoint);
     if (endpoint.aliases.length > 0) this.aliasedEndpoints--;
+    this.services.drained.delete(endpoint.id);
+    count(node.networks, endpoint.networkId, -1);
+    if (spoke !== undefined) {
+      network.spokeEndpoints--;
+      return;
+    }
     if (this.#hasEncryptedIngress(endpoint)) this.encryptedIngressEndpoints--;
     this.ports.delete(endpoint);
     this.#noteIngress(this.services.servedBy(endpoint));
-    this.services.drained.delete(endpoint.id);
-    count(node.networks, endpoint.networkId, -1);
   }
 
   putToken(token: Token): void {
@@ -486,6 +543,13 @@ export class Tables {
     if (services.every(({ published }) => published === undefined)) return;
     this.ports.projected = null;
     this.commonChanges++;
+  }
+
+  #noteRoute({ networkId, nodeId }: NetworkRoute): void {
+    this.networkIndex(networkId).projected = null;
+    this.changedSpokes.add(this.spokeOfNode(nodeId));
+    // Which spokes get such a rule depends on the routes.
+    if (this.rules.of(networkId).some(namesSubnet)) this.changedSpokes.add(undefined);
   }
 
   /** The prefixes that a network has for its whole life, each with its index. */
@@ -518,6 +582,9 @@ export class Tables {
   }
 
   #replaceInSites(before: Node | undefined, after: Node | undefined): void {
+    for (const node of [before, after]) {
+      if (node !== undefined) this.changedSpokes.add(spokeOf(node));
+    }
     const hadIpv6 = this.sites.hasIpv6;
     if (this.sites.replace(before, after)) this.commonChanges++;
     if (this.sites.hasIpv6 === hadIpv6) return;

@@ -39,6 +39,7 @@ const PATH_PARAMETERS: Readonly<Record<string, string>> = {
   network: "Id or name of the network.",
   node: "Id or hostname of the node.",
   operator: "Id or name of the operator.",
+  site: "Name of the site.",
   token: "Id of the token.",
 };
 

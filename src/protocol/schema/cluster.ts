@@ -28,6 +28,7 @@ const settingFields = {
   siteMtuBytes: wholeNumber.optional(),
   workAlone: z.enum(["on", "off"]).optional(),
   podLinkLocal: z.array(addressText).optional(),
+  spokeAddresses: wholeNumber.optional(),
   controlPort: wholeNumber,
   plainVxlanPort: wholeNumber,
   encryptedVxlanPortBase: wholeNumber,
@@ -178,6 +179,10 @@ const tokenGrants = {
   site: [
     site.optional(),
     "The token's nodes join this site, and no other. Only root on a manager may set it.",
+  ],
+  isSpoke: [
+    z.boolean().optional(),
+    "True when that site is a spoke, or becomes one with its first node. A token for a site that is a spoke always has it.",
   ],
 } as const;
 

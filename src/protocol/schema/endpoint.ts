@@ -142,6 +142,10 @@ export const endpointView = named(
     isHost: [z.boolean().optional(), IS_HOST],
     hasPods: [z.boolean().optional(), HAS_PODS],
     isSpare: [z.boolean().optional(), IS_SPARE],
+    spoke: [
+      z.string().optional(),
+      "The site of its node, if that is a spoke. Its names count only there. Otherwise absent.",
+    ],
     isKept: [
       z.boolean().optional(),
       "True for the kept endpoint of a stopped workload. Its names and ports are those that it had, and are not in effect.",

@@ -259,6 +259,7 @@ export const projection = named(
       index: wholeNumber,
       vtepAddress: addressText,
       site: z.string().optional(),
+      isSpoke: z.literal(true).exactOptional(),
       bootKey: bytesText(43).nullable(),
     }),
     networks: z.array(modelShape("ProjectedNetwork", {
@@ -276,6 +277,7 @@ export const projection = named(
         id,
         name: endpointName.nullable(),
         aliases,
+        spoke: z.string().exactOptional(),
         ports: publishedPorts,
         ip: addressText,
         mac: addressText,
@@ -311,6 +313,7 @@ export const projection = named(
         site: z.string(),
         publicHosts: z.array(z.string()),
         isRelay: z.boolean(),
+        isSpoke: z.literal(true).exactOptional(),
         bootKey: bytesText(43).nullable(),
       })),
       nearOnly: z.array(id),

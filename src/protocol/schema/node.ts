@@ -218,6 +218,7 @@ export const nodeView = named(
     site: [z.string().optional(), `${SITE} An older leader leaves this and the next two out.`],
     publicAddresses: [z.array(z.string()).optional(), PUBLIC],
     relay: [z.boolean().optional(), RELAY],
+    isSpoke: [z.boolean().optional(), "True when its site is a spoke. Otherwise absent."],
     unservedPorts: [
       z.array(shape({
         ports: [z.array(z.string()), "For instance `8443/tcp`."],

@@ -61,15 +61,14 @@ export function chooseBackends<Replica extends { readonly id: Id }>(
   return replicas.filter((_, at) => ranks[at] === best);
 }
 
-/** The endpoints of a network whose readiness matters: they share a name, or are replicas of a service. */
+/** The endpoints of a network whose readiness matters: they share a name within the hubs or a spoke, or are replicas of a service. */
 export function balancedAmong<Named extends EndpointNames>(
   endpoints: readonly Named[],
   services: readonly ServiceTerms[] = [],
 ): ReadonlySet<Named> {
   const served = new Set(services.map(({ name }) => name));
   return new Set(
-    holdersOf(endpoints).entries().flatMap(([name, holders]) =>
-      holders.length > 1 || served.has(name) ? holders : []
-    ),
+    Map.groupBy(endpoints, ({ spoke }) => spoke).values().flatMap(holdersOf)
+      .flatMap(([name, holders]) => holders.length > 1 || served.has(name) ? holders : []),
   );
 }

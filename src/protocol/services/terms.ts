@@ -16,9 +16,12 @@ export const MAX_SERVICE_ITEMS = 32;
 /** The path of a check. It goes into a request line, so it has only visible ASCII. */
 export const CHECK_PATH: RegExp = /^\/[!-~]{0,255}$/;
 
-/** Whether an endpoint of the service's network is one of its replicas. */
-export function isReplicaOf(service: ServiceTerms, { name, aliases }: EndpointNames): boolean {
-  return service.addresses === undefined &&
+/** Whether an endpoint of the service's network is one of its replicas. One of a spoke serves only its own site, and only with `prefer`. */
+export function isReplicaOf(
+  service: ServiceTerms,
+  { name, aliases, spoke }: EndpointNames,
+): boolean {
+  return service.addresses === undefined && (spoke === undefined || service.prefer !== undefined) &&
     (name === service.name || aliases.includes(service.name));
 }
 
@@ -43,7 +46,7 @@ export function replicasIn<Named extends EndpointNames>(
   endpoints: readonly Named[],
 ): (service: ServiceTerms) => readonly Named[] {
   const holders = holdersOf(endpoints);
-  return ({ name, addresses }) => addresses === undefined ? holders.get(name) ?? [] : [];
+  return (service) => holders.get(service.name)?.filter((one) => isReplicaOf(service, one)) ?? [];
 }
 
 /** `80/tcp`. */

@@ -1,7 +1,7 @@
 /** What the names and addresses in a request stand for. */
 import { Cidr, closestTo, type Id, IpAddress, quote } from "../../base/mod.ts";
 import type { ProjectedRoute, ProjectedService } from "../../model/mod.ts";
-import { chooseBackends, ipv6AddressOf, WORKLOAD_DOMAIN } from "../mod.ts";
+import { chooseBackends, ipv6AddressOf, isReplicaOf, type Spoke, WORKLOAD_DOMAIN } from "../mod.ts";
 import { bad, onHost, onManager, type TraceFinding } from "./finding.ts";
 import type { TraceEndpoint, TraceNetwork, TraceWorld } from "./world.ts";
 
@@ -52,15 +52,19 @@ export function findEnds(
   other: readonly End[] = [],
 ): readonly End[] | TraceFinding {
   const address = addressIn(text);
-  if (address !== null) return endsAt(address, world);
+  const client = other[0]?.endpoint?.spoke;
+  if (address !== null) return endsAt(address, world, client);
   const name = text.toLowerCase().replace(/\.$/, "").replace(`.${WORKLOAD_DOMAIN}`, "");
-  const called = other.length === 0 ? endsCalled : targetsCalled;
-  const whole = called(name, world.networks, world);
+  const called = (name: string, networks: readonly TraceNetwork[]): End[] =>
+    other.length === 0
+      ? endsCalled(name, networks, world)
+      : targetsCalled(name, networks, world, client);
+  const whole = called(name, world.networks);
   if (whole.length > 0) return whole;
   const network = world.networks.find((one) => name.endsWith(`.${one.name}`));
   const short = network === undefined ? name : name.slice(0, -network.name.length - 1);
   const networks = network === undefined ? world.networks : [network];
-  const found = called(short, networks, world);
+  const found = called(short, networks);
   if (found.length > 0) return found;
   const bare = short.replace(/^(host|name):/, "");
   const nodeId = world.nodeIdOf(bare);
@@ -69,26 +73,56 @@ export function findEnds(
 }
 
 /** As the name server has it: a service wins over its replicas, and `tasks.NAME` stands for all of them. */
-function targetsCalled(name: string, networks: readonly TraceNetwork[], world: TraceWorld): End[] {
-  const ends = endsCalled(name, networks, world);
+function targetsCalled(
+  name: string,
+  networks: readonly TraceNetwork[],
+  world: TraceWorld,
+  client: Spoke,
+): End[] {
+  const ends = nearestTo(client, endsCalled(name, networks, world));
   const found = networks.flatMap((network) => {
     const terms = network.services?.find((one) => one.name === name.replace(/^name:/, ""));
-    return terms === undefined
+    const isHidden = terms?.prefer === undefined && client !== undefined &&
+      ends.some(({ endpoint }) => endpoint?.spoke === client);
+    return terms === undefined || isHidden
       ? ends.filter((end) => end.network === network)
-      : [virtualEnd(terms, network, world)];
+      : [virtualEnd(terms, network, world, client)];
   });
-  return found.length > 0 ? found : endsCalled(name.replace(/^tasks\./, ""), networks, world);
+  if (found.length > 0) return found;
+  return nearestTo(client, endsCalled(name.replace(/^tasks\./, ""), networks, world));
 }
 
-function virtualEnd(terms: ProjectedService, network: TraceNetwork, world: TraceWorld): End {
+/** Those of the client's own spoke, or else those of the hubs. Without either, the trace says what is wrong with the others. */
+function nearestTo(client: Spoke, ends: End[]): End[] {
+  return [client, undefined].map((spoke) =>
+    ends.filter(({ endpoint }) => endpoint?.spoke === spoke)
+  )
+    .find(({ length }) => length > 0) ?? ends;
+}
+
+/** An endpoint of a spoke can also be called with its site: `stock.shop7`. */
+function isCalled(endpoint: TraceEndpoint, text: string): boolean {
+  const { name, aliases } = endpoint.givenNames ?? endpoint;
+  const { spoke } = endpoint;
+  return [name, ...aliases].some((one) =>
+    one === text || (one !== null && spoke !== undefined && `${one}.${spoke}` === text)
+  );
+}
+
+function virtualEnd(
+  terms: ProjectedService,
+  network: TraceNetwork,
+  world: TraceWorld,
+  client: Spoke,
+): End {
   const { name, addresses } = terms;
   const replicas = addresses === undefined
-    ? network.endpoints.filter((one) => one.name === name || one.aliases.includes(name))
+    ? network.endpoints.filter((one) => isReplicaOf(terms, one) && (one.spoke ?? client) === client)
     : [];
   const chosen = new Set(chooseBackends(replicas, world.readinessOn(network.id), terms));
   const endOf = (endpoint: TraceEndpoint): End =>
     asReplica({ kind: endpoint.isHost ? "host" : "workload", label: name, network, endpoint });
-  const fixed = (addresses ?? []).map((one) => endsAt(IpAddress.parse(one), world))
+  const fixed = (addresses ?? []).map((one) => endsAt(IpAddress.parse(one), world, client))
     .flatMap((ends) => "cause" in ends ? [] : ends).map((end) => ({ ...end, asked: name }));
   const virtual = {
     terms,
@@ -118,13 +152,17 @@ function endsCalled(name: string, networks: readonly TraceNetwork[], world: Trac
   const isOfHost = name.startsWith("host:");
   if (isOfHost && nodeId !== undefined) return hosts;
   const named = matching((one) =>
-    (one.name === bare || one.aliases.includes(bare) || one.id === bare) &&
+    (isCalled(one, bare) || one.id === bare) &&
     (!isOfHost || one.isHost === true)
   );
   return named.length > 0 ? named : hosts;
 }
 
-function endsAt(address: IpAddress, world: TraceWorld): readonly End[] | TraceFinding {
+function endsAt(
+  address: IpAddress,
+  world: TraceWorld,
+  client: Spoke,
+): readonly End[] | TraceFinding {
   const label = `${address}`;
   const has = (prefix: string | undefined) =>
     prefix !== undefined && Cidr.parse(prefix).contains(address);
@@ -135,7 +173,7 @@ function endsAt(address: IpAddress, world: TraceWorld): readonly End[] | TraceFi
       const isAt = ({ ip }: { readonly ip: string }) =>
         label === (address.family === 4 ? ip : ipv6AddressOf(network, ip));
       const terms = network.services?.find(isAt);
-      if (terms !== undefined) return [{ ...virtualEnd(terms, network, world), address }];
+      if (terms !== undefined) return [{ ...virtualEnd(terms, network, world, client), address }];
       const endpoint = endpoints.find(isAt);
       if (endpoint === undefined) return nobodyAt(label, name);
       const kind = endpoint.isHost ? "host" : "workload";

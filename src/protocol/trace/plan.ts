@@ -1,7 +1,7 @@
 /** From a request to the two ends of a probe, and what is known before it is sent. */
 import { Cidr, IpAddress, type IpFamily, present } from "../../base/mod.ts";
 import type { Trace, TraceProbe, TraceRequest, TraceStep } from "../../model/mod.ts";
-import { formatTraceCommand, ipv6AddressOf, mapAddress } from "../mod.ts";
+import { formatTraceCommand, ipv6AddressOf, knowEachOther, mapAddress } from "../mod.ts";
 import { addressIn, asReplica, type End, findEnds, unattached } from "./ends.ts";
 import { bad, endedBy, ok, onHost, onManager, type TraceFinding, unknown } from "./finding.ts";
 import { TRACE_LIMITS } from "./limits.ts";
@@ -189,6 +189,12 @@ function findPair(request: TraceRequest, world: TraceWorld): Pair | TraceFinding
     ends.filter((end) => end.network === network).sort((one, other) => rank(one) - rank(other));
   const [from, to] = [on(sources), on(targets)];
   const asked = present(to[0], "The target");
+  const [own, other] = [from[0]?.endpoint?.spoke, asked.endpoint?.spoke];
+  if (!knowEachOther(own, other)) {
+    const text = `${first.label} is in the spoke ${own}, and ${asked.label} in ${other}`;
+    const summary = `${text}. No packet passes between two spokes.`;
+    return { cause: "network", step: bad("network", text), summary };
+  }
   const replicas = asked.virtual
     ? [...on(asked.virtual.backends), asked]
     : to.length === 1

@@ -52,6 +52,8 @@ import type {
   RulesView,
   ServiceRequest,
   ServiceView,
+  SitePatch,
+  SiteView,
   SpecChange,
   TokenCreated,
   TokenRequest,
@@ -408,6 +410,11 @@ export class AgentClient extends ApiCaller {
   /** `PATCH /v1/nodes/{node}` */
   updateNode(node: string, body: NodePatch, departure: Departure = {}): Promise<NodeView> {
     return this.send("PATCH", `/v1/nodes/${encodeURIComponent(node)}${queryOf(departure)}`, body);
+  }
+
+  /** `PATCH /v1/sites/{site}` */
+  updateSite(site: string, body: SitePatch): Promise<SiteView> {
+    return this.send("PATCH", `/v1/sites/${encodeURIComponent(site)}`, body);
   }
 
   /** `DELETE /v1/nodes/{node}` */

@@ -72,7 +72,9 @@ function findAddresses(
   // Only this network counts, so that an alias `db.bank` elsewhere cannot stand in for `db` on `bank`.
   const found = findFirst(short, [named], asking) ?? findFirst(name, [named], asking);
   // Many names of networks are top-level domains, too. Their owners must not get the clients of `web.shop`.
-  return found ?? (short.includes(".") ? findFirst(name, networks, asking) : []);
+  if (found !== null || !short.includes(".")) return found ?? [];
+  // A spoke's name comes last, and only with its site and network. So it hides no other.
+  return findFirst(name, networks, asking) ?? named.addressesInSpoke(short);
 }
 
 function findFirst(
@@ -80,6 +82,8 @@ function findFirst(
   networks: readonly NamedNetwork[],
   asking: readonly Id[],
 ): readonly AnswerRecord[] | null {
+  const ofSpoke = networks.find((network) => network.hasInSpoke(name));
+  if (ofSpoke !== undefined) return ofSpoke.addressesOf(name, asking);
   let isFormer = false;
   for (const network of networks) {
     if (network.has(name)) return network.addressesOf(name, asking);
@@ -105,7 +109,10 @@ function answerReverse(
   const name = network.nameOf(ip);
   if (name === null) return UNKNOWN;
   if (wanted !== TYPE_PTR) return EMPTY;
-  return { code: NOERROR, records: [{ type: TYPE_PTR, data: encodeName([name, network.name]) }] };
+  return {
+    code: NOERROR,
+    records: [{ type: TYPE_PTR, data: encodeName([...name.split("."), network.name]) }],
+  };
 }
 
 /** `2.0.64.10.in-addr.arpa` asks for the name of 10.64.0.2 (RFC 1035 section 3.5). IPv6 has a label for each digit (RFC 3596). */

@@ -23,7 +23,9 @@ const known = new WeakMap<NamedNetwork, WeakMap<NamedNetwork, readonly string[]>
 export function findClashes(client: NameClient, neighbours: readonly RuntimeContainer[]): Clash[] {
   const { title: workload, networks, nodeId } = client;
   const clashes = new Map<string, Clash>();
-  const winnerOf = (name: string) => networks.find(({ holders }) => holders.has(name));
+  const winnerOf = (name: string) =>
+    networks.find((one) => one.hasInSpoke(name)) ??
+      networks.find(({ holders }) => holders.has(name));
   const add = (name: string, { name: network }: NamedNetwork, hidden: string) =>
     clashes.set(`${name} ${hidden}`, { workload, name, network, hidden });
   for (const [place, later] of networks.entries()) {

@@ -10,6 +10,7 @@ import {
   chooseBackends,
   holdersOf,
   ipv6AddressOf,
+  isReplicaOf,
   nameServerIn,
   readinessIn,
   type ReadinessOf,
@@ -25,7 +26,10 @@ const HOST = "host";
 const TASKS = "tasks.";
 
 /** What names need of an endpoint. */
-export type NamedEndpoint = Pick<ProjectedEndpoint, "id" | "name" | "aliases" | "ip" | "nodeId">;
+export type NamedEndpoint = Pick<
+  ProjectedEndpoint,
+  "id" | "name" | "aliases" | "spoke" | "givenNames" | "ip" | "nodeId"
+>;
 
 /** What names need of a network. It has no secret. */
 export interface NetworkNames extends
@@ -176,6 +180,8 @@ export class NamedNetwork {
   readonly #services: ReadonlyMap<string, ProjectedService>;
   /** Made by the first question: most projections are replaced before one comes. */
   #holders: ReadonlyMap<string, readonly NamedEndpoint[]> | null = null;
+  /** The same for the names of spokes, each with its site: `stock.shop7`. */
+  #inSpokes: ReadonlyMap<string, readonly NamedEndpoint[]> | null = null;
   /** Of the names that were asked for. */
   readonly #addresses = new Map<string, readonly AnswerRecord[]>();
 
@@ -210,6 +216,26 @@ export class NamedNetwork {
   /** Whether an endpoint or a service has this name. */
   has(name: string): boolean {
     return this.holders.has(name) || this.#services.has(name);
+  }
+
+  /** Whether a workload of this host's spoke has this name. Those of other spokes have none here. */
+  hasInSpoke(name: string): boolean {
+    return this.holders.get(name)?.some(({ spoke }) => spoke !== undefined) ?? false;
+  }
+
+  /** The records of a name with its spoke, such as `stock.shop7`. None: the spoke is on the network, and lacks the name. Null: it is not. */
+  addressesInSpoke(name: string): readonly AnswerRecord[] | null {
+    this.#inSpokes ??= holdersOf(
+      this.#endpoints.filter(({ spoke }) => spoke !== undefined).map(withSite),
+    );
+    const holders = this.#inSpokes.get(name);
+    if (holders !== undefined) {
+      return chooseBackends(holders, this.#choice.readinessOf).flatMap(({ ip }) =>
+        this.recordsOf(ip)
+      );
+    }
+    const site = name.slice(name.lastIndexOf(".") + 1);
+    return site !== name && this.#endpoints.some(({ spoke }) => spoke === site) ? [] : null;
   }
 
   /**
@@ -259,6 +285,12 @@ export class NamedNetwork {
     if (endpoint === undefined) {
       return this.#services.values().find((one) => one.ip === wanted)?.name ?? null;
     }
+    if (endpoint.givenNames !== undefined) {
+      const { name } = withSite(endpoint);
+      const isOnly = endpoint.spoke !== undefined && name !== null &&
+        this.addressesInSpoke(name)?.length === this.recordsOf(endpoint.ip).length;
+      return isOnly ? name : endpoint.ip.replaceAll(".", "-");
+    }
     const { name, aliases } = endpoint;
     const isReplica = (name === null ? aliases : [name]).some((one) =>
       this.holders.get(one)?.length !== 1 || this.#services.has(one)
@@ -280,14 +312,16 @@ export class NamedNetwork {
 
   #choose(name: string): readonly AnswerRecord[] {
     const { readinessOf, lacksVirtualIps } = this.#choice;
-    const service = this.#services.get(name);
+    const service = this.#serviceOf(name);
     if (service?.addresses !== undefined) {
       return (lacksVirtualIps ? service.addresses : [service.ip]).map(addressRecord);
     }
     if (service !== undefined && !lacksVirtualIps) return this.recordsOf(service.ip);
-    return chooseBackends(this.holders.get(name) ?? [], readinessOf, service).flatMap(({ ip }) =>
-      this.recordsOf(ip)
-    );
+    return chooseBackends(
+      service === undefined ? this.#nearestOf(name) : this.holders.get(name) ?? [],
+      readinessOf,
+      service,
+    ).flatMap(({ ip }) => this.recordsOf(ip));
   }
 
   /** The replicas whatever their health. Only those of hosts that seem dead are left out. */
@@ -296,7 +330,28 @@ export class NamedNetwork {
       const reason = this.#choice.readinessOf(id);
       return reason === "silent" || reason === "unreachable" ? reason : undefined;
     };
-    return this.#services.get(name)?.addresses?.map(addressRecord) ??
-      chooseBackends(this.holders.get(name) ?? [], ofHost).flatMap(({ ip }) => this.recordsOf(ip));
+    return this.#serviceOf(name)?.addresses?.map(addressRecord) ??
+      chooseBackends(this.#nearestOf(name), ofHost).flatMap(({ ip }) => this.recordsOf(ip));
   }
+
+  /** A workload of this host's spoke hides a service of its name, unless it is one of the replicas. */
+  #serviceOf(name: string): ProjectedService | undefined {
+    const service = this.#services.get(name);
+    const isHidden = service !== undefined &&
+      this.holders.get(name)?.some((one) => one.spoke !== undefined && !isReplicaOf(service, one));
+    return isHidden ? undefined : service;
+  }
+
+  /** The holders of a name in this host's spoke, or else those of the hubs. */
+  #nearestOf(name: string): readonly NamedEndpoint[] {
+    const holders = this.holders.get(name) ?? [];
+    return this.hasInSpoke(name) ? holders.filter(({ spoke }) => spoke !== undefined) : holders;
+  }
+}
+
+/** An endpoint of a spoke, with the site after each of its names. */
+function withSite(endpoint: NamedEndpoint): NamedEndpoint {
+  const { name, aliases } = endpoint.givenNames ?? endpoint;
+  const inSite = (one: string): string => `${one}.${endpoint.spoke}`;
+  return { ...endpoint, name: name && inSite(name), aliases: aliases.map(inSite) };
 }

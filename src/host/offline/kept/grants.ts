@@ -55,7 +55,8 @@ const PROJECTION: Rows<Projection> = {
   realPrefixes: "urgent",
   podLinkLocal: ({ podLinkLocal = [] }) => podLinkLocal,
   ingressHosts: ({ ingressHosts }) => ingressHosts.map((one) => `${one.nodeId} ${one.vtepAddress}`),
-  sites: ({ sites }) => sites?.hosts.map(({ nodeId, site }) => `${nodeId} ${site}`) ?? [],
+  sites: ({ sites }) =>
+    sites?.hosts.map(({ nodeId, site, isSpoke }) => `${nodeId} ${site} ${isSpoke}`) ?? [],
   // An epoch retires when all hosts have reported the next one, so all disks must have that by then.
   transit: (projection) =>
     exchangedKeysOf(projection).map(({ id, encryption }) => `${id} ${encryption.epochs[0]?.epoch}`),

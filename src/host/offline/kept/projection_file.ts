@@ -15,8 +15,8 @@ import { PROJECTION_FILE } from "../../files/mod.ts";
 const VERSION = 1;
 /** That of a file with a network whose border is guarded. A program that knows no borders refuses it, and so runs none unguarded. */
 const WITH_BORDER = 2;
-/** The same for a network with a mapped route. */
-const WITH_MAPPED_ROUTE = 3;
+/** The same for a mapped route, and for a spoke. */
+const OF_SPOKES = 3;
 
 /** Content of the file: a line with the format and a checksum, then this as a line. */
 export interface ProjectionFile {
@@ -45,7 +45,7 @@ export function decodeProjectionFile(bytes: Bytes): ProjectionFile {
     const [head = "", body = ""] = decodeUtf8(bytes).split("\n");
     const header: unknown = JSON.parse(head);
     if (isObject(header)) {
-      const v = [WITH_BORDER, WITH_MAPPED_ROUTE].find((one) => one === header.v) ?? VERSION;
+      const v = [WITH_BORDER, OF_SPOKES].find((one) => one === header.v) ?? VERSION;
       requireFormat(PROJECTION_FILE, header.v, v);
       if (header.v === v && header.sha256 === checksumOf(body)) return JSON.parse(body);
     }
@@ -57,8 +57,10 @@ export function decodeProjectionFile(bytes: Bytes): ProjectionFile {
   throw new VoidFileError("is damaged");
 }
 
-function versionOf({ networks }: Projection): number {
-  if (networks.some(({ routes = [] }) => routes.some(isMapped))) return WITH_MAPPED_ROUTE;
+function versionOf({ networks, sites, node }: Projection): number {
+  const hasSpoke = node.isSpoke || sites?.hosts.some(({ isSpoke }) => isSpoke) ||
+    networks.some(({ endpoints }) => endpoints.some(({ spoke }) => spoke !== undefined));
+  if (hasSpoke || networks.some(({ routes = [] }) => routes.some(isMapped))) return OF_SPOKES;
   return networks.some(hasBorder) ? WITH_BORDER : VERSION;
 }
 

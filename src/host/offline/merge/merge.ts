@@ -13,6 +13,7 @@ import { withRunningPlaces } from "./running_places.ts";
 import { withPlaces } from "./places.ts";
 import { withReadiness } from "./readiness.ts";
 import { withRoutes } from "./routes.ts";
+import { withSpokeNames } from "./spoke_names.ts";
 
 /** What only this host knows. */
 export interface OwnWord {
@@ -35,7 +36,8 @@ export interface PeersWord {
 /** What the host should have. The digest stays the leader's. Where no host adds anything, it is the same object. */
 export function merge(leader: LeaderProjection, own: OwnWord, peers: PeersWord): MergedProjection {
   const named = withPlaces(leader, own.uses, peers.spareNames, peers.statements);
-  const ready = withReadiness(withRoutes(named, leader), own.unready, peers.statements);
+  const routed = withSpokeNames(withRoutes(named, leader));
+  const ready = withReadiness(routed, own.unready, peers.statements);
   const watched = own.liveness ? withLiveness(ready, own.liveness) : ready;
   const located = withAddresses(withIngressBackends(watched, leader), own.move, peers.statements);
   const running = withRunningPlaces(

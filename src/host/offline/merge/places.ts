@@ -69,7 +69,7 @@ function nameNetwork(
   const saidIds = new Set(said.map(({ granted }) => granted.id));
   for (const { granted, use } of said) {
     if (use === null) continue;
-    const claim = { ...use, nodeId: granted.nodeId };
+    const claim = { ...use, nodeId: granted.nodeId, spoke: granted.spoke };
     const isGranted = use.name === granted.name && use.aliases.join() === granted.aliases.join();
     const taken: string[] = [];
     for (const other of isGranted ? [] : merged.values()) {

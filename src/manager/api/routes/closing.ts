@@ -2,18 +2,19 @@
 import { Cidr, type Id } from "../../../base/mod.ts";
 import type { ClosingPrefix, Command, CommandBodies, NetworkRoute } from "../../../model/mod.ts";
 import { ApiProblem, assertOwn, type Route } from "../../../protocol/http/mod.ts";
-import { closingRanges, describeUses } from "../../../protocol/mod.ts";
+import { closingRanges, describeUses, knowEachOther, spokeOf } from "../../../protocol/mod.ts";
 import { nothing } from "../../../protocol/schema/parts.ts";
 import { closingPrefixes, closingSubject } from "../../../protocol/schema/prefix_uses.ts";
 import { isAllowed } from "../../state/mod.ts";
 import { type ClusterCall, type ClusterContext, clusterRoute, Found } from "../cluster_context.ts";
+import type { View } from "../control.ts";
 
 /** A command, and what it closes. */
 export interface Closing {
   /** Absent: the caller has tried it. */
   readonly command?: Command;
   readonly prefixes: readonly ClosingPrefix[];
-  /** The same as one host is to have them. Empty: it closes nothing. */
+  /** Those that one host is to have, as it is to have them. Empty: it closes nothing. */
   readonly prefixesFor?: (nodeId: Id) => readonly ClosingPrefix[];
 }
 
@@ -36,6 +37,15 @@ export function closingOf(
       : [],
     ...kubernetes ? closingRanges(kubernetes) : [],
   ];
+}
+
+/** Whether a host gets a route of its network. One of a spoke lacks those of other spokes. */
+export function knowsRoute(
+  { nodes }: View["state"],
+  hostId: Id,
+  { nodeId }: Pick<NetworkRoute, "nodeId">,
+): boolean {
+  return knowEachOther(spokeOf(nodes.get(hostId)), spokeOf(nodes.get(nodeId)));
 }
 
 /** What a route is to a host that is on its network. */
@@ -68,7 +78,14 @@ export async function requireUnused(
   // The addresses of members stay open.
   const lost = uses.filter(({ kind, prefix }) =>
     kind === "route" || !state.isMemberAddress(`${Cidr.parse(prefix).address}`)
-  );
+  ).map((use) => {
+    // A host names a prefix by its place in its own list.
+    const asked = prefixesFor(state.nodeByName(use.hostname)?.id ?? "")[use.index];
+    return {
+      ...use,
+      index: asked ? prefixes.findIndex((one) => one.prefix === asked.prefix) : use.index,
+    };
+  });
   const reason = describeUses(prefixes, lost);
   if (reason !== null) throw new ApiProblem("subnet-in-use-on-host", reason);
 }
@@ -97,7 +114,9 @@ export const listClosingPrefixes: Route<ClusterContext> = clusterRoute({
     if (network === undefined || !isAllowed(network.allowedNodes, node)) {
       return { body: { items: [] } };
     }
-    const routes = state.routes(network.id).filter(({ isPods }) => !isPods);
+    const routes = state.routes(network.id).filter((route) =>
+      !route.isPods && knowsRoute(state, node.id, route)
+    );
     const items = [
       ...network.kubernetes ? closingRanges(network.kubernetes) : [],
       ...routes.map((route) => closingRoute(route, node.id)),

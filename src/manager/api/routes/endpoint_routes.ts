@@ -417,6 +417,7 @@ function newViewOf(endpoint: Endpoint, { state }: View): EndpointView {
     mac,
     ...(endpoint.isHost && { isHost: true }),
     ...(endpoint.hasPods && { hasPods: true }),
+    ...(endpoint.spoke !== undefined && { spoke: endpoint.spoke }),
     ...(endpoint.isSpare && { isSpare: true }),
     ...(endpoint.kept && { isKept: true }),
     attachment: "unattached",

@@ -278,6 +278,7 @@ function viewOf(node: Node, view: View): NodeView {
     site: siteOf(node),
     publicAddresses: node.publicAddresses ?? [],
     relay: isRelay(node),
+    ...(node.isSpoke && { isSpoke: true }),
     underlayMtuBytes: facts.underlayMtuBytes,
     // Programs expect only IPv4 here.
     hostRoutes: facts.hostRoutes.filter((route) => !route.includes(":")),

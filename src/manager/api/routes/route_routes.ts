@@ -22,7 +22,7 @@ import {
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
 import { pageOf, type PageQuery } from "../page.ts";
-import { closingRoute, requireUnused } from "./closing.ts";
+import { closingRoute, knowsRoute, requireUnused } from "./closing.ts";
 import { findRouteTarget } from "./route_target.ts";
 
 const IN_PATH = { in: "path", field: "network" } as const;
@@ -84,7 +84,8 @@ const addRoute = clusterRoute({
       await requireUnused(call, {
         command,
         prefixes: [{ prefix, role: "route" }],
-        prefixesFor: (id) => hosts.has(id) ? [closingRoute(route, id)] : [],
+        prefixesFor: (id) =>
+          hosts.has(id) && knowsRoute(view.state, id, route) ? [closingRoute(route, id)] : [],
       });
     }
     const value = await submit(call, command, { fieldOf });

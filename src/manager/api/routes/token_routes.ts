@@ -45,7 +45,7 @@ const createToken = clusterRoute({
   reply: tokenCreated,
   handle: async (call) => {
     const { control, principal } = call.context;
-    const { role, lifetimeMs, uses, labels = {}, site, replacesNode } = call.body;
+    const { role, lifetimeMs, uses, labels = {}, site, isSpoke, replacesNode } = call.body;
     if (role === "manager") assertNoOperator(principal, "make a token for managers");
     // Operators may label any node, but may not move one: a site decides what is sent in the clear.
     if (site !== undefined) assertNoOperator(principal, "make a token for a site");
@@ -63,6 +63,7 @@ const createToken = clusterRoute({
         uses: uses ?? 1,
         ...(Object.keys(labels).length > 0 && { labels }),
         ...(site !== undefined && { site }),
+        ...(isSpoke && { isSpoke }),
         ...(replaced !== undefined && { replacesNode: replaced.id }),
         ...(principal.kind === "operator" && { operatorId: principal.id }),
       },
@@ -160,7 +161,7 @@ function presentViewOf(token: Token, { now, rootHistory }: View["state"]): Token
 
 /** The token without the hash of its secret, which no client may see. */
 function viewOf(token: Token, now: Moment): TokenView {
-  const { id, role, usesLeft, lifetimeMs, labels, site, replacesNode, revision } = token;
+  const { id, role, usesLeft, lifetimeMs, labels, site, isSpoke, replacesNode, revision } = token;
   const createdAtMs = dateMs(token.created, now);
   return {
     id,
@@ -168,6 +169,7 @@ function viewOf(token: Token, now: Moment): TokenView {
     usesLeft,
     labels,
     site,
+    isSpoke,
     replacesNode,
     createdAt: formatTime(createdAtMs),
     expiresAt: formatTime(createdAtMs + lifetimeMs),

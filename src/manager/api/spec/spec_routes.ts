@@ -12,7 +12,13 @@ import {
   originOf,
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
-import { type Closing, closingOf, closingRoute, requireUnused } from "../routes/closing.ts";
+import {
+  type Closing,
+  closingOf,
+  closingRoute,
+  knowsRoute,
+  requireUnused,
+} from "../routes/closing.ts";
 import { putOf, specOf } from "./spec_form.ts";
 
 const PATH = "/v1/networks/{network}/spec";
@@ -145,9 +151,13 @@ function closingBy(
       before === undefined || closingRoute(before, id).role !== closingRoute(route, id).role
     );
   });
-  // A host names a prefix by its place in the list, so all get the same prefixes.
   return {
     prefixes: closed.map(({ prefix }) => ({ prefix, role: "route" })),
-    prefixesFor: (id) => hosts.has(id) ? closed.map((route) => closingRoute(route, id)) : [],
+    prefixesFor: (id) =>
+      hosts.has(id)
+        ? closed.filter((route) => knowsRoute(state, id, route)).map((route) =>
+          closingRoute(route, id)
+        )
+        : [],
   };
 }

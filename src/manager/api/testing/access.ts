@@ -63,6 +63,7 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "GET /v1/nodes": READ,
   "GET /v1/nodes/{node}": READ,
   "PATCH /v1/nodes/{node}": WRITE,
+  "PATCH /v1/sites/{site}": WRITE,
   "DELETE /v1/nodes/{node}": "worker* manager operator",
   "POST /v1/tokens": WRITE,
   "GET /v1/tokens": READ,
@@ -130,6 +131,7 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     .replace("{network}", method === "DELETE" ? "empty" : "shop")
     .replace("{endpoint}", endpoint)
     .replace("{operator}", "alice")
+    .replace("{site}", "default")
     .replace("{node}", node)
     .replace("{token}", token);
   const bodies: Readonly<Record<string, Json>> = {
@@ -155,6 +157,7 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     "PUT /v1/networks/{network}/spec": { name: "shop", rules: [] },
     "POST /v1/endpoints": { endpoints: [{ network: "shop", node }] },
     "PATCH /v1/nodes/{node}": { labels: { rack: "a" } },
+    "PATCH /v1/sites/{site}": { isSpoke: false },
     "PATCH /v1/endpoints/{endpoint}": { name: "web" },
     "POST /v1/tokens": {},
     "POST /v1/operators": { name: "bob" },

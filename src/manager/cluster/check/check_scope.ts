@@ -1,6 +1,6 @@
 import type { Id } from "../../../base/mod.ts";
 import type { CheckOrder } from "../../../model/mod.ts";
-import { isMetered, siteOf } from "../../../protocol/mod.ts";
+import { isMetered, knowEachOther, siteOf, type Spoke, spokeOf } from "../../../protocol/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 
 /** Two hosts, in any order. */
@@ -50,6 +50,7 @@ export class CheckScope {
   /** The hosts that get an order. */
   readonly participants: readonly Id[];
   readonly #sites: ReadonlyMap<Id, string>;
+  readonly #spokes: ReadonlyMap<Id, Spoke>;
   readonly #isOneSite: boolean;
   /** Null: all pairs, also between sites. */
   readonly #nodeIds: ReadonlySet<Id> | null;
@@ -68,6 +69,7 @@ export class CheckScope {
   ) {
     const members = state.nodesOfNetwork(networkId);
     this.#sites = new Map(members.map((id) => [id, siteOf(state.nodes.get(id) ?? {})]));
+    this.#spokes = new Map(members.map((id) => [id, spokeOf(state.nodes.get(id))]));
     this.#isOneSite = new Set(this.#sites.values()).size < 2;
     this.#nodeIds = nodeIds === null ? null : new Set(nodeIds);
     this.#farIds = new Set(far.nodeIds);
@@ -94,7 +96,7 @@ export class CheckScope {
 
   /** Whether the check tries this pair. */
   has(one: Id, other: Id): boolean {
-    if (one === other || !this.#sites.has(one) || !this.#sites.has(other)) return false;
+    if (!this.#isPair(one, other)) return false;
     if (this.#nodeIds === null) return true;
     if (this.#sample !== null) return this.#sample.get(one)?.has(other) === true;
     if (!this.isFar(one, other)) return this.#nodeIds.has(one) || this.#nodeIds.has(other);
@@ -105,12 +107,20 @@ export class CheckScope {
   /** What one host's order says beyond the common one. A host that its order does not name probes the named hosts. */
   partOf(nodeId: Id): Partial<Pick<CheckOrder, "nodeIds" | "farPeers">> {
     const peers = this.#sample?.get(nodeId);
-    const near = peers && { nodeIds: [...peers].filter((id) => !this.isFar(nodeId, id)) };
+    // The common order would name hosts of other spokes.
+    const named = peers ?? (this.#spokes.get(nodeId) === undefined ? null : this.#nodeIds);
+    const near = named && { nodeIds: [...named].filter((id) => !this.isFar(nodeId, id)) };
     if (this.#isOneSite) return { ...near };
     const farPeers = this.participants.filter((id) =>
       this.isFar(nodeId, id) && this.has(nodeId, id)
     );
     return { ...near, ...(farPeers.length > 0 && { farPeers }) };
+  }
+
+  /** Whether packets of the network pass between the two. */
+  #isPair(one: Id, other: Id): boolean {
+    return one !== other && this.#sites.has(one) && this.#sites.has(other) &&
+      knowEachOther(this.#spokes.get(one), this.#spokes.get(other));
   }
 
   /** All hosts of one check take their peers from the same place on, so that few hosts get an order. */
@@ -123,7 +133,7 @@ export class CheckScope {
   ) {
     const sample = new Map<Id, Set<Id>>();
     const pair = (one: Id, other: Id) => {
-      if (one === other || !this.#sites.has(one) || !this.#sites.has(other)) return;
+      if (!this.#isPair(one, other)) return;
       sample.set(one, (sample.get(one) ?? new Set<Id>()).add(other));
       sample.set(other, (sample.get(other) ?? new Set<Id>()).add(one));
     };
@@ -133,7 +143,7 @@ export class CheckScope {
       // A host on a metered link is probed only by one that is new or has changed.
       const isNews = this.#farIds.has(one);
       const peers = candidates.values().filter((id) =>
-        id !== one && this.isFar(one, id) === isFar && (isNews || !metered.has(id))
+        this.#isPair(one, id) && this.isFar(one, id) === isFar && (isNews || !metered.has(id))
       );
       for (const other of peers.take(Math.max(0, count))) pair(one, other);
     };

@@ -7,7 +7,6 @@ import {
 } from "../../../base/mod.ts";
 import type {
   MemberReport,
-  NetworkKeys,
   NetworkPut,
   NetworkWriteRequest,
   NodeReport,
@@ -49,7 +48,7 @@ export class EncryptionKeys {
       refresh: (networkIds) => {
         this.#epochs.show(networkIds);
         return refresh(
-          new Set([...networkIds].flatMap((id) => attachedHolders(log.state.keysOf(id)))),
+          new Set([...networkIds].flatMap((id) => this.#epochs.takeConcerned(id))),
         );
       },
     });
@@ -65,7 +64,7 @@ export class EncryptionKeys {
 
   /** Installed epochs, for projections. */
   installed(form: InstalledForm): InstalledSource {
-    return { installed: (networkId) => this.#epochs.installed(networkId, form) };
+    return { installed: (networkId, known) => this.#epochs.installed(networkId, form, known) };
   }
 
   /** A projection is sent. */
@@ -170,10 +169,4 @@ export class EncryptionKeys {
     this.#refresher.close();
     this.#transit.close();
   }
-}
-
-function attachedHolders(keys: NetworkKeys | null): readonly Id[] {
-  return keys?.holders.filter(({ leftAtEpoch }) => leftAtEpoch === null).map(({ nodeId }) =>
-    nodeId
-  ) ?? [];
 }

@@ -174,7 +174,7 @@ Deno.test("a write that fails is tried again, and logged once", sanitized, async
     },
   };
   const lines: LogLine[] = [];
-  const reports = { members: () => [], wantsAfter: () => false, free: () => null };
+  const reports = { members: () => [], wantingAfter: () => [], free: () => null };
   const rotation = new KeyRotation(log, reports, reports, {
     clock,
     random: testRandom,

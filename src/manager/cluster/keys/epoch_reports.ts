@@ -1,7 +1,18 @@
-import { equalNumbers, type Id, makePiece, type Piece } from "../../../base/mod.ts";
-import type { MemberEpochs, NetworkKeys, NodeReport, ReportedEpochs } from "../../../model/mod.ts";
-import { type HolderReport, packInstalled } from "../../../protocol/mod.ts";
-import { type ClusterState, cutInstalled, type InstalledForm } from "../../state/mod.ts";
+import { equalNumbers, type Id, isSameJson, makePiece, type Piece } from "../../../base/mod.ts";
+import type {
+  KeyHolder,
+  MemberEpochs,
+  NetworkKeys,
+  NodeReport,
+  ReportedEpochs,
+} from "../../../model/mod.ts";
+import { type HolderReport, packInstalled, type Spoke, spokeOf } from "../../../protocol/mod.ts";
+import {
+  type ClusterState,
+  cutInstalled,
+  type InstalledForm,
+  type KnownHolders,
+} from "../../state/mod.ts";
 
 /** What one report has changed. */
 export interface EpochChanges {
@@ -31,7 +42,15 @@ interface Shown {
   readonly revision: number;
   readonly byHolder: readonly HolderReport[];
   /** Each is made when the first projection needs it. */
-  readonly pieces: Partial<Record<InstalledForm, Piece>>;
+  readonly pieces: Partial<Record<InstalledForm, Piece | null>>;
+}
+
+/** Which spokes the reports about a network concern that have not been sent. */
+interface ReportNews {
+  /** Those whose own hosts have reported. */
+  readonly spokes: Set<Spoke>;
+  /** Those that know a holder with a later revision: a host of a hub has SAs from it now, or has lost them. */
+  after: number;
 }
 
 /**
@@ -45,6 +64,7 @@ export class EpochReports {
   readonly #shown = new Map<Id, Shown>();
   /** Boot keys that two machines have, until both have made a new one. */
   readonly #shared = new Map<Id, string>();
+  readonly #news = new Map<Id, ReportNews>();
 
   constructor(state: () => ClusterState) {
     this.#state = state;
@@ -82,14 +102,14 @@ export class EpochReports {
     const networks = new Map(epochs.map((report) => [report.networkId, report]));
     this.#nodes.set(nodeId, { number, publicKey, incarnation, networks });
     // What was reported with a different key has not counted since the new one was committed.
-    return this.#changesOf(sameKey ? before.networks : new Map(), networks);
+    return this.#changesOf(nodeId, sameKey ? before.networks : new Map(), networks);
   }
 
   /** The node has no boot key: its earlier report no longer counts. */
   forget(nodeId: Id): EpochChanges {
     const before = this.#nodes.get(nodeId);
     this.#nodes.delete(nodeId);
-    return before === undefined ? UNCHANGED : this.#changesOf(before.networks, new Map());
+    return before === undefined ? UNCHANGED : this.#changesOf(nodeId, before.networks, new Map());
   }
 
   /** The node is no longer a member. */
@@ -103,30 +123,39 @@ export class EpochReports {
    * What projections show of a network; null: no holder has reported. It is put together once for all members. What a
    * member has gained may be missing until {@linkcode EpochReports.show}. What it has lost is never there.
    */
-  installed(networkId: Id, form: InstalledForm): Piece | null {
+  installed(networkId: Id, form: InstalledForm, known?: KnownHolders): Piece | null {
     const { revision } = this.#state();
     const keys = this.#state().keysOf(networkId);
     if (keys === null) {
       this.#shown.delete(networkId);
       return null;
     }
+    if (known !== undefined) {
+      return encode(networkId, form, known.holders, this.#among(known, keys));
+    }
     let shown = this.#shown.get(networkId);
     if (shown?.revision !== revision) {
       const byHolder = keys.holders.map(({ nodeId, leftAtEpoch }) =>
         leftAtEpoch === null ? shownOf(this.#reported(nodeId, networkId), keys) : null
       );
-      shown = { revision, byHolder: byHolder.some(Boolean) ? byHolder : [], pieces: {} };
+      shown = { revision, byHolder, pieces: {} };
       this.#shown.set(networkId, shown);
     }
-    const { byHolder, pieces } = shown;
-    if (byHolder.length === 0) return null;
-    if (form === "packed") return pieces.packed ??= makePiece([packInstalled(networkId, byHolder)]);
-    return pieces.listed ??= cutInstalled(
-      networkId,
-      keys.holders.flatMap(({ nodeId }, place) =>
-        byHolder[place] ? { nodeId, ...byHolder[place] } : []
-      ),
-    );
+    return shown.pieces[form] ??= encode(networkId, form, keys.holders, shown.byHolder);
+  }
+
+  /** The hosts on a network whose projections may lack a report. Each is returned once for it. */
+  takeConcerned(networkId: Id): readonly Id[] {
+    const state = this.#state();
+    const { spokes, after } = this.#news.get(networkId) ?? { spokes: new Set(), after: Infinity };
+    this.#news.delete(networkId);
+    const holders = state.keysOf(networkId)?.holders ?? [];
+    const spokeOfHolder = ({ nodeId }: KeyHolder): Spoke => spokeOf(state.nodes.get(nodeId));
+    for (const one of holders) if (state.revisionOf(one) > after) spokes.add(spokeOfHolder(one));
+    const isConcerned = (spoke: Spoke): boolean =>
+      spoke === undefined || spokes.has(undefined) || spokes.has(spoke);
+    return holders.filter((one) => one.leftAtEpoch === null && isConcerned(spokeOfHolder(one)))
+      .map(({ nodeId }) => nodeId);
   }
 
   /** Projections show the newest reports about these networks from now on. */
@@ -134,7 +163,7 @@ export class EpochReports {
     for (const networkId of networkIds) this.#shown.delete(networkId);
   }
 
-  /** Whether all nodes on the network have reported the newest epoch, with SAs from the same holders. */
+  /** Whether all nodes on the network have reported the newest epoch, and those of the hubs with SAs from the same holders. */
   isAgreed(networkId: Id): boolean {
     const keys = this.#state().keysOf(networkId);
     const newest = keys?.epochs[0]?.epoch ?? 0;
@@ -142,8 +171,8 @@ export class EpochReports {
     return (keys?.holders ?? []).every(({ nodeId, leftAtEpoch }) => {
       if (leftAtEpoch !== null) return true;
       const report = this.#reported(nodeId, networkId);
-      upTo ??= report?.upTo;
-      return report !== null && report.upTo === upTo && report.installed.includes(newest);
+      if (report === null || !report.installed.includes(newest)) return false;
+      return !this.#state().hubHosts.has(nodeId) || report.upTo === (upTo ??= report.upTo);
     });
   }
 
@@ -165,13 +194,36 @@ export class EpochReports {
     return members;
   }
 
-  /** Whether a node on the network needs an epoch after this one. */
-  wantsAfter(networkId: Id, epoch: number): boolean {
-    const keys = this.#state().keysOf(networkId);
-    return keys !== null &&
-      keys.holders.some(({ nodeId, leftAtEpoch }) =>
-        leftAtEpoch === null && this.#reported(nodeId, networkId)?.wantsAfter === epoch
-      );
+  /** The nodes on the network that need an epoch after this one. */
+  wantingAfter(networkId: Id, epoch: number): readonly Id[] {
+    const holders = this.#state().keysOf(networkId)?.holders ?? [];
+    return holders.filter(({ nodeId, leftAtEpoch }) =>
+      leftAtEpoch === null && this.#reported(nodeId, networkId)?.wantsAfter === epoch
+    ).map(({ nodeId }) => nodeId);
+  }
+
+  /** The reports of some holders, without all that they say of others. */
+  #among({ networkId, holders, upTo }: KnownHolders, keys: NetworkKeys): readonly HolderReport[] {
+    return holders.map(({ nodeId, leftAtEpoch }) => {
+      const shown = leftAtEpoch === null ? shownOf(this.#reported(nodeId, networkId), keys) : null;
+      if (shown === null) return null;
+      const except = shown.except?.filter((sa) => holders.some((one) => one.nodeId === sa.nodeId));
+      return {
+        epochs: shown.epochs,
+        upTo: Math.min(shown.upTo, upTo),
+        ...(!!except?.length && { except }),
+      };
+    });
+  }
+
+  #noteNews(nodeId: Id, networkId: Id, before: HolderReport, after: HolderReport): void {
+    const news = this.#news.get(networkId) ?? { spokes: new Set<Spoke>(), after: Infinity };
+    this.#news.set(networkId, news);
+    const spoke = spokeOf(this.#state().nodes.get(nodeId));
+    const hasOnlyNewPeers = spoke === undefined && before !== null && after !== null &&
+      isSameJson({ ...before, upTo: 0 }, { ...after, upTo: 0 });
+    if (hasOnlyNewPeers) news.after = Math.min(news.after, before.upTo, after.upTo);
+    else news.spokes.add(spoke);
   }
 
   #reported(nodeId: Id, networkId: Id): ReportedEpochs | null {
@@ -186,6 +238,7 @@ export class EpochReports {
   }
 
   #changesOf(
+    nodeId: Id,
     before: ReadonlyMap<Id, ReportedEpochs>,
     after: ReadonlyMap<Id, ReportedEpochs>,
   ): EpochChanges {
@@ -197,12 +250,28 @@ export class EpochReports {
       const keys = this.#state().keysOf(networkId);
       if (keys === null) continue;
       const [shown, next] = [shownOf(old, keys), shownOf(now, keys)];
+      if (!isSameJson(shown, next)) this.#noteNews(nodeId, networkId, shown, next);
       if (!covers(next, shown)) changes.lost.push(networkId);
       else if (!covers(shown, next)) changes.gained.push(networkId);
     }
     this.show(changes.lost);
     return changes;
   }
+}
+
+/** Null: no holder has reported. */
+function encode(
+  networkId: Id,
+  form: InstalledForm,
+  holders: readonly KeyHolder[],
+  byHolder: readonly HolderReport[],
+): Piece | null {
+  if (!byHolder.some(Boolean)) return null;
+  if (form === "packed") return makePiece([packInstalled(networkId, byHolder)]);
+  return cutInstalled(
+    networkId,
+    holders.flatMap(({ nodeId }, place) => byHolder[place] ? { nodeId, ...byHolder[place] } : []),
+  );
 }
 
 function isSame(old: ReportedEpochs, now: ReportedEpochs): boolean {

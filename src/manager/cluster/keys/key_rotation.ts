@@ -17,11 +17,12 @@ import {
   retiringEpochs,
 } from "../../../lib/esp/mod.ts";
 import type { Command, Epoch, Network, NetworkKeys } from "../../../model/mod.ts";
-import { ageMs, TRANSIT_NAME } from "../../../protocol/mod.ts";
+import { ageMs, spokeOf, TRANSIT_NAME } from "../../../protocol/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { hostnameOf } from "../nodes/lookup.ts";
 import { EpochPace } from "./epoch_pace.ts";
 import type { EpochReports } from "./epoch_reports.ts";
+import { EpochWishes } from "./epoch_wishes.ts";
 import type { FreedNumbers } from "./freed_numbers.ts";
 
 /** How often all networks are checked. The shortest rotation interval is five times as long. */
@@ -32,7 +33,7 @@ const COLLECT_MS = 20;
 const AT_ONCE = 64;
 
 type KeyLog = Pick<LeaderLog, "state" | "now" | "commit">;
-type KeyEpochs = Pick<EpochReports, "members" | "wantsAfter">;
+type KeyEpochs = Pick<EpochReports, "members" | "wantingAfter">;
 
 /**
  * The leader's work on keys: it begins epochs, retires them, and frees numbers. It keeps nothing that a new
@@ -47,6 +48,7 @@ export class KeyRotation {
   readonly #random: Random;
   readonly #logger: Logger;
   readonly #pace: EpochPace;
+  readonly #wishes: EpochWishes;
   readonly #warned = new Set<string>();
   readonly #checks: RepeatingTask;
   #turn: Promise<unknown> = Promise.resolve();
@@ -64,6 +66,7 @@ export class KeyRotation {
     this.#random = ports.random;
     this.#logger = ports.logger;
     this.#pace = new EpochPace(ports.clock);
+    this.#wishes = new EpochWishes(ports.clock);
     this.#checks = new RepeatingTask(ports.clock, async () => {
       await this.exclusively(() => this.#checkAll());
       this.begin();
@@ -181,7 +184,9 @@ export class KeyRotation {
   #reasonToRotate(id: Id, keys: NetworkKeys): "due" | "wanted" | "interval" | null {
     if (keys.rotation === "due") return "due";
     const newest = present(keys.epochs[0], "The newest epoch");
-    if (this.#epochs.wantsAfter(id, newest.epoch)) return "wanted";
+    const wanting = this.#epochs.wantingAfter(id, newest.epoch)
+      .map((nodeId) => spokeOf(this.#log.state.nodes.get(nodeId)));
+    if (this.#wishes.grant(id, newest.epoch, wanting)) return "wanted";
     // Without holders no host has the key, so it needs no change.
     if (keys.holders.length === 0) return null;
     const intervalMs = keys.rotationIntervalMs ?? this.#log.state.settings.keyRotationIntervalMs;

@@ -8,7 +8,14 @@ import {
   untilBeatMs,
 } from "../../../base/mod.ts";
 import type { AbsentEndpoint, Endpoint, NodeReport, UnreadyReason } from "../../../model/mod.ts";
-import { balancedAmong, chooseBackends, isReplicaOf, readinessIn } from "../../../protocol/mod.ts";
+import {
+  balancedAmong,
+  chooseBackends,
+  isReplicaOf,
+  readinessIn,
+  type Spoke,
+  spokeOf,
+} from "../../../protocol/mod.ts";
 import { type ClusterState, hasAliases } from "../../state/mod.ts";
 import type { Presence } from "./presence.ts";
 
@@ -21,8 +28,8 @@ export interface AbsentEndpointsOptions {
   readonly presence: Presence;
   /** The state as it is now. */
   readonly state: () => ClusterState;
-  /** Called when {@linkcode AbsentEndpoints.on} has changed for a network, although the state has not. */
-  readonly onChange: (networkId: Id) => void;
+  /** Called when {@linkcode AbsentEndpoints.on} has changed for a network, although the state has not. It gets the hosts that see that. */
+  readonly onChange: (nodeIds: readonly Id[]) => void;
 }
 
 /** The list of one network, as of a revision of the state. */
@@ -30,6 +37,8 @@ interface Listed {
   readonly revision: number;
   readonly items: readonly AbsentEndpoint[];
   readonly pieces: readonly Piece[];
+  /** The same items by the spokes of their endpoints. */
+  readonly bySpoke: ReadonlyMap<Spoke, readonly AbsentEndpoint[]>;
 }
 
 /**
@@ -58,12 +67,19 @@ export class AbsentEndpoints {
     this.#cancel = clock.schedule(untilBeatMs(clock, LOOK_MS), () => this.#look());
   }
 
-  /** Those of one network, ordered by id, and as a list for its members' projections. */
-  on(networkId: Id): Pick<Listed, "items" | "pieces"> {
+  /** Those of one network, ordered by id, and as a list for the projections of the hubs. */
+  on(networkId: Id): Omit<Listed, "revision"> {
     const state = this.#options.state();
-    if (!hasAliases(state)) return { items: [], pieces: [] };
+    if (!hasAliases(state)) return { items: [], pieces: [], bySpoke: new Map() };
     const known = this.#byNetwork.get(networkId);
     return known?.revision === state.revision ? known : this.#list(networkId);
+  }
+
+  /** Those that the hubs or a spoke know, for a projection. */
+  piecesFor(networkId: Id, spoke: Spoke): readonly Piece[] {
+    const { pieces, bySpoke } = this.on(networkId);
+    if (spoke === undefined) return pieces;
+    return [undefined, spoke].flatMap((one) => cutList(bySpoke.get(one) ?? [], ({ id }) => id));
   }
 
   /** The backends of a network's published services that are not ready. A service has such ones only if it has no better. */
@@ -72,7 +88,9 @@ export class AbsentEndpoints {
     if (absent.length === 0) return [];
     const readinessOf = readinessIn({ absent });
     return state.services(networkId).filter(({ published }) => published).flatMap((service) => {
-      const replicas = state.endpointsOf(networkId).filter((one) => isReplicaOf(service, one));
+      const replicas = state.endpointsOf(networkId).filter((one) =>
+        one.spoke === undefined && isReplicaOf(service, one)
+      );
       return chooseBackends(replicas, readinessOf, service).map(({ id }) => id);
     }).filter((id) => readinessOf(id) !== undefined);
   }
@@ -107,8 +125,19 @@ export class AbsentEndpoints {
     const state = this.#options.state();
     if (!hasAliases(state)) return;
     for (const networkId of new Set(nodeIds.flatMap((id) => state.networksOfNode(id)))) {
-      const before = this.#byNetwork.get(networkId)?.items ?? [];
-      if (!isSameJson(before, this.#list(networkId).items)) this.#options.onChange(networkId);
+      const before: Listed["bySpoke"] = this.#byNetwork.get(networkId)?.bySpoke ?? new Map();
+      const after = this.#list(networkId).bySpoke;
+      const changed = new Set(
+        [...before.keys(), ...after.keys()].filter((one) =>
+          !isSameJson(before.get(one), after.get(one))
+        ),
+      );
+      if (changed.size === 0) continue;
+      const sees = (spoke: Spoke): boolean =>
+        spoke === undefined || changed.has(undefined) || changed.has(spoke);
+      this.#options.onChange(
+        state.nodesOfNetwork(networkId).filter((id) => sees(spokeOf(state.nodes.get(id)))),
+      );
     }
   }
 
@@ -134,7 +163,12 @@ export class AbsentEndpoints {
         ? []
         : [{ id: endpoint.id, ...(reason !== "silent" && { reason }) }];
     });
-    const listed = { revision: state.revision, items, pieces: cutList(items, ({ id }) => id) };
+    const listed = {
+      revision: state.revision,
+      items,
+      pieces: cutList(items, ({ id }) => id),
+      bySpoke: Map.groupBy(items, ({ id }) => state.endpoints.get(id)?.spoke),
+    };
     this.#byNetwork.set(networkId, listed);
     return listed;
   }

@@ -23,7 +23,7 @@ export class NetworkLists {
     const known = this.#ofNode.get(node);
     if (known !== undefined) return known;
     const allows = ({ allowedNodes }: Network) => isAllowed(allowedNodes, node);
-    const key = this.#restricted.filter(allows).map(({ id }) => id).join();
+    const key = [node.isSpoke, ...this.#restricted.filter(allows).map(({ id }) => id)].join();
     const digest = this.#digests.get(key) ??
       joinableDigest(this.#networks.filter(allows).map(joinableOf));
     this.#digests.set(key, digest);

@@ -1,6 +1,6 @@
 import { type Bytes, type Clock, type Id, type Piece, Slicer } from "../../../base/mod.ts";
 import type { OrderOf, QuestionKind } from "../../../model/mod.ts";
-import type { HostPace } from "../../../protocol/mod.ts";
+import type { HostPace, Spoke } from "../../../protocol/mod.ts";
 import type {
   ClusterState,
   InstalledForm,
@@ -27,8 +27,8 @@ export interface NodeStreamsOptions {
   readonly installed: (form: InstalledForm) => InstalledSource;
   /** The endpoints that get new connections to ports of every host. */
   readonly serving: () => ReadonlySet<Id>;
-  /** The endpoints of a network whose hosts are silent; absent: there are none. */
-  readonly absent?: (networkId: Id) => readonly Piece[];
+  /** The endpoints of a network that are not ready, as far as the hubs or a spoke know them; absent: there are none. */
+  readonly absent?: (networkId: Id, spoke: Spoke) => readonly Piece[];
   /** The pace of a node; absent: all are quick. */
   readonly paceOf?: (nodeId: Id) => HostPace;
   /** Called with each projection that is sent. */

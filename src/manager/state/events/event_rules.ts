@@ -2,6 +2,7 @@ import type { Id } from "../../../base/mod.ts";
 import type { CommandBodies, CommandKind, EventObject, Labels } from "../../../model/mod.ts";
 import { isLan, optionsOf } from "../../../protocol/mod.ts";
 import { fieldsOf } from "../spec/fields.ts";
+import { isSpokeSite } from "../spokes/joining.ts";
 import type { Tables } from "../tables.ts";
 import { showRules } from "./show_rules.ts";
 import { showDrain, showService } from "./show_services.ts";
@@ -48,6 +49,7 @@ export const EVENT_RULES: {
   "node.describe": { action: "changed", show: showNode, routine: "always" },
   "node.update": { action: "changed", show: showNode },
   "node.remove": { action: "removed", show: showNode },
+  "site.update": { action: "changed", show: showSite },
   "node.publish-key": null,
   "node.retire-key": null,
   "ca.rotate": { action: "rotated", show: showAuthority },
@@ -141,12 +143,13 @@ function showAuthority(tables: Tables): Shown {
 function showToken(tables: Tables, { id }: Identified): Shown | undefined {
   const token = tables.tokens.get(id);
   if (token === undefined) return undefined;
-  const { role, usesLeft, lifetimeMs, site, replacesNode, labels = {} } = token;
+  const { role, usesLeft, lifetimeMs, site, isSpoke, replacesNode, labels = {} } = token;
   const fields = {
     role,
     uses: usesLeft,
     lifetimeMs,
     site,
+    isSpoke,
     replacesNode,
     ...sorted("labels.", labels),
   };
@@ -167,6 +170,7 @@ function showNode(tables: Tables, { id }: Identified): Shown | undefined {
   const fields = {
     role: node.role,
     site: node.site,
+    isSpoke: node.isSpoke,
     publicAddresses: node.publicAddresses?.join(", "),
     relay: node.relay,
     controlAddress,
@@ -178,6 +182,12 @@ function showNode(tables: Tables, { id }: Identified): Shown | undefined {
     ...(node.claimedLabels && { claimedLabels: node.claimedLabels.join(", ") }),
   };
   return { kind: "node", id, name: hostname, fields };
+}
+
+/** A site has no id of its own, so it is shown with that of the cluster. */
+function showSite(tables: Tables, { site }: { readonly site: string }): Shown {
+  const fields = { isSpoke: isSpokeSite(tables, site) };
+  return { kind: "site", id: tables.requireCluster().clusterId, name: site, fields };
 }
 
 function showJoin(

@@ -2,7 +2,7 @@
  * The transit keys. They have a slot, epochs and holders as an encrypted network has. Their holders are all members that
  * can have far peers.
  */
-import type { Id } from "../../../base/mod.ts";
+import { type Id, present } from "../../../base/mod.ts";
 import type { NetworkKeys, Node, Transit } from "../../../model/mod.ts";
 import type { Decide, Decision } from "../decision.ts";
 import { lackForSites } from "../nodes/site_index.ts";
@@ -62,8 +62,21 @@ export function followAbility(
   const isAble = lackForSites(facts) === null;
   changeTransitKeys(tables, (keys) => {
     if (isAble === (holderOf(keys, id) !== null)) return keys;
-    return isAble ? attach(keys, new Set([id]), revision) : dismiss(keys, id);
+    if (isAble) return attach(keys, new Set([id]), revision);
+    // A spoke could repeat this at will. When it is back, it asks for the epoch that it needs.
+    const isSpoke = tables.spokeOfNode(id) !== undefined;
+    return { ...dismiss(keys, id), ...(isSpoke && { rotation: keys.rotation }) };
   });
+}
+
+/** Peers that change sides delete their SAs. If they change back, those keys must not be installed again. */
+export function makeRotationsDue(tables: Tables, nodeId: Id): void {
+  const due = (keys: NetworkKeys): NetworkKeys =>
+    holderOf(keys, nodeId) === null ? keys : { ...keys, rotation: "due" };
+  for (const networkId of [...tables.keys.heldBy(nodeId)]) {
+    tables.putKeys(networkId, due(present(tables.keysOf(networkId), "The keys of a holder")));
+  }
+  changeTransitKeys(tables, due);
 }
 
 /** Does nothing while the cluster has no transit keys. */

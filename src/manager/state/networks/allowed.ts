@@ -1,5 +1,6 @@
 import { type Id, present } from "../../../base/mod.ts";
 import type { AllowedNodes, Endpoint, Network, Node } from "../../../model/mod.ts";
+import { siteOf } from "../../../protocol/mod.ts";
 import { requireEnforced } from "../levels.ts";
 import { reject } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
@@ -8,12 +9,16 @@ import { requireIpv6Mtu } from "./ipv6.ts";
 /** Maximum number of ids that a rejection lists. */
 const MAX_LISTED = 100;
 
-/** A node may attach when it is listed, or when labels are required and it has all of them. Its own claims do not count. */
+/**
+ * A node may attach when it is listed, or when labels are required and it has all of them. Its own claims do not count.
+ * `any` stands only for the hubs.
+ */
 export function isAllowed(
   allowed: AllowedNodes,
-  node: Pick<Node, "id" | "labels" | "claimedLabels">,
+  node: Pick<Node, "id" | "labels" | "claimedLabels" | "isSpoke">,
 ): boolean {
-  if (allowed === "any" || allowed.ids.includes(node.id)) return true;
+  if (allowed === "any") return node.isSpoke !== true;
+  if (allowed.ids.includes(node.id)) return true;
   const wanted = Object.entries(allowed.labels);
   return wanted.length > 0 &&
     wanted.every(([key, value]) =>
@@ -28,7 +33,12 @@ export function requireAllowed(tables: Tables, network: Network, nodeId: Id, fie
   requireEnforced(tables, [node], network);
   if (!tables.networkIndex(network.id).nodes.has(nodeId)) requireIpv6Mtu(network, node, field);
   if (isAllowed(network.allowedNodes, node)) return node;
-  const remedy = isAllowed(network.allowedNodes, { ...node, claimedLabels: [] })
+  const remedy = network.allowedNodes === "any"
+    ? `it is in the spoke ${
+      siteOf(node)
+    }, and a network admits those only by name or label. \`agent network update ${network.name} ` +
+      "--allow-node HOST --allow-label KEY=VALUE` does that, and must cover the network's other hosts, too"
+    : isAllowed(network.allowedNodes, { ...node, claimedLabels: [] })
     ? `it gave itself the labels that are needed. \`agent node update ${node.facts.hostname} --label KEY=VALUE\` confirms them`
     : `allow it with \`agent network update ${network.name} --allow-node ${node.facts.hostname}\`, or use a different node`;
   reject(

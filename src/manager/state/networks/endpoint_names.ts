@@ -3,13 +3,14 @@
  *
  * - A name leads to one endpoint: no other one has it as its name or as an alias.
  * - An alias may lead to several.
+ * - These rules hold among the hubs, and within each spoke.
  * - A name that is also an alias of its endpoint is shared: it is unique only on its host, as the name of a container
  *   is. Below `Level.names` it counts as any other name.
  * - An endpoint on a node that the command calls silent loses the names that are in the way.
  */
 import { type Id, present, quote } from "../../../base/mod.ts";
 import type { Endpoint, EndpointNames, Network } from "../../../model/mod.ts";
-import { Level, sharesName } from "../../../protocol/mod.ts";
+import { Level, sharesName, type Spoke } from "../../../protocol/mod.ts";
 import { reject } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 
@@ -35,9 +36,10 @@ export class NameDraft {
   /** @param field points to the claim in the command @throws {Rejected} `name-taken` */
   take(claim: NameClaim, field: string): void {
     const { name, aliases } = claim;
-    for (const { wanted, at, as, holders } of rivalsOf(this.#tables, claim)) {
+    const spoke = this.#tables.spokeOfNode(claim.nodeId);
+    for (const { wanted, at, as, holders } of rivalsOf(this.#tables, claim, spoke)) {
       const holder = holders.find((one) => !this.#takeFrom(one, wanted));
-      const isInCommand = (as === "name" ? this.#names : this.#aliases).has(wanted);
+      const isInCommand = (as === "name" ? this.#names : this.#aliases).has(`${wanted} ${spoke}`);
       if (holder === undefined && !isInCommand) continue;
       const what = `${as === "name" ? "is called" : "has the alias"} ${quote(wanted)}`;
       reject("name-taken", `An endpoint of ${this.#network.name} ${what} already`, {
@@ -45,8 +47,8 @@ export class NameDraft {
         ...(holder === undefined ? {} : { details: { endpoint: holder.id } }),
       });
     }
-    if (name !== null) this.#names.add(name);
-    for (const alias of aliases) this.#aliases.add(alias);
+    if (name !== null) this.#names.add(`${name} ${spoke}`);
+    for (const alias of aliases) this.#aliases.add(`${alias} ${spoke}`);
   }
 
   /** Takes the names from the endpoints of silent nodes. Call it before the claims are written. */
@@ -75,9 +77,9 @@ export function changesIngress({ aliases, ports }: Endpoint, next: readonly stri
 }
 
 /** The endpoints whose names are in the way of a claim; none when there is no such network. */
-export function nameHolders(tables: Tables, claim: NameClaim): Endpoint[] {
+export function nameHolders(tables: Tables, claim: NameClaim, spoke: Spoke): Endpoint[] {
   if (!tables.networks.has(claim.networkId)) return [];
-  return rivalsOf(tables, claim).flatMap(({ holders }) => holders);
+  return rivalsOf(tables, claim, spoke).flatMap(({ holders }) => holders);
 }
 
 /** The endpoints that keep a claim from one of its names. */
@@ -92,13 +94,13 @@ interface Rivals {
 }
 
 /** Looks for rivals of each name of a claim. */
-function rivalsOf(tables: Tables, claim: NameClaim): Rivals[] {
+function rivalsOf(tables: Tables, claim: NameClaim, spoke: Spoke): Rivals[] {
   const { id, networkId, nodeId, name, aliases } = claim;
   const { names, endpoints } = tables.networkIndex(networkId);
   const allowsSharing = tables.level >= Level.names;
   const others = (found: readonly Endpoint[]) => found.filter((one) => one.id !== id);
   const called = (wanted: string, unlessOn: (node: Id) => boolean) =>
-    others(names.called(wanted)).filter((one) =>
+    others(names.called(wanted, spoke)).filter((one) =>
       !(allowsSharing && sharesName(one) && unlessOn(one.nodeId))
     );
   const rivals: Rivals[] = [];
@@ -107,8 +109,8 @@ function rivalsOf(tables: Tables, claim: NameClaim): Rivals[] {
     const holders = called(name, (node) => isShared && node !== nodeId);
     rivals.push({ wanted: name, at: "/name", as: "name", holders });
     if (!isShared) {
-      const all = names.isAlias(name) ? others(endpoints.ordered()) : [];
-      const holders = all.filter((one) => one.aliases.includes(name));
+      const all = names.isAlias(name, spoke) ? others(endpoints.ordered()) : [];
+      const holders = all.filter((one) => one.spoke === spoke && one.aliases.includes(name));
       rivals.push({ wanted: name, at: "/name", as: "alias", holders });
     }
   }

@@ -1,57 +1,22 @@
-import { type Id, type MacText, parseMac, present } from "../../../base/mod.ts";
-import type {
-  CommandBodies,
-  Endpoint,
-  Network,
-  NewEndpoint,
-  Node,
-  SilentNodes,
-} from "../../../model/mod.ts";
-import { defaultMac, MAX_KEPT_PLACES } from "../../../protocol/mod.ts";
+import { type Id, present } from "../../../base/mod.ts";
+import type { CommandBodies, Endpoint, Network, Node, SilentNodes } from "../../../model/mod.ts";
+import { MAX_KEPT_PLACES, spokeOf } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
 import { attach, holderOf, leave } from "../keys/holders.ts";
 import { knowsSites, requireReachOn } from "../nodes/sites.ts";
 import { requireWithinQuota } from "../nodes/worker_quota.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import { HostDraft } from "../routes/host_endpoints.ts";
-import { ipv4Number, type NetworkIndex, type Tables } from "../tables.ts";
+import { requireSpokesKnown } from "../spokes/joining.ts";
+import { MAX_REVOKED_OF_SPOKE_HOST, requireWithinSpokeQuota } from "../spokes/quota.ts";
+import { ipv4Number, type Tables } from "../tables.ts";
 import { requireAllowed } from "./allowed.ts";
+import { chooseAddresses, type Draft, macOf, type Planned } from "./choose_address.ts";
 import { changesIngress, NameDraft } from "./endpoint_names.ts";
-import { requireUsableAddress } from "./free_address.ts";
-import { defaultMacOwner, formatIpv4, lowestFreeAddress } from "./ipam.ts";
-import {
-  asKept,
-  isNotKept,
-  keepsPlaces,
-  placesCalled,
-  placesInTurn,
-  requireResumable,
-} from "./kept_places.ts";
+import { formatIpv4 } from "./ipam.ts";
+import { asKept, isNotKept, keepsPlaces, requireResumable } from "./kept_places.ts";
 import { nodesWithPortsOf, requireFreePorts } from "./published_ports.ts";
-import { requireRoomForSpares, spareAdvice } from "./spares.ts";
-
-/** A network in the command, with the addresses and names that the command's own endpoints take. */
-interface Draft {
-  readonly network: Network;
-  readonly index: NetworkIndex;
-  readonly ips: Set<number>;
-  readonly macs: Set<MacText>;
-  readonly names: NameDraft;
-  /** The addresses of revoked places, oldest first. */
-  readonly revoked: ReadonlySet<number>;
-  /** The network's `lowestFree` after the command. */
-  lowestFree: number;
-}
-
-/** An endpoint of the command, as far as it is decided. */
-interface Planned {
-  readonly asked: NewEndpoint;
-  readonly draft: Draft;
-  readonly field: string;
-  /** The endpoint that it replaces. */
-  readonly resumed: Endpoint | null;
-  ip: number | null;
-}
+import { requireRoomForSpares } from "./spares.ts";
 
 export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
   const hosts = new HostDraft(tables);
@@ -59,10 +24,7 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
   requireReach(tables, planned);
   requireFreePorts(tables, body.endpoints);
   requireRoomForSpares(tables, body.endpoints);
-  // Chosen addresses come first, so that no automatic one of the same command takes them.
-  for (const one of planned) one.ip ??= chosenAddress(tables, one);
-  for (const one of planned) one.ip ??= formerAddress(tables, one);
-  for (const one of planned) one.ip ??= automaticAddress(tables, one);
+  chooseAddresses(tables, planned);
   if (body.byWorker === true) requireWithinQuota(tables, body.endpoints);
   const made = planned.map((one) => ({ ...one, mac: macOf(one) }));
   const yielding = new Set(
@@ -72,6 +34,7 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
         : [index.byIp.get(ip) ?? [], index.byMac.get(mac) ?? []].flat()
     ),
   );
+  if (body.byWorker === true) requireWithinSpokeQuota(tables, planned, yielding);
   return {
     commit: (revision) => {
       const replaced = made.flatMap(({ resumed }) => resumed ?? []);
@@ -83,11 +46,13 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
       for (const { id } of [...replaced, ...yielding]) {
         tables.deleteEndpoint(present(tables.endpoints.get(id), "The endpoint"));
       }
-      const endpoints = made.map(({ asked, ip, mac }): Endpoint => {
+      const endpoints = made.map(({ asked, node, ip, mac }): Endpoint => {
+        const spoke = spokeOf(node);
         const endpoint: Endpoint = {
           id: asked.id,
           networkId: asked.networkId,
           nodeId: asked.nodeId,
+          ...(spoke !== undefined && { spoke }),
           name: asked.name ?? null,
           aliases: asked.aliases ?? [],
           ports: asked.ports ?? [],
@@ -236,8 +201,10 @@ function nodesSeeing(tables: Tables, endpoints: readonly Endpoint[]): Set<Id> {
 }
 
 /** An older host would never confirm it. */
-function revoke(tables: Tables, { id, networkId, nodeId, ip }: Endpoint): void {
-  if (keepsPlaces(tables, nodeId)) {
+function revoke(tables: Tables, { id, networkId, nodeId, ip, spoke }: Endpoint): void {
+  const hasRoom = spoke === undefined ||
+    tables.revoked.ofNode(nodeId).length < MAX_REVOKED_OF_SPOKE_HOST;
+  if (keepsPlaces(tables, nodeId) && hasRoom) {
     tables.revoked.add({ id, networkId, nodeId, ip: ipv4Number(ip) });
   }
 }
@@ -259,15 +226,16 @@ function plan(
     const draft = drafts.get(one.networkId) ?? openDraft(tables, body, one.networkId, field);
     drafts.set(one.networkId, draft);
     const node = requireAllowed(tables, draft.network, one.nodeId, `${field}/nodeId`);
+    if (node.isSpoke) requireSpokesKnown(tables, draft.network, [node]);
     requireEncryption(draft.network, node, `${field}/nodeId`);
     hosts.take(one, draft.network, node, field);
     draft.names.take({ ...one, name: one.name ?? null, aliases: one.aliases ?? [] }, field);
-    if (one.resumes !== true) return { asked: one, draft, field, resumed: null, ip: null };
+    if (one.resumes !== true) return { asked: one, node, draft, field, resumed: null, ip: null };
     const resumed = requireResumable(tables, one, field);
     const ip = ipv4Number(resumed.ip);
     draft.ips.add(ip);
     draft.macs.add(resumed.mac);
-    return { asked: one, draft, field, resumed, ip };
+    return { asked: one, node, draft, field, resumed, ip };
   });
 }
 
@@ -338,91 +306,4 @@ function leaveNodes(tables: Tables, networkId: Id): void {
   if (gone.length === 0) return;
   const left = new Set(gone.map(({ nodeId }) => nodeId));
   tables.putNetwork({ ...network, keys: leave(keys, left) });
-}
-
-function chosenAddress(tables: Tables, { asked, draft, field }: Planned): number | null {
-  if (asked.ip === undefined) return null;
-  const { network, index } = draft;
-  const at = `${field}/ip`;
-  const ip = ipv4Number(asked.ip);
-  requireUsableAddress(tables, network, asked.ip, at);
-  const holder = index.byIp.get(ip);
-  if ((holder !== undefined && isNotKept(holder)) || draft.ips.has(ip)) {
-    reject("address-taken", `${asked.ip} is taken in ${network.name}`, {
-      field: at,
-      ...(holder === undefined ? {} : { details: { endpoint: holder.id } }),
-    });
-  }
-  draft.ips.add(ip);
-  return ip;
-}
-
-/** The address that the name had last, unless a different host may still use it unawares. */
-function formerAddress(tables: Tables, { asked, draft }: Planned): number | null {
-  const { networkId, nodeId, name } = asked;
-  if (name === undefined) return null;
-  const ip = tables.former.named(networkId, name, nodeId)?.ip;
-  const found = ip === undefined || draft.revoked.has(ip)
-    ? firstFree(placesCalled(draft.index, asked), draft)
-    : ip;
-  if (found === undefined || draft.ips.has(found) || tables.isVirtualIp(networkId, found)) {
-    return null;
-  }
-  draft.ips.add(found);
-  return found;
-}
-
-/** The first address of these kept places that the command has not given out. */
-function firstFree(places: readonly Endpoint[], { ips }: Draft): number | undefined {
-  return places.values().map(({ ip }) => ipv4Number(ip)).find((ip) => !ips.has(ip));
-}
-
-/** The lowest free address that no name waits for. Without one: the oldest former address, then a revoked one, then a kept place. */
-function automaticAddress(tables: Tables, { draft, field }: Planned): number {
-  const { index, ips, network, revoked } = draft;
-  const former = tables.former.of(network.id);
-  const isTaken = (ip: number): boolean => ips.has(ip) || tables.isVirtualIp(network.id, ip);
-  const lowest = lowestFreeAddress(
-    index.prefix,
-    draft.lowestFree,
-    (candidate) =>
-      index.byIp.has(candidate) || isTaken(candidate) || former.has(candidate) ||
-      revoked.has(candidate),
-  );
-  if (lowest !== null) draft.lowestFree = lowest + 1;
-  const ip = lowest ?? former.keys().find((one) => !isTaken(one) && !revoked.has(one)) ??
-    revoked.values().find((one) => !isTaken(one) && !index.byIp.has(one)) ??
-    firstFree(placesInTurn(index), draft);
-  if (ip === undefined) {
-    reject(
-      "subnet-exhausted",
-      `All addresses of ${network.subnet} are taken in ${network.name}: delete endpoints, or ` +
-        `create a network with a larger subnet${spareAdvice(tables, network)}`,
-      { field },
-    );
-  }
-  ips.add(ip);
-  return ip;
-}
-
-function macOf({ asked, draft, field, resumed, ip }: Planned): MacText {
-  if (resumed !== null) return resumed.mac;
-  const { network, index } = draft;
-  const own = present(ip, "The address of an endpoint");
-  if (asked.mac === undefined) return defaultMac(network.vni, own);
-  const at = `${field}/mac`;
-  // Otherwise the next endpoint with that address could not have its default MAC.
-  const owner = defaultMacOwner({ vni: network.vni, prefix: index.prefix }, parseMac(asked.mac));
-  if (owner !== null && owner !== own) {
-    reject("mac-taken", `${asked.mac} belongs to the address ${formatIpv4(owner)}`, { field: at });
-  }
-  const holder = index.byMac.get(asked.mac);
-  if ((holder !== undefined && isNotKept(holder)) || draft.macs.has(asked.mac)) {
-    reject("mac-taken", `${asked.mac} is taken in ${network.name}`, {
-      field: at,
-      ...(holder === undefined ? {} : { details: { endpoint: holder.id } }),
-    });
-  }
-  draft.macs.add(asked.mac);
-  return asked.mac;
 }

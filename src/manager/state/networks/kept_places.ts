@@ -4,7 +4,7 @@
  */
 import type { Id } from "../../../base/mod.ts";
 import type { Endpoint, NewEndpoint, ProjectedEndpoint } from "../../../model/mod.ts";
-import { Level, routersOf, sharesName } from "../../../protocol/mod.ts";
+import { Level, routersOf, sharesName, type Spoke } from "../../../protocol/mod.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import type { NetworkIndex, Tables } from "../tables.ts";
 import { formatIpv4 } from "./ipam.ts";
@@ -32,8 +32,8 @@ export function countNotKept({ nodes, keptOnNodes }: NetworkIndex, nodeId: Id): 
 
 /** The endpoint after its workload has stopped. */
 export function asKept(endpoint: Endpoint, revision: number): Endpoint {
-  const { id, networkId, nodeId, ip, mac, createdAtMs, name, aliases, ports } = endpoint;
-  const place = { id, networkId, nodeId, ip, mac, createdAtMs, revision };
+  const { id, networkId, nodeId, spoke, ip, mac, createdAtMs, name, aliases, ports } = endpoint;
+  const place = { id, networkId, nodeId, ...(spoke && { spoke }), ip, mac, createdAtMs, revision };
   return { ...place, name: null, aliases: [], ports: [], kept: { name, aliases, ports } };
 }
 
@@ -55,10 +55,15 @@ export function requireResumable(tables: Tables, asked: NewEndpoint, field: stri
 }
 
 /** The kept places whose address follows this name, best first. A shared name has an address on each host. */
-export function placesCalled(index: NetworkIndex, { name, nodeId }: NewEndpoint): Endpoint[] {
+export function placesCalled(
+  index: NetworkIndex,
+  { name, nodeId }: NewEndpoint,
+  spoke: Spoke,
+): Endpoint[] {
   return index.kept.ordered()
     .filter(({ kept, ...place }) =>
-      kept !== undefined && kept.name === name && (place.nodeId === nodeId || !sharesName(kept))
+      kept !== undefined && kept.name === name && place.spoke === spoke &&
+      (place.nodeId === nodeId || !sharesName(kept))
     )
     .sort((one, other) =>
       Number(other.nodeId === nodeId) - Number(one.nodeId === nodeId) ||

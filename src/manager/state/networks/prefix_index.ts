@@ -81,18 +81,7 @@ export class PrefixIndex {
 
   /** The fewest prefixes that cover the same addresses, ascending. The prefixes held must be disjoint. */
   merged(): Ipv4Prefix[] {
-    const merged: Ipv4Prefix[] = [];
-    for (let { start, length } of this.all()) {
-      for (let last = merged.at(-1); last?.length === length; last = merged.at(-1)) {
-        const size = prefixSize(length);
-        if (last.start + size !== start || last.start % (2 * size) !== 0) break;
-        merged.pop();
-        start = last.start;
-        length--;
-      }
-      merged.push({ start, length });
-    }
-    return merged;
+    return mergeAdjacent(this.all());
   }
 
   /** Index of the first key that is not below `key`. */
@@ -106,6 +95,22 @@ export class PrefixIndex {
     }
     return low;
   }
+}
+
+/** The fewest prefixes that cover the same addresses as these, which are disjoint and ascending. */
+export function mergeAdjacent(ascending: readonly Ipv4Prefix[]): Ipv4Prefix[] {
+  const merged: Ipv4Prefix[] = [];
+  for (let { start, length } of ascending) {
+    for (let last = merged.at(-1); last?.length === length; last = merged.at(-1)) {
+      const size = prefixSize(length);
+      if (last.start + size !== start || last.start % (2 * size) !== 0) break;
+      merged.pop();
+      start = last.start;
+      length--;
+    }
+    merged.push({ start, length });
+  }
+  return merged;
 }
 
 function keyOf(prefix: Ipv4Prefix): number {

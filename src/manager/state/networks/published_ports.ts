@@ -7,7 +7,7 @@ import type {
   Node,
   PublishedPort,
 } from "../../../model/mod.ts";
-import { ALL_OF_IPV6, CARRIER_PORT, isForIpv6 } from "../../../protocol/mod.ts";
+import { ALL_OF_IPV6, CARRIER_PORT, isForIpv6, siteOf } from "../../../protocol/mod.ts";
 import { ENCRYPTED_INGRESS, INGRESS_OVER_IPV6, IPV6_PORT, requireLevel } from "../levels.ts";
 import { hasIpv6Underlay } from "../nodes/site_index.ts";
 import { reject, rejectValue } from "../rejected.ts";
@@ -41,9 +41,11 @@ export function requireFreePorts(
       const one = { port, holder };
       if (isForIpv6(port)) requireLevel(tables, IPV6_PORT, node, `${field}/${index}/hostAddress`);
       if (port.mode === "ingress") requireIngress(tables, one, node, `${field}/${index}`);
-      requireNoService(tables, port, `${field}/${index}/hostPort`);
+      // A spoke has no ingress ports, so only those of the same host are in the way.
+      if (!node.isSpoke) requireNoService(tables, port, `${field}/${index}/hostPort`);
+      const among = node.isSpoke ? tables.nodeIndex(nodeId).endpoints.ordered() : undefined;
       // An endpoint that is resumed gives its earlier ports up.
-      const published = publicationsOf(tables, port).filter((other) =>
+      const published = publicationsOf(tables, port, among).filter((other) =>
         other.holder.id !== holder.id
       );
       const clash = [...published, ...earlier].find((other) => conflict(one, other));
@@ -51,6 +53,15 @@ export function requireFreePorts(
       earlier.push(one);
     });
   });
+}
+
+/** Rejects the ports of a spoke's endpoint that would be in the way of an ingress port, if its site were a hub. */
+export function requireNoIngressAt(tables: Tables, holder: Endpoint, field: string): void {
+  for (const port of holder.ports) {
+    requireNoService(tables, port, field);
+    const clash = publicationsOf(tables, port).find((other) => conflict({ port, holder }, other));
+    if (clash !== undefined) rejectTaken(tables, port, clash, field);
+  }
 }
 
 /** Rejects the ingress ports of a service that are taken on some host. */
@@ -93,12 +104,12 @@ export function nodesWithPortsOf(
   endpoints: readonly Pick<Endpoint, "ports">[],
 ): Iterable<Id> {
   const hasIngress = endpoints.some(({ ports }) => ports.some(({ mode }) => mode === "ingress"));
-  return hasIngress ? tables.nodes.keys() : [];
+  return hasIngress ? tables.sites.hubHosts : [];
 }
 
-/** The nodes whose projection lists all members: every node while there is a port of every host, else none. */
+/** The nodes whose projection lists all members: those of the hubs while there is a port of every host, else none. */
 export function nodesWithIngress(tables: Tables): Iterable<Id> {
-  return ingressPortsOf(tables).length > 0 ? tables.nodes.keys() : [];
+  return ingressPortsOf(tables).length > 0 ? tables.sites.hubHosts : [];
 }
 
 /** Whether the port that these endpoints share passes between hosts only in ESP. They are on one network. */
@@ -131,6 +142,14 @@ function requireIngress(
 ): void {
   const { facts } = node;
   const network = present(tables.networks.get(holder.networkId), "The network of an endpoint");
+  if (node.isSpoke) {
+    rejectValue(
+      `${field}/mode`,
+      `${facts.hostname} is in the spoke ${
+        siteOf(node)
+      }, which has no ingress ports: publish in mode host`,
+    );
+  }
   if (port.hostAddress !== null && port.hostAddress !== ALL_OF_IPV6) {
     rejectValue(
       `${field}/hostAddress`,
@@ -165,8 +184,12 @@ function isClusterPort(tables: Tables, { protocol, hostPort }: PublishedPort): b
     );
 }
 
-function publicationsOf(tables: Tables, port: PublishedPort): readonly Publication[] {
-  return tables.ports.endpointsAt(port).flatMap((holder) =>
+function publicationsOf(
+  tables: Tables,
+  port: PublishedPort,
+  among: readonly Endpoint[] = tables.ports.endpointsAt(port),
+): readonly Publication[] {
+  return among.flatMap((holder) =>
     holder.ports.filter(({ hostPort }) => hostPort === port.hostPort).map((port) => ({
       port,
       holder,

@@ -2,7 +2,7 @@
  * A spare is an endpoint without names that its host may give to a workload while no leader answers. So the state never
  * knows whether one is in use. It goes when its host gives it back, or loses the network.
  */
-import { type Id, present } from "../../../base/mod.ts";
+import { present } from "../../../base/mod.ts";
 import type { Network, NewEndpoint } from "../../../model/mod.ts";
 import { requireLevel, SPARE } from "../levels.ts";
 import { reject, rejectValue } from "../rejected.ts";
@@ -40,12 +40,6 @@ export function requireRoomForSpares(tables: Tables, asked: readonly NewEndpoint
       { field },
     );
   });
-}
-
-/** Whether a network wants spares, or still has some. */
-export function hasSpares(tables: Tables, id: Id): boolean {
-  return tables.networks.get(id)?.spare !== undefined ||
-    tables.networkIndex(id).endpoints.ordered().some(({ isSpare }) => isSpare);
 }
 
 /** A further sentence for a refusal because the subnet is full; empty if it has no spares. */

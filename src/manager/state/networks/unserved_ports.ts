@@ -18,7 +18,7 @@ export interface UnservedPorts {
 /** The ports whose endpoints a node could reach only in ESP or over IPv6, which it or their hosts cannot do. */
 export function unservedPortsOf(tables: Tables, node: Node): readonly UnservedPorts[] {
   const isAllPlain = !tables.sites.areSeveral && !tables.hasEncryptedIngress;
-  if (isAllPlain && !tables.sites.hasIpv6) return [];
+  if (node.isSpoke || (isAllPlain && !tables.sites.hasIpv6)) return [];
   const lackOf = ({ facts }: Node) => {
     const lack = lackForSites(facts);
     return lack === null ? null : `${facts.hostname} ${lack}`;

@@ -1,12 +1,18 @@
 import { quote } from "../../../base/mod.ts";
 import type { Node } from "../../../model/mod.ts";
+import { knowEachOther, type Spoke, spokeOf } from "../../../protocol/mod.ts";
 import { reject } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 
-/** @throws {Rejected} when a member has this name, in either case */
-export function requireFreeHostname(tables: Tables, hostname: string, field: string): void {
+/** @param spoke that of the host that asks @throws {Rejected} when a member has this name, in either case */
+export function requireFreeHostname(
+  tables: Tables,
+  hostname: string,
+  field: string,
+  spoke: Spoke,
+): void {
   const holder = tables.nodeByName.get(hostname.toLowerCase());
-  if (holder !== undefined) rejectTaken(holder, hostname, field);
+  if (holder !== undefined) rejectTaken(holder, hostname, field, spoke);
 }
 
 /**
@@ -22,17 +28,25 @@ export function claimHostname(
   tables: Tables,
   hostname: string,
   leaving: readonly Node[],
+  spoke: Spoke,
 ): (revision: number) => void {
   const holder = tables.nodeByName.get(hostname.toLowerCase());
   if (holder === undefined || leaving.includes(holder)) return () => {};
   if (holder.role === "manager" || tables.nodeByName.has(holder.joinedAs.toLowerCase())) {
-    rejectTaken(holder, hostname, "/node/facts/hostname");
+    rejectTaken(holder, hostname, "/node/facts/hostname", spoke);
   }
   const facts = { ...holder.facts, hostname: holder.joinedAs };
   return (revision) => tables.putNode({ ...holder, facts, revision });
 }
 
-function rejectTaken({ id, facts }: Node, hostname: string, field: string): never {
+function rejectTaken(holder: Node, hostname: string, field: string, asking: Spoke): never {
+  const { id, facts } = holder;
+  if (!knowEachOther(asking, spokeOf(holder))) {
+    const message = `A member is called ${
+      quote(hostname)
+    } already. Give this host a different hostname`;
+    reject("node-exists", message, { field });
+  }
   reject(
     "node-exists",
     `A member is called ${quote(hostname)} already (${id}, at ${facts.vtepAddress}). ` +

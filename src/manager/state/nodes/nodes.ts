@@ -3,20 +3,19 @@ import type {
   CertificateRecord,
   Endpoint,
   Network,
-  NetworkKeys,
   NewNode,
   Node,
   NodeFacts,
   Token,
 } from "../../../model/mod.ts";
-import { ageMs, isMapped, siteOf } from "../../../protocol/mod.ts";
+import { ageMs, isMapped, knowEachOther, siteOf, spokeOf } from "../../../protocol/mod.ts";
 import { noteLockedDisk } from "../authority/autolock.ts";
 import { isTokenDead, noteDeparture } from "../authority/root_history.ts";
 import { checkBody } from "../bodies.ts";
 import type { Decide } from "../decision.ts";
-import { exchangesKeys, holderOf, remove, signsStatements } from "../keys/holders.ts";
+import { exchangesKeys, remove, signsStatements } from "../keys/holders.ts";
 import { withSharedKeys, withSharedNetworks } from "../keys/keys.ts";
-import { changeTransitKeys, followAbility } from "../keys/transit.ts";
+import { changeTransitKeys, followAbility, makeRotationsDue } from "../keys/transit.ts";
 import { requireManagerLevel } from "../levels.ts";
 import { isAllowed, rejectInUse } from "../networks/allowed.ts";
 import { dropEndpoints } from "../networks/endpoints.ts";
@@ -26,6 +25,8 @@ import { mergeNodeUpdate } from "../patches.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import { requireOutsideRoutes } from "../routes/claims.ts";
 import { nodesTrustingLabels, removeFromRules } from "../rules/rules.ts";
+import { planConversion } from "../spokes/conversion.ts";
+import { asJoined, isSpokeSite, requireFitForSpoke } from "../spokes/joining.ts";
 import type { Tables } from "../tables.ts";
 import { requireConditions } from "./conditions.ts";
 import { addressesInSubnets } from "./host_routes.ts";
@@ -34,7 +35,7 @@ import { asReplacement, findReplaceable, passedRoutes, passOnGrants } from "./re
 import { placeOf, requireOwnPublicAddresses, requireReachOn, requireUsableSite } from "./sites.ts";
 import { requireExchange, requireUsableVtep } from "./underlay.ts";
 
-export const joinNode: Decide<"node.join"> = (tables, { secretHash, node }) => {
+export const joinNode: Decide<"node.join"> = (tables, { secretHash, node: joining }) => {
   const token = tables.tokenBySecret.get(secretHash);
   if (token === undefined) {
     reject(
@@ -44,8 +45,8 @@ export const joinNode: Decide<"node.join"> = (tables, { secretHash, node }) => {
     );
   }
   // Before the checks of expiry and uses: a node that lost the reply must get it, even after the last use.
-  const known = tables.nodeBySpki.get(node.certificate.spkiHash);
-  const recorded = known === undefined ? null : certificateOf(known, node.certificate.spkiHash);
+  const known = tables.nodeBySpki.get(joining.certificate.spkiHash);
+  const recorded = known === undefined ? null : certificateOf(known, joining.certificate.spkiHash);
   if (known !== undefined && known.tokenId === token.id && recorded !== null) {
     return { value: { id: known.id, certificate: recorded.certificate } };
   }
@@ -61,9 +62,10 @@ export const joinNode: Decide<"node.join"> = (tables, { secretHash, node }) => {
       "The token is revoked, because the cluster's root CA was replaced. Make one on a manager: agent token create",
     );
   }
-  if (token.role !== node.role) {
-    rejectValue("/node/role", `The token is for a ${token.role}, not a ${node.role}`);
+  if (token.role !== joining.role) {
+    rejectValue("/node/role", `The token is for a ${token.role}, not a ${joining.role}`);
   }
+  const node = asJoined(tables, token, joining);
   if (token.replacesNode !== undefined) {
     return replaceMember(tables, token, node, findReplaceable(tables, token.replacesNode, ""));
   }
@@ -126,14 +128,14 @@ function replaceMember(
  */
 export function newMember(
   tables: Tables,
-  node: NewNode,
+  node: NewNode & Pick<Node, "isSpoke">,
   tokenId: Id | null,
   leaving: readonly Node[] = [],
 ): (revision: number) => void {
   if (tables.nodes.has(node.id)) rejectValue("/node/id", "A node has this id already");
   requireUnusedKey(tables, node.certificate, "/node/certificate/spkiHash");
   if (node.role === "manager") requireManagerLevel(tables, node.facts);
-  const freeName = claimHostname(tables, node.facts.hostname, leaving);
+  const freeName = claimHostname(tables, node.facts.hostname, leaving, spokeOf(node));
   requireUsableVtep(
     tables,
     { ...node.facts, site: siteOf(node) },
@@ -196,7 +198,7 @@ export const certifyNode: Decide<"node.certify"> = (tables, { id, certificate })
 export const describeNode: Decide<"node.describe"> = (tables, { id, facts, partners = [] }) => {
   const node = findNode(tables, id);
   if (facts.hostname.toLowerCase() !== node.facts.hostname.toLowerCase()) {
-    requireFreeHostname(tables, facts.hostname, "/facts/hostname");
+    requireFreeHostname(tables, facts.hostname, "/facts/hostname", spokeOf(node));
   }
   const changes = new Map([[node, facts]]);
   for (const { id, ...addresses } of partners) {
@@ -235,9 +237,14 @@ export const updateNode: Decide<"node.update"> = (tables, asked) => {
   const node = findNode(tables, asked.id);
   requireConditions(node, asked);
   const body = checkBody("node.update", mergeNodeUpdate(node, asked));
-  const { claimedLabels: claimedBefore, site, publicAddresses, relay, ...kept } = node;
-  const place = placeOf({ site, publicAddresses, relay, ...body });
-  const isMoved = place.site !== site;
+  const { claimedLabels: claimedBefore, site, publicAddresses, relay, isSpoke, ...kept } = node;
+  const chosen = placeOf({ site, publicAddresses, relay, ...body });
+  const isMoved = chosen.site !== site;
+  if (isMoved && isSpoke) rejectLeaving(node);
+  const place = placeOf({
+    ...chosen,
+    isSpoke: isMoved ? isSpokeSite(tables, siteOf(chosen)) : isSpoke,
+  });
   requireOwnPublicAddresses(tables, body, "/publicAddresses", [node]);
   if (isMoved) requireMovable(tables, node, siteOf(place));
   requireOutsideRoutes(tables, { ...kept, ...place }, isMoved ? "/site" : "/publicAddresses");
@@ -246,6 +253,16 @@ export const updateNode: Decide<"node.update"> = (tables, asked) => {
   const lostSpares = requireStillAllowed(tables, node, labelled);
   if (role === "worker") requireOtherManager(tables, node);
   const isReroled = role !== node.role;
+  if (place.isSpoke && (isReroled || place.relay)) {
+    requireFitForSpoke(
+      [{ ...kept, ...place, role }],
+      siteOf(place),
+      isReroled ? "/role" : "/relay",
+    );
+  }
+  const convert = place.isSpoke === isSpoke
+    ? null
+    : planConversion(tables, [{ ...kept, ...labelled, ...place, role }], false);
   if (isReroled && role === "manager") requireManagerLevel(tables, node.facts);
   const before = { labels: node.labels, ...claimsOf(claimedBefore), ...placeOf(node) };
   if (!isReroled && canonicalJson({ ...labelled, ...place }) === canonicalJson(before)) {
@@ -255,6 +272,7 @@ export const updateNode: Decide<"node.update"> = (tables, asked) => {
     commit: (revision) => {
       const underlayRevision = isMoved ? revision : node.underlayRevision;
       const updated: Node = { ...kept, ...labelled, ...place, role, underlayRevision, revision };
+      convert?.(revision);
       tables.putNode(updated);
       if (isMoved) makeRotationsDue(tables, node.id);
       if (isReroled) noteDeparture(tables, node, body);
@@ -265,9 +283,10 @@ export const updateNode: Decide<"node.update"> = (tables, asked) => {
         nodes: [
           ...(isMoved ? withSharedNetworks(tables, node.id) : []),
           ...nodesTrustingLabels(tables, node.id),
-          ...dropEndpoints(tables, lostSpares),
+          ...dropEndpoints(tables, lostSpares.flatMap(({ id }) => tables.endpoints.get(id) ?? [])),
         ],
-        ...(isMoved && tables.routes.ofNode(node.id).some(isMapped) && { subnets: true }),
+        ...(isMoved && (convert !== null || tables.routes.ofNode(node.id).some(isMapped)) &&
+          { subnets: true }),
         ...(managers && { managers }),
       };
       return { value: updated, touched };
@@ -310,7 +329,9 @@ export function dropMember(
     if (kind === "slot") { for (const other of nodes) others.add(other); }
   }
   others.delete(node.id);
-  const waitedFor = [...others];
+  const waitedFor = [...others].filter((id) =>
+    knowEachOther(spokeOf(node), tables.spokeOfNode(id))
+  );
   for (const networkId of index.networks.keys()) {
     for (const other of tables.networkIndex(networkId).nodes.keys()) others.add(other);
   }
@@ -378,7 +399,7 @@ function requireStillAllowed(
   const networkOf = ({ networkId }: Endpoint): Network =>
     present(tables.networks.get(networkId), "The network of an endpoint");
   const denied = tables.nodeIndex(node.id).endpoints.ordered().filter((endpoint) =>
-    !isAllowed(networkOf(endpoint).allowedNodes, { id: node.id, ...labelled })
+    !isAllowed(networkOf(endpoint).allowedNodes, { id: node.id, ...placeOf(node), ...labelled })
   );
   const inTheWay = denied.filter(holdsNetwork);
   if (inTheWay.length === 0) return denied;
@@ -390,6 +411,14 @@ function requireStillAllowed(
   );
 }
 
+function rejectLeaving(node: Node): never {
+  rejectValue(
+    "/site",
+    `${node.facts.hostname} is in the spoke ${siteOf(node)}, and cannot leave it. ` +
+      "Remove the node, and let it join with a token for the other site",
+  );
+}
+
 function requireMovable(tables: Tables, node: Node, site: string): void {
   const moved = { ...node, site };
   requireUsableVtep(tables, { ...node.facts, site }, "/site", [node]);
@@ -398,16 +427,6 @@ function requireMovable(tables: Tables, node: Node, site: string): void {
     const network = present(tables.networks.get(networkId), "The network of an endpoint");
     requireReachOn(tables, network, [moved], "/site");
   }
-}
-
-/** Peers that change sides delete their SAs. If they change back, those keys must not be installed again. */
-function makeRotationsDue(tables: Tables, nodeId: Id): void {
-  const due = (keys: NetworkKeys): NetworkKeys =>
-    holderOf(keys, nodeId) === null ? keys : { ...keys, rotation: "due" };
-  for (const networkId of [...tables.keys.heldBy(nodeId)]) {
-    tables.putKeys(networkId, due(present(tables.keysOf(networkId), "The keys of a holder")));
-  }
-  changeTransitKeys(tables, due);
 }
 
 function removeHolder(tables: Tables, networkId: Id, nodeId: Id): void {

@@ -4,8 +4,10 @@ import { isRelay, Level, siteOf } from "../../../protocol/mod.ts";
 
 /** The members of a cluster with several sites, as projections list them. */
 export interface ListedSites {
-  /** All {@linkcode SiteHost}s. */
+  /** The {@linkcode SiteHost}s of the hubs. */
   readonly hosts: readonly Piece[];
+  /** Those of all spokes. */
+  readonly spokeHosts: readonly Piece[];
   /** The other members, by site. */
   readonly nearOnly: ReadonlyMap<string, readonly Id[]>;
 }
@@ -18,6 +20,8 @@ export class SiteIndex {
   readonly #members = new Map<string, Set<Id>>();
   /** The VTEP addresses of the members, by their kind and site. */
   readonly #vteps = new Map<string, Map<Id, string>>();
+  readonly #hubHosts = new Set<Id>();
+  #spokeHosts = 0;
   #withIpv6 = 0;
   /** Null when it may have changed since it was made. */
   projected: ListedSites | null = null;
@@ -31,9 +35,17 @@ export class SiteIndex {
     return this.#members.size > 1;
   }
 
-  /** Whether a member has an IPv6 underlay. Any path between sites may be over IPv6 then. */
+  /** The members that are in no spoke. */
+  get hubHosts(): ReadonlySet<Id> {
+    return this.#hubHosts;
+  }
+
+  /**
+   * Whether a path between sites may be over IPv6. That takes room in the packets of all sites. So it holds wherever there is
+   * a spoke: otherwise one spoke could switch it.
+   */
   get hasIpv6(): boolean {
-    return this.#withIpv6 > 0;
+    return this.#withIpv6 + this.#spokeHosts > 0;
   }
 
   /** Whether a member is the only one of its site, and has far peers. Then no SA has its VTEP address. */
@@ -54,6 +66,7 @@ export class SiteIndex {
     const wereSeveral = this.areSeveral;
     if (before !== undefined) {
       if (hasIpv6Underlay(before.facts)) this.#withIpv6--;
+      if (!this.#hubHosts.delete(before.id)) this.#spokeHosts--;
       const members = this.#members.get(siteOf(before));
       members?.delete(before.id);
       if (members?.size === 0) this.#members.delete(siteOf(before));
@@ -63,6 +76,8 @@ export class SiteIndex {
     }
     if (after !== undefined) {
       if (hasIpv6Underlay(after.facts)) this.#withIpv6++;
+      if (after.isSpoke === true) this.#spokeHosts++;
+      else this.#hubHosts.add(after.id);
       const site = siteOf(after);
       this.#members.set(site, (this.#members.get(site) ?? new Set<Id>()).add(after.id));
       const vteps = this.#vteps.get(vtepKeyOf(after)) ?? new Map<Id, string>();
@@ -101,6 +116,7 @@ export function siteHostOf(node: Node): Omit<SiteHost, "bootKey"> {
     vtepAddress,
     publicHosts: [...new Set(hosts)],
     isRelay: isRelay(node),
+    ...(node.isSpoke && { isSpoke: true }),
   };
 }
 

@@ -2,7 +2,14 @@
 import { type Id, present } from "../../../base/mod.ts";
 import { SLOTS } from "../../../lib/esp/mod.ts";
 import type { Network, Node, NodePlace, Settings } from "../../../model/mod.ts";
-import { CARRIER_PORT, DEFAULT_SITE, Level, siteOf } from "../../../protocol/mod.ts";
+import {
+  CARRIER_PORT,
+  DEFAULT_SITE,
+  knowEachOther,
+  Level,
+  siteOf,
+  spokeOf,
+} from "../../../protocol/mod.ts";
 import { hostnamesOf } from "../levels.ts";
 import { requireNoService } from "../networks/published_ports.ts";
 import { reject } from "../rejected.ts";
@@ -10,20 +17,22 @@ import type { Tables } from "../tables.ts";
 import { lackForSites } from "./site_index.ts";
 
 /** A member, or a host that is about to be one. */
-type Placed = Pick<Node, "id" | "facts" | "site">;
+type Placed = Pick<Node, "id" | "facts" | "site" | "isSpoke">;
 
 /** A place as the state keeps it. Defaults are left out, so a cluster of one site has no such field. */
 export function placeOf(
-  { site = DEFAULT_SITE, publicAddresses = [], relay = null }: {
+  { site = DEFAULT_SITE, publicAddresses = [], relay = null, isSpoke = false }: {
     readonly site?: string | undefined;
     readonly publicAddresses?: readonly string[] | undefined;
     readonly relay?: boolean | null | undefined;
+    readonly isSpoke?: boolean | undefined;
   },
 ): NodePlace {
   return {
     ...(site !== DEFAULT_SITE && { site }),
     ...(publicAddresses.length > 0 && { publicAddresses }),
     ...(relay !== null && { relay }),
+    ...(isSpoke && { isSpoke }),
   };
 }
 
@@ -60,7 +69,7 @@ export function requireUsableSite(tables: Tables, node: Placed, field: string): 
 /** Checks that no other member has one of these public addresses. @throws {Rejected} naming it */
 export function requireOwnPublicAddresses(
   tables: Tables,
-  { publicAddresses = [] }: Pick<NodePlace, "publicAddresses">,
+  { publicAddresses = [], ...place }: Omit<NodePlace, "relay">,
   field: string,
   except: readonly Node[],
 ): void {
@@ -69,6 +78,9 @@ export function requireOwnPublicAddresses(
       node.publicAddresses?.includes(address) === true && !except.includes(node)
     );
     if (holder === undefined) continue;
+    if (!knowEachOther(spokeOf(place), spokeOf(holder))) {
+      reject("address-taken", `${address} is a public address of a different host`, { field });
+    }
     reject(
       "address-taken",
       `${address} is a public address of ${holder.facts.hostname}. Hosts behind one router need a port each`,
@@ -95,7 +107,7 @@ export function requireCarrierPortFree(settings: Settings, field: string): void 
 
 /**
  * Checks that all hosts of a network reach each other after these have come onto it, or have changed their site. A host
- * that is cut off from its far peers already keeps nobody out.
+ * that is cut off from its far peers already keeps nobody out, and neither does one of a spoke.
  *
  * @throws {Rejected} naming the hosts that would not
  */
@@ -112,7 +124,8 @@ export function requireReachOn(
   const after = [...before.filter(({ id }) => !changed.some((one) => one.id === id)), ...changed];
   if (!areInSeveralSites(after)) return;
   const what = `The network ${network.name} would have hosts in several sites`;
-  requireAble(areInSeveralSites(before) ? changed : after, what, field);
+  const counted = after.filter((one) => one.isSpoke !== true || changed.includes(one));
+  requireAble(areInSeveralSites(before) ? changed : counted, what, field);
 }
 
 /** The members with an endpoint on a network. */

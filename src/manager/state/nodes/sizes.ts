@@ -8,8 +8,10 @@ import type { Tables } from "../tables.ts";
 
 /** Maximum number of workers. Managers do not count: a lost one must always be replaceable. */
 export const MAX_WORKERS = 10_000;
-/** Maximum number of hosts on one network. The leader tells each of them of every change there. */
+/** Maximum number of the hubs' hosts on one network. The leader tells each of them of every change there. */
 export const MAX_NETWORK_HOSTS = 3_000;
+/** Maximum number of all hosts on one network. Each is a peer of the hubs' hosts. */
+export const MAX_NETWORK_HOSTS_WITH_SPOKES = 5_000;
 
 /** @throws {Rejected} `quota-exceeded` when the command would add a worker or a host beyond these limits */
 export function requireWithinSizes(tables: Tables, { kind, body }: Command): void {
@@ -30,9 +32,15 @@ export function requireWithinSizes(tables: Tables, { kind, body }: Command): voi
     const { nodes } = tables.networkIndex(networkId);
     const newHosts = new Set(added.map(({ nodeId }) => nodeId).filter((id) => !nodes.has(id)));
     if (newHosts.size === 0 || nodes.size + newHosts.size <= MAX_NETWORK_HOSTS) continue;
+    const all = [...nodes.keys(), ...newHosts];
+    const ofHubs = all.filter((id) => tables.spokeOfNode(id) === undefined);
+    const most = ofHubs.length > MAX_NETWORK_HOSTS
+      ? MAX_NETWORK_HOSTS
+      : MAX_NETWORK_HOSTS_WITH_SPOKES;
+    if (all.length <= most) continue;
     reject(
       "quota-exceeded",
-      `The network ${network.name} may be on at most ${MAX_NETWORK_HOSTS} hosts. Use a host that is on it ` +
+      `The network ${network.name} may be on at most ${most} hosts. Use a host that is on it ` +
         "already, or a further network",
     );
   }

@@ -3,6 +3,7 @@ import type { CommandBodies, Token } from "../../../model/mod.ts";
 import { findOperator, operatorRemainingMs } from "../authority/operators.ts";
 import type { Decide } from "../decision.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
+import { isForSpoke } from "../spokes/joining.ts";
 import type { Tables } from "../tables.ts";
 import { findReplaceable } from "./replacement.ts";
 
@@ -16,6 +17,7 @@ export const createToken: Decide<"token.create"> = (tables, body) => {
   }
   const { operatorId, replacesNode } = body;
   if (replacesNode !== undefined) requireReplacement(tables, replacesNode, body);
+  const isSpoke = isForSpoke(tables, body);
   const limitMs = operatorId === undefined
     ? Infinity
     : operatorRemainingMs(findOperator(tables, operatorId), tables.now);
@@ -34,6 +36,7 @@ export const createToken: Decide<"token.create"> = (tables, body) => {
         ...(operatorId !== undefined && { operatorId }),
         ...(body.labels !== undefined && { labels: body.labels }),
         ...(body.site !== undefined && { site: body.site }),
+        ...(isSpoke && { isSpoke }),
         ...(replacesNode !== undefined && { replacesNode }),
         usesLeft: body.uses,
         revision,
@@ -67,4 +70,5 @@ function requireReplacement(tables: Tables, id: Id, body: CommandBodies["token.c
   if (body.uses !== 1) rejectValue("/uses", `${what} is for one host`);
   if (body.labels !== undefined) rejectValue("/labels", `${what} gives the labels of that node`);
   if (body.site !== undefined) rejectValue("/site", `${what} gives the site of that node`);
+  if (body.isSpoke !== undefined) rejectValue("/isSpoke", `${what} gives the site of that node`);
 }

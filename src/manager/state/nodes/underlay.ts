@@ -9,6 +9,8 @@ import {
   QUIC_MTU_BYTES,
   siteMtuBytesOf,
   siteOf,
+  type Spoke,
+  spokeOf,
 } from "../../../protocol/mod.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
@@ -99,9 +101,22 @@ export function commonMtuBytes({ minUnderlayMtuBytes }: Settings, nodes: readonl
 /**
  * The MTU of a network on these hosts, in bytes: what passes between all of them, and never more than a person has
  * chosen. With IPv6 it is never below 1280, also between sites or after an underlay has shrunk.
+ *
+ * @param spoke the one for which it is. The underlays of other spokes do not count while the network has further hosts
  */
-export function networkMtuBytes(tables: Tables, network: Network, hosts: readonly Node[]): number {
-  const carriedBytes = carriedMtuBytes(tables, network, hosts);
+export function networkMtuBytes(
+  tables: Tables,
+  network: Network,
+  hosts: readonly Node[],
+  spoke?: Spoke,
+): number {
+  const counted = hosts.filter((node) => node.isSpoke !== true || spokeOf(node) === spoke);
+  const carriedBytes = carriedMtuBytes(
+    tables,
+    network,
+    counted.length > 0 ? counted : hosts,
+    areInSeveralSites(hosts),
+  );
   const leastBytes = network.subnet6 === undefined ? 0 : MIN_IPV6_MTU_BYTES;
   return Math.max(leastBytes, Math.min(network.mtuBytes ?? Infinity, carriedBytes));
 }
@@ -110,14 +125,19 @@ export function networkMtuBytes(tables: Tables, network: Network, hosts: readonl
  * The largest packet of a network that passes between these hosts. Between sites it has more headers than in any site. If that
  * leaves too little for QUIC, the hosts send larger packets in pieces.
  */
-function carriedMtuBytes(tables: Tables, network: Network, hosts: readonly Node[]): number {
+function carriedMtuBytes(
+  tables: Tables,
+  network: Network,
+  hosts: readonly Node[],
+  isFar: boolean,
+): number {
   const { settings } = tables.requireCluster();
   const { hasIpv6 } = tables.sites;
   const underlayBytes = commonMtuBytes(settings, hosts);
   // All members of a site have the same address family.
   const { vtepAddress } = present(hosts[0], "A host of a network").facts;
   const encrypted = network.keys !== null;
-  if (!areInSeveralSites(hosts)) return overlayMtuBytes(underlayBytes, { vtepAddress, encrypted });
+  if (!isFar) return overlayMtuBytes(underlayBytes, { vtepAddress, encrypted });
   const siteBytes = siteMtuBytesOf(settings);
   const wholeBytes = farMtuBytes({ mtuBytes: Math.min(underlayBytes, siteBytes), hasIpv6 });
   // Pieces are as large as the setting allows, and within a site nothing is cut.

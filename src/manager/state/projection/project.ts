@@ -1,32 +1,13 @@
-import { cutList, type Id, makePiece, namePieces, type Piece, present } from "../../../base/mod.ts";
-import type {
-  Endpoint,
-  Node,
-  ProjectedEndpoint,
-  Projection,
-  SpareHost,
-} from "../../../model/mod.ts";
-import { Level, projectedOptionsOf, siteOf } from "../../../protocol/mod.ts";
+import { type Id, makePiece, namePieces, type Piece, present } from "../../../base/mod.ts";
+import type { Endpoint, Projection } from "../../../model/mod.ts";
+import { Level, siteOf, type Spoke, spokeOf } from "../../../protocol/mod.ts";
 import { type ClusterState, internalsOf } from "../cluster_state.ts";
-import { enforces, LEVELLED_RESTRICTIONS } from "../levels.ts";
-import { keepsPlaces, projectKept } from "../networks/kept_places.ts";
-import { hasSpares } from "../networks/spares.ts";
-import { areInSeveralSites, hostsOn, knowsSites } from "../nodes/sites.ts";
-import { networkMtuBytes } from "../nodes/underlay.ts";
-import type { NetworkPiece, Tables } from "../tables.ts";
+import { enforces } from "../levels.ts";
+import { keepsPlaces } from "../networks/kept_places.ts";
+import { knowsSites } from "../nodes/sites.ts";
 import { projectIngress, projectPublished } from "./project_ingress.ts";
-import {
-  encryptedPort,
-  exchangeOf,
-  type InstalledSource,
-  projectEncryption,
-  projectRetained,
-  usableBootKey,
-} from "./project_keys.ts";
-import { projectRoutes } from "./project_routes.ts";
-import { projectBorder, projectRules } from "./project_rules.ts";
-import { projectServices } from "./project_services.ts";
-import { projectSigners } from "./project_signers.ts";
+import { type InstalledSource, projectRetained, usableBootKey } from "./project_keys.ts";
+import { projectNetwork } from "./project_network.ts";
 import { projectSites, projectTransit } from "./project_sites.ts";
 import { projectSubnets } from "./project_subnets.ts";
 
@@ -38,35 +19,34 @@ const NO_ENDPOINTS: ReadonlySet<Id> = new Set();
 /**
  * What a node should have, or null when it is not a member. It has the complete networks on which the node
  * has an endpoint. Of other networks it has only the subnets, and what identifies the SAs that the node still has.
+ * A host of a spoke gets nothing of other spokes.
  *
  * All members of a network see the same of it, and most of that does not change. So it is cut into pieces,
  * and each piece is made once for all members: with 1,000 members, a new endpoint changes 1,000 projections.
  *
  * @param serving the endpoints behind ports of every host that are known to serve; pass the same object until they change
- * @param absentOn the endpoints of a network whose hosts are silent
+ * @param absentOn the endpoints of a network that are not ready, as far as the hubs or a spoke know them
  */
 export function project(
   state: ClusterState,
   nodeId: Id,
   source: InstalledSource,
   serving: ReadonlySet<Id> = NO_ENDPOINTS,
-  absentOn: (networkId: Id) => readonly Piece[] = () => [],
+  absentOn: (networkId: Id, spoke: Spoke) => readonly Piece[] = () => [],
 ): PiecedProjection | null {
   const { tables } = internalsOf(state);
   const node = tables.nodes.get(nodeId);
   if (node === undefined) return null;
   const { clusterId, incarnation, generation, settings } = tables.requireCluster();
+  const spoke = spokeOf(node);
   // A host that has gone back to an older program loses the networks that it would leave open.
   const ids = [...tables.nodeIndex(nodeId).networks.keys()].sort().filter((id) =>
     enforces(tables, node, present(tables.networks.get(id), "The network of an endpoint")) &&
-    (knowsSites(node) || !projectNetwork(tables, id).isFar)
+    (knowsSites(node) || !projectNetwork(tables, id, spoke).isFar)
   );
   const sites = projectSites(tables, node);
   const transit = projectTransit(tables, node);
-  const keyedIds = transit === null || tables.transit === null
-    ? ids
-    : [...ids, tables.transit.id].sort();
-  const networks = ids.map((networkId) => projectNetwork(tables, networkId));
+  const networks = ids.map((networkId) => projectNetwork(tables, networkId, spoke));
   const levelled = networks.filter(({ level }) => level > Level.rules);
   const extended = networks.filter(({ level }) => level === Level.rules);
   const basic = networks.filter(({ level }) => level < Level.rules);
@@ -74,10 +54,12 @@ export function project(
   const far = basic.filter(({ isFar, isRouted }) => isFar && !isRouted);
   const routed = basic.filter(({ isRouted }) => isRouted);
   const retained = projectRetained(tables, nodeId).map((network) => makePiece([network]));
-  const installed = keyedIds.flatMap((networkId) => source.installed(networkId) ?? []);
+  const installed = [...networks, transit].flatMap((one) => one?.keyed ?? [])
+    .sort((one, other) => one.networkId < other.networkId ? -1 : 1)
+    .flatMap((known) => source.installed(known.networkId, node.isSpoke ? known : undefined) ?? []);
   const ingress = projectIngress(tables, node, serving);
   const addresses = projectSubnets(tables, siteOf(node));
-  const absent = ids.flatMap((networkId) => absentOn(networkId));
+  const absent = ids.flatMap((networkId) => absentOn(networkId, spoke));
   const revoked = tables.revoked.ofNode(nodeId).map(({ id }) => id);
   const goneUpTo = tables.keys.goneUpTo(nodeId);
   const content = {
@@ -97,6 +79,7 @@ export function project(
       index: node.index,
       vtepAddress: node.facts.vtepAddress,
       ...(node.site !== undefined && { site: node.site }),
+      ...(node.isSpoke && { isSpoke: true }),
       bootKey: usableBootKey(tables, node)?.publicKey ?? null,
     },
     networks: namePieces(near),
@@ -136,96 +119,4 @@ export function endpointsOn(state: ClusterState, nodeId: Id): readonly Endpoint[
 export function hasAliases(state: ClusterState): boolean {
   const { aliasedEndpoints, services } = internalsOf(state).tables;
   return aliasedEndpoints + services.size > 0;
-}
-
-function projectNetwork(tables: Tables, networkId: Id): NetworkPiece {
-  const index = tables.networkIndex(networkId);
-  index.projected ??= makeNetwork(tables, networkId);
-  return index.projected;
-}
-
-/** A list with this network alone, as its members see it. */
-function makeNetwork(tables: Tables, networkId: Id): NetworkPiece {
-  const network = present(tables.networks.get(networkId), "The network of an endpoint");
-  const { id, name, vni, subnet, internal, keys, unguardedNodes, kubernetes } = network;
-  const index = tables.networkIndex(networkId);
-  const nodes = hostsOn(tables, networkId);
-  const vteps = new Map(nodes.map(({ id, facts }) => [id, facts.vtepAddress]));
-  const shown = index.endpoints.ordered().map((
-    { id, name, aliases, ip, mac, nodeId, isHost, isSpare },
-  ): ProjectedEndpoint => {
-    const vtepAddress = present(vteps.get(nodeId), "The node of an endpoint");
-    return {
-      id,
-      name,
-      aliases,
-      ip,
-      mac,
-      nodeId,
-      vtepAddress,
-      ports: [],
-      ...(isHost && { isHost }),
-      ...(isSpare && { isSpare }),
-      ...projectKept(tables, id),
-    };
-  });
-  const endpoints = cutList(shown, ({ id }) => id);
-  const encryption = keys === null ? null : projectEncryption(tables, networkId, keys);
-  const routes = projectRoutes(tables, networkId);
-  const services = projectServices(tables, networkId);
-  const rules = projectRules(tables, network, nodes);
-  const border = projectBorder(tables, network, nodes);
-  const level = Math.max(
-    0,
-    ...LEVELLED_RESTRICTIONS.map((one) => one.isIn(network, tables) ? one.level : 0),
-  );
-  const spareHosts = hasSpares(tables, id) ? projectSpareHosts(tables, nodes) : null;
-  const signers = projectSigners(tables, index, nodes);
-  const seen = {
-    id,
-    name,
-    vni,
-    subnet,
-    mtuBytes: networkMtuBytes(tables, network, nodes),
-    unguardedNodes: unguardedNodes.filter((nodeId) => index.nodes.has(nodeId)),
-    port: keys === null
-      ? tables.requireCluster().settings.plainVxlanPort
-      : encryptedPort(tables, keys),
-    internal,
-    encryption: encryption?.value ?? null,
-    endpoints: namePieces(endpoints),
-    ...(routes.length > 0 && { routes: namePieces(routes) }),
-    ...(services.length > 0 && { services: namePieces(services) }),
-    ...(kubernetes !== undefined && { kubernetes }),
-    ...projectedOptionsOf(network),
-    ...(rules !== null && { rules: rules.value }),
-    ...(border !== null && { border: border.value }),
-    ...(level > Level.rules && { level }),
-    ...(spareHosts !== null && { spareHosts: namePieces(spareHosts) }),
-    ...(signers.length > 0 && { signers: namePieces(signers) }),
-  };
-  const piece = makePiece([seen], [
-    ...endpoints,
-    ...routes,
-    ...services,
-    ...spareHosts ?? [],
-    ...signers,
-    ...rules?.pieces ?? [],
-    ...border?.pieces ?? [],
-    ...encryption?.pieces ?? [],
-  ]);
-  const isRouted = routes.length > 0 || kubernetes !== undefined;
-  return { ...piece, isFar: areInSeveralSites(nodes), isRouted, level };
-}
-
-function projectSpareHosts(tables: Tables, nodes: readonly Node[]): readonly Piece[] {
-  const hosts = nodes.flatMap((node): SpareHost[] => {
-    const { nodeKey, ...port } = exchangeOf(tables, node);
-    const { id: nodeId, facts: { vtepAddress } } = node;
-    return nodeKey === undefined ? [] : [{ nodeId, vtepAddress, nodeKey, ...port }];
-  });
-  return cutList(
-    hosts.sort((one, other) => one.nodeId < other.nodeId ? -1 : 1),
-    (one) => one.nodeId,
-  );
 }

@@ -15,6 +15,8 @@ import { commonMtuBytes } from "../nodes/underlay.ts";
 import { ingressPortsOf } from "../services/ingress.ts";
 import type { Tables } from "../tables.ts";
 
+const NO_INGRESS: ProjectedIngress = { ports: makePiece([]), ports6: [], hosts: [] };
+
 /** The endpoints behind ports of every host. */
 export function ingressEndpoints(state: ClusterState): readonly Endpoint[] {
   return [...new Set(ingressPortsOf(internalsOf(state).tables).flatMap(([, sharing]) => sharing))];
@@ -44,6 +46,7 @@ export function projectIngress(
   node: Node,
   serving: ReadonlySet<Id>,
 ): ProjectedIngress {
+  if (node.isSpoke) return NO_INGRESS;
   if (tables.ports.projected?.serving !== serving) {
     tables.ports.projected = { serving, byAudience: new Map() };
   }

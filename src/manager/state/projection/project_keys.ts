@@ -1,6 +1,7 @@
 import {
   cutList,
   type Id,
+  ListCutter,
   makePiece,
   namePieces,
   parseSocketAddress,
@@ -17,7 +18,7 @@ import type {
   ProjectedHolder,
   RetainedNetwork,
 } from "../../../model/mod.ts";
-import { DEFAULT_SETTINGS } from "../../../protocol/mod.ts";
+import { DEFAULT_SETTINGS, knowEachOther } from "../../../protocol/mod.ts";
 import { exchangesKeys, holderOf } from "../keys/holders.ts";
 import type { Tables } from "../tables.ts";
 
@@ -26,9 +27,27 @@ export interface InstalledSource {
   /**
    * Reports of the nodes that have an endpoint on the network, in one {@linkcode InstalledForm}. A node that has not
    * reported to this leader is left out: what it can receive is unknown, which is not the same as nothing.
+   *
+   * @param known for a host of a spoke, which gets only the reports of these holders about each other
    */
-  installed(networkId: Id): Piece | null;
+  installed(networkId: Id, known?: KnownHolders): Piece | null;
 }
+
+/** The holders of a network's keys that a host gets. */
+export interface KnownHolders {
+  readonly networkId: Id;
+  /** In the order in which they are sent. */
+  readonly holders: readonly KeyHolder[];
+  /** The highest revision of one of them. */
+  readonly upTo: number;
+}
+
+/** Some holders of a network's keys, ready to be sent. */
+export interface HoldersPart extends Omit<KnownHolders, "networkId"> {
+  readonly pieces: readonly Piece[];
+}
+
+const holderCutter = new ListCutter<KeyHolder>();
 
 /** How reports are sent: with an item for each member, which hosts of all releases read, or by `packInstalled`. */
 export type InstalledForm = "listed" | "packed";
@@ -53,16 +72,55 @@ export interface Pieced {
 }
 
 /** A {@linkcode ProjectedEncryption}. It has the secrets, so it is only for attached holders. */
-export function projectEncryption(tables: Tables, id: Id, keys: NetworkKeys): Pieced {
-  const holders = keys.holders.map((holder) => projectHolder(tables, holder));
-  const pieces = cutList(holders, ({ nodeId }) => nodeId);
+export function projectEncryption(
+  tables: Tables,
+  networkId: Id,
+  keys: NetworkKeys,
+  parts: readonly HoldersPart[],
+): Pieced & { readonly known: KnownHolders } {
+  const pieces = parts.flatMap((part) => part.pieces);
+  const upTo = Math.max(...parts.map((part) => part.upTo));
   const value = {
     slot: keys.slot,
-    epochs: projectEpochs(tables, id, keys),
+    epochs: projectEpochs(tables, networkId, keys),
     holders: namePieces(pieces),
-    upTo: Math.max(0, ...holders.map(({ revision }) => revision)),
+    upTo,
   };
-  return { value, pieces };
+  const known = { networkId, holders: parts.flatMap((part) => part.holders), upTo };
+  return { value, pieces, known };
+}
+
+/** These holders as their peers see them. */
+export function projectHolders(tables: Tables, holders: readonly KeyHolder[]): HoldersPart {
+  const pieces = holderCutter.cut(holders, {
+    idOf: ({ nodeId }) => nodeId,
+    stampOf: (holder) => nodeOf(tables, holder),
+    show: (holder) => projectHolder(tables, holder),
+  }, tables.cluster);
+  const upTo = holders.reduce((most, holder) => Math.max(most, revisionOf(tables, holder)), 0);
+  return { holders, pieces, upTo };
+}
+
+/** Those that are in no spoke. */
+export function holdersOfHubs(tables: Tables, keys: NetworkKeys | null): HoldersPart {
+  const { hubHosts } = tables.sites;
+  return projectHolders(tables, keys?.holders.filter(({ nodeId }) => hubHosts.has(nodeId)) ?? []);
+}
+
+/** Those that are in this spoke. */
+export function holdersOfSpoke(
+  tables: Tables,
+  keys: NetworkKeys | null,
+  spoke: string,
+): HoldersPart {
+  const members = [...tables.sites.members.get(spoke) ?? []].sort();
+  return projectHolders(tables, members.flatMap((id) => (keys && holderOf(keys, id)) ?? []));
+}
+
+/** Revision of a holder's last change that its peers' SAs depend on. */
+export function revisionOf(tables: Tables, holder: KeyHolder): number {
+  const node = nodeOf(tables, holder);
+  return Math.max(holder.since, node.underlayRevision, usableBootKey(tables, node)?.revision ?? 0);
 }
 
 function projectEpochs(
@@ -80,12 +138,15 @@ function projectEpochs(
 /** The networks that a node has left, as it still sees them: ordered by id, without secrets. */
 export function projectRetained(tables: Tables, nodeId: Id): RetainedNetwork[] {
   const retained: RetainedNetwork[] = [];
+  const spoke = tables.spokeOfNode(nodeId);
   for (const networkId of [...tables.keys.heldBy(nodeId)].sort()) {
     const network = present(tables.networks.get(networkId), "The network of a holder");
     const keys = present(network.keys, "The keys of a network that has holders");
     const leftAtEpoch = holderOf(keys, nodeId)?.leftAtEpoch ?? null;
     if (leftAtEpoch === null) continue;
-    const peers = keys.holders.filter((holder) => holder.nodeId !== nodeId);
+    const peers = keys.holders.filter((holder) =>
+      holder.nodeId !== nodeId && knowEachOther(spoke, tables.spokeOfNode(holder.nodeId))
+    );
     retained.push({
       id: networkId,
       slot: keys.slot,
@@ -109,7 +170,7 @@ function projectHolder(tables: Tables, holder: KeyHolder): ProjectedHolder {
     index: node.index,
     vtepAddress: node.facts.vtepAddress,
     bootKey: bootKey?.publicKey ?? null,
-    revision: Math.max(holder.since, node.underlayRevision, bootKey?.revision ?? 0),
+    revision: revisionOf(tables, holder),
     state: holder.leftAtEpoch === null ? "attached" : "left",
     ...exchangeOf(tables, node),
   };

@@ -3,7 +3,6 @@ import type { Network, Node, Rule, TrustedHosts } from "../../../model/mod.ts";
 import { directionOf, hasBorder, type SentRule } from "../../../protocol/mod.ts";
 import { isAllowed } from "../networks/allowed.ts";
 import { shortDigest } from "../rules/rules.ts";
-import type { Tables } from "../tables.ts";
 
 interface CutRules {
   readonly pieces: readonly Piece[];
@@ -17,32 +16,39 @@ const cut = {
   border: new WeakMap<readonly Rule[], CutRules>(),
 };
 
+/** The rules of each part of a network. */
+type Lists = readonly (readonly Rule[])[];
+
 /** The rules of a network as its members, the `hosts`, see them; null: it is open. */
-export function projectRules(tables: Tables, network: Network, hosts: readonly Node[]) {
-  const { id, defaultAction = "allow" } = network;
+export function projectRules(network: Network, lists: Lists, hosts: readonly Node[]) {
+  const { defaultAction = "allow" } = network;
   if (defaultAction === "allow") return null;
-  const { value, pieces } = projectSide("inside", tables.rules.of(id), hosts);
+  const { value, pieces } = projectSide("inside", lists, hosts);
   return { value: { defaultAction, ...value }, pieces };
 }
 
 /** Those with an outside end; null: it allows all egress and ingress. Hosts that know no borders never get such an end. */
-export function projectBorder(tables: Tables, network: Network, hosts: readonly Node[]) {
-  return hasBorder(network) ? projectSide("border", tables.rules.of(network.id), hosts) : null;
+export function projectBorder(network: Network, lists: Lists, hosts: readonly Node[]) {
+  return hasBorder(network) ? projectSide("border", lists, hosts) : null;
 }
 
-function projectSide(side: keyof typeof cut, rules: readonly Rule[], hosts: readonly Node[]) {
-  const made = cut[side].get(rules) ??
-    cutRules(rules.filter((rule) => (directionOf(rule) === null) === (side === "inside")));
-  cut[side].set(rules, made);
-  const trusted = [...made.trusts].map(([name, trust]) => [
+function projectSide(side: keyof typeof cut, lists: Lists, hosts: readonly Node[]) {
+  const parts = lists.map((rules): CutRules => {
+    const made = cut[side].get(rules) ??
+      cutRules(rules.filter((rule) => (directionOf(rule) === null) === (side === "inside")));
+    cut[side].set(rules, made);
+    return made;
+  });
+  const pieces = parts.flatMap((part) => part.pieces);
+  const trusted = parts.flatMap((part) => [...part.trusts]).map(([name, trust]) => [
     name,
     hosts.filter((node) => isAllowed(trust, node)).map(({ id }) => id).sort(),
   ]);
   const value = {
-    rules: namePieces(made.pieces),
+    rules: namePieces(pieces),
     ...(trusted.length > 0 && { trusts: Object.fromEntries(trusted) }),
   };
-  return { value, pieces: made.pieces };
+  return { value, pieces };
 }
 
 function cutRules(rules: readonly Rule[]): CutRules {

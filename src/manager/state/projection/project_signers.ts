@@ -1,33 +1,24 @@
-import { cutList, type Piece } from "../../../base/mod.ts";
-import type { Node, ProjectedSigner } from "../../../model/mod.ts";
+import { ListCutter, type Piece } from "../../../base/mod.ts";
+import type { Node } from "../../../model/mod.ts";
 import { signsStatements } from "../keys/holders.ts";
 import type { Tables } from "../tables.ts";
 import { exchangeOf } from "./project_keys.ts";
 
-/** By the index of a network. Endpoints change far more often than the hosts do. */
-const made = new WeakMap<
-  object,
-  { readonly nodes: readonly Node[]; readonly pieces: readonly Piece[] }
->();
+const cutter = new ListCutter<Node>();
 
-/** The field `signers` of a network with these hosts. A lone host has no peer, and needs none. */
-export function projectSigners(
-  tables: Tables,
-  index: object,
-  nodes: readonly Node[],
-): readonly Piece[] {
-  if (nodes.length < 2 || tables.requireCluster().settings.workAlone === "off") return [];
-  const before = made.get(index);
-  if (before?.nodes.length === nodes.length && before.nodes.every((one, at) => one === nodes[at])) {
-    return before.pieces;
-  }
-  const signers = nodes.flatMap((node): ProjectedSigner[] => {
-    const { nodeKey, ...port } = signsStatements(node.facts) ? exchangeOf(tables, node) : {};
-    return nodeKey === undefined
-      ? []
-      : [{ nodeId: node.id, nodeKey, ...port, hostname: node.facts.hostname }];
-  }).sort((one, other) => one.nodeId < other.nodeId ? -1 : 1);
-  const pieces = cutList(signers, ({ nodeId }) => nodeId);
-  made.set(index, { nodes, pieces });
-  return pieces;
+/** These hosts in the field `signers` of a network. */
+export function projectSigners(tables: Tables, nodes: readonly Node[]): readonly Piece[] {
+  if (tables.requireCluster().settings.workAlone === "off") return [];
+  const signing = nodes.filter(({ facts, certificates }) =>
+    signsStatements(facts) && certificates.length > 0
+  );
+  return cutter.cut(signing.sort((one, other) => one.id < other.id ? -1 : 1), {
+    idOf: ({ id }) => id,
+    stampOf: () => null,
+    show: (node) => ({
+      nodeId: node.id,
+      ...exchangeOf(tables, node),
+      hostname: node.facts.hostname,
+    }),
+  });
 }

@@ -1,11 +1,17 @@
 import { makePiece, namePieces, type Piece, present } from "../../../base/mod.ts";
 import type { NetworkRoute, RealPrefix } from "../../../model/mod.ts";
-import { isLan, isMapped, routersOf, siteOf } from "../../../protocol/mod.ts";
+import { isLan, isMapped, routersOf, siteOf, type Spoke, spokeOf } from "../../../protocol/mod.ts";
+import { isInside } from "../networks/ipam.ts";
 import { closedPrefixes6 } from "../networks/ipv6.ts";
-import { formatIpv4Prefix, type Ipv4Prefix, prefixSize } from "../networks/prefix_index.ts";
+import {
+  formatIpv4Prefix,
+  type Ipv4Prefix,
+  mergeAdjacent,
+  prefixSize,
+} from "../networks/prefix_index.ts";
 import { addressesInSubnets } from "../nodes/host_routes.ts";
 import { ipv4Prefix } from "../routes/route_table.ts";
-import type { Tables } from "../tables.ts";
+import { ipv4Number, type Tables } from "../tables.ts";
 
 /** The subnets within one prefix of this length are one piece. */
 const PIECE_PREFIX_LENGTH = 16;
@@ -24,29 +30,31 @@ export function projectSubnets(tables: Tables, site: string): Piece {
   return piece;
 }
 
+/** The prefixes that some hosts block, ready to be sent. */
+interface Blocked {
+  readonly prefixes: readonly Ipv4Prefix[];
+  readonly subnets: readonly Piece[];
+  readonly lans: readonly Piece[];
+  readonly behindEndpoints: readonly Piece[];
+}
+
 /** Looks at all routes and nodes once. A cluster may have a site for each route. */
 function prepareSubnets(tables: Tables): (site: string) => Piece {
-  const subnets = cutPrefixes(tables.subnets.merged());
   const routes = tables.routes.all().filter(({ isPods }) => isPods !== true);
-  // No host has a reason for a route of its own to a mapped prefix.
-  const isRealLan = (route: NetworkRoute): boolean => isLan(route) && !isMapped(route);
-  const lans = cutTexts(routes.filter(isRealLan).map(({ prefix }) => prefix));
-  const behindEndpoints = cutTexts([
-    ...routes.filter((route) => !isRealLan(route)).map(({ prefix }) => prefix),
-    ...[...tables.networks.values()].flatMap(({ kubernetes }) => kubernetes?.podRange ?? []),
-  ]);
+  const blockedIn = prepareBlocked(tables, routes);
   const serviceRanges = tables.serviceRanges.all().map(formatIpv4Prefix);
-  const inSubnets = [...tables.nodes.values()].flatMap((node) =>
-    addressesInSubnets(node, tables.subnets).map((address) => ({ node, address }))
-  );
   const subnets6 = closedPrefixes6(tables);
   const realBySite = realPrefixesBySite(tables, routes);
   return (site) => {
-    // The address of a far worker means nothing here. That of a far manager may be the way to the leader.
-    const members = inSubnets.filter(({ node }) =>
-      siteOf(node) === site || node.role === "manager"
+    const near = [...tables.sites.members.get(site) ?? []].flatMap((id) =>
+      tables.nodes.get(id) ?? []
     );
-    const membersInSubnets = [...new Set(members.map(({ address }) => address))].sort();
+    const { prefixes, subnets, lans, behindEndpoints } = blockedIn(spokeOf(near[0]));
+    // The address of a far worker means nothing here. That of a far manager may be the way to the leader.
+    const members = [...near, ...tables.managers.values()]
+      .flatMap((node) => addressesInSubnets(node, tables.subnets))
+      .filter((address) => prefixes.some((prefix) => isInside(prefix, ipv4Number(address))));
+    const membersInSubnets = [...new Set(members)].sort();
     const realPrefixes = [...realBySite.get(site) ?? []]
       .sort(([one], [other]) => one < other ? -1 : 1).map(([, real]) => real);
     return makePiece([{
@@ -59,6 +67,42 @@ function prepareSubnets(tables: Tables): (site: string) => Piece {
       ...(serviceRanges.length > 0 && { serviceRanges }),
     }], [...subnets, ...lans, ...behindEndpoints]);
   };
+}
+
+/** The hubs block all routes. A spoke blocks its own and those of the hubs. */
+function prepareBlocked(
+  tables: Tables,
+  routes: readonly NetworkRoute[],
+): (spoke: Spoke) => Blocked {
+  const networks = [...tables.networks.values()];
+  const podRanges = networks.flatMap(({ kubernetes }) => kubernetes?.podRange ?? []);
+  // No host has a reason for a route of its own to a mapped prefix.
+  const isRealLan = (route: NetworkRoute): boolean => isLan(route) && !isMapped(route);
+  const block = (known: readonly NetworkRoute[], prefixes: readonly Ipv4Prefix[]): Blocked => ({
+    prefixes,
+    subnets: cutPrefixes(prefixes),
+    lans: cutTexts(known.filter(isRealLan).map(({ prefix }) => prefix)),
+    behindEndpoints: cutTexts([
+      ...known.filter((route) => !isRealLan(route)).map(({ prefix }) => prefix),
+      ...podRanges,
+    ]),
+  });
+  const bySpoke = Map.groupBy(routes, ({ nodeId }) => tables.spokeOfNode(nodeId));
+  let ofHubs: Blocked | undefined;
+  let ofNetworks: readonly Ipv4Prefix[] | undefined;
+  return (spoke) => {
+    if (spoke === undefined) return ofHubs ??= block(routes, tables.subnets.merged());
+    ofNetworks ??= merge([
+      ...networks.map(({ id }) => tables.networkIndex(id).prefix),
+      ...podRanges.map(ipv4Prefix),
+    ]);
+    const known = [...bySpoke.get(undefined) ?? [], ...bySpoke.get(spoke) ?? []];
+    return block(known, merge([...ofNetworks, ...known.map(({ prefix }) => ipv4Prefix(prefix))]));
+  };
+}
+
+function merge(disjoint: readonly Ipv4Prefix[]): readonly Ipv4Prefix[] {
+  return mergeAdjacent(disjoint.toSorted((left, right) => left.start - right.start));
 }
 
 /** By the sites of their routers, and then by network and prefix. In other sites, the same addresses are different machines. */

@@ -4,12 +4,22 @@
  *
  * A host may have an address in a route only if that is a LAN, and the address is not public. Then it is the routing host,
  * or one of its site in a cluster with several. With one site, a LAN that has further hosts is the underlay.
+ * The route of a spoke means nothing to the hosts of other spokes.
  *
  * The real prefix of a mapped route is kept apart from the same prefixes, but not from hosts, and not from other real prefixes.
  */
 import { Cidr, hostOf, present } from "../../../base/mod.ts";
 import type { Network, NetworkRoute, Node } from "../../../model/mod.ts";
-import { isLan, isMapped, routersOf, scopeOf, siteOf } from "../../../protocol/mod.ts";
+import {
+  isLan,
+  isMapped,
+  knowEachOther,
+  routersOf,
+  scopeOf,
+  siteOf,
+  type Spoke,
+  spokeOf,
+} from "../../../protocol/mod.ts";
 import { isInside } from "../networks/ipam.ts";
 import { requireOutsideSubnets6 } from "../networks/ipv6.ts";
 import { formatIpv4Prefix, type Ipv4Prefix, prefixSize } from "../networks/prefix_index.ts";
@@ -21,7 +31,7 @@ import { ipv4Prefix } from "./route_table.ts";
 const EVERYWHERE: Ipv4Prefix = { start: 0, length: 0 };
 
 /** A member, or a host that is about to be one. */
-type Placed = Pick<Node, "id" | "facts" | "site" | "publicAddresses">;
+type Placed = Pick<Node, "id" | "facts" | "site" | "isSpoke" | "publicAddresses">;
 
 /** A prefix that a network has. */
 interface Claim {
@@ -80,6 +90,7 @@ export function requirePoolFree(tables: Tables, pool: string, field: string): vo
  * Checks that no member has an address in a prefix, but for those that may stand in a LAN.
  *
  * @param routers the hosts whose own interfaces route the prefix; none: it is no LAN
+ * @param spoke that of the route's routers
  * @throws {Rejected} naming the member
  */
 export function requireNoHostsIn(
@@ -87,13 +98,14 @@ export function requireNoHostsIn(
   prefix: string,
   routers: readonly Placed[],
   field: string,
+  spoke?: Spoke,
 ): void {
   const range = ipv4Prefix(prefix);
   const end = range.start + prefixSize(range.length);
   // That index has all addresses of hosts but the public ones.
   const isNearHosts = tables.hostPrefixes.overlap(range) !== null;
   const inside = [...tables.nodes.values()].filter((node) =>
-    (isNearHosts || node.publicAddresses !== undefined) &&
+    (isNearHosts || node.publicAddresses !== undefined) && knowEachOther(spoke, spokeOf(node)) &&
     hostAddressesOf(node).some(({ number }) => number >= range.start && number < end)
   );
   const [first] = inside.flatMap((node) =>
@@ -130,13 +142,17 @@ export function requireNoHostsIn(
 export function requireOutsideRoutes(tables: Tables, node: Placed, field: string): void {
   requireOutsideSubnets6(tables, node, field);
   const before = tables.nodes.get(node.id);
-  const isMoved = before !== undefined && siteOf(before) !== siteOf(node);
+  const isMoved = before !== undefined &&
+    (siteOf(before) !== siteOf(node) || spokeOf(before) !== spokeOf(node));
   const kept = before === undefined || isMoved ? [] : addressesIn(before, EVERYWHERE);
   for (const own of addressesIn(node, EVERYWHERE)) {
     if (kept.some((old) => old.address === own.address && old.isPublic === own.isPublic)) continue;
     const claim = claimOn(tables, ipv4Prefix(`${own.address}/32`));
     if (claim === null || claim.kind === "subnet") continue;
     const route = claim.kind === "route" ? tables.routes.get(claim.prefix) : undefined;
+    if (route !== undefined && !knowEachOther(tables.spokeOfNode(route.nodeId), spokeOf(node))) {
+      continue;
+    }
     if (route !== undefined && mayStandIn(tables, lanRoutersOf(tables, route), node, own)) continue;
     const remedy = route === undefined
       ? ""
@@ -154,7 +170,7 @@ export function requireOutsideRoutes(tables: Tables, node: Placed, field: string
   if (!isMoved) return;
   for (const route of tables.routes.ofNode(node.id).filter(isLan)) {
     const others = lanRoutersOf(tables, route).filter(({ id }) => id !== node.id);
-    requireNoHostsIn(tables, route.prefix, [node, ...others], field);
+    requireNoHostsIn(tables, route.prefix, [node, ...others], field, spokeOf(node));
   }
 }
 

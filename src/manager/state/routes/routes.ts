@@ -1,6 +1,6 @@
 import { present } from "../../../base/mod.ts";
 import type { Endpoint, Network, NetworkRoute, Node } from "../../../model/mod.ts";
-import { isMapped, isRouterEndpoint, MAX_ROUTES } from "../../../protocol/mod.ts";
+import { isMapped, isRouterEndpoint, MAX_ROUTES, spokeOf } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
 import { FORMER_MAX_ROUTES, MANY_ROUTES, MAPPED_ROUTE, requireKnownOn, ROUTES } from "../levels.ts";
 import { requireAllowed } from "../networks/allowed.ts";
@@ -39,7 +39,7 @@ export const addRoute: Decide<"route.add"> = (
     requireOutsidePool(tables, route.prefix, "/prefix");
     requireMappable(tables, route);
     requireSingleMapping(tables, route);
-    requireNoHostsIn(tables, route.prefix, lanRoutersOf(tables, route), "/prefix");
+    requireNoHostsIn(tables, route.prefix, lanRoutersOf(tables, route), "/prefix", spokeOf(node));
     // Hosts are expected to have routes of their own to a LAN.
     if (route.via !== null || isMapped(route)) requireFreeOnHosts(tables, route.prefix, "/prefix");
     requireRoom(tables, network);
@@ -93,7 +93,9 @@ export const deleteRoute: Decide<"route.delete"> = (tables, body) => {
 export function endpointOfRoute(tables: Tables, route: NetworkRoute): Endpoint | undefined {
   const { names, hosts } = tables.networkIndex(route.networkId);
   if (route.via !== null) {
-    return names.called(route.via).find((one) => isRouterEndpoint(route, one));
+    return names.called(route.via, tables.spokeOfNode(route.nodeId)).find((one) =>
+      isRouterEndpoint(route, one)
+    );
   }
   const host = hosts.get(route.nodeId);
   return route.isPods === true && host?.hasPods !== true ? undefined : host;
@@ -134,6 +136,7 @@ function requireKnownOnHosts(
   const count = tables.routes.chosenCountOf(network.id);
   // Older hosts have lost such a network already, and one of them must not hold up the routes of a whole fleet.
   if (tables.routes.hasMapped(network.id) || count > FORMER_MAX_ROUTES) return;
+  if (tables.hasSpokesOn(network.id)) return;
   const feature = isMapped(route)
     ? MAPPED_ROUTE
     : count === FORMER_MAX_ROUTES

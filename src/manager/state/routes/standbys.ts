@@ -1,7 +1,14 @@
 /** The list of a route's routers. Hosts choose among them, so a failover changes nothing here. */
 import { type Id, present } from "../../../base/mod.ts";
 import type { Network, NetworkRoute } from "../../../model/mod.ts";
-import { isLan, MAX_ROUTES_OF_HOST, MAX_STANDBYS, routersOf } from "../../../protocol/mod.ts";
+import {
+  isLan,
+  MAX_ROUTES_OF_HOST,
+  MAX_STANDBYS,
+  routersOf,
+  siteOf,
+  spokeOf,
+} from "../../../protocol/mod.ts";
 import { requireLevel, STANDBY_ROUTER } from "../levels.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
@@ -36,6 +43,15 @@ export function withStandby(tables: Tables, network: Network, asked: NetworkRout
   }
   if (asked.to !== undefined) requireSameMapping(network, route, asked);
   const nodeOf = (id: Id) => present(tables.nodes.get(id), "The node of a router");
+  const [first, added] = [nodeOf(route.nodeId), nodeOf(nodeId)];
+  if (spokeOf(first) !== spokeOf(added)) {
+    rejectValue(
+      "/nodeId",
+      `All routers of a route are in the hubs, or in one spoke. ${first.facts.hostname} is in the site ${
+        siteOf(first)
+      }, and ${added.facts.hostname} in ${siteOf(added)}`,
+    );
+  }
   const same = routersOf(route).find((one) => one.nodeId === nodeId);
   if (same?.via === via) return route;
   if (same !== undefined) {
@@ -84,6 +100,12 @@ export function withRouterRemoved(tables: Tables, route: NetworkRoute, nodeId: I
       `${hostname} has the only router of ${route.prefix}. To delete the route, leave --node out`,
     );
   }
-  requireNoHostsIn(tables, route.prefix, lanRoutersOf(tables, next), "/nodeId");
+  requireNoHostsIn(
+    tables,
+    route.prefix,
+    lanRoutersOf(tables, next),
+    "/nodeId",
+    tables.spokeOfNode(nodeId),
+  );
   return next;
 }

@@ -1,5 +1,5 @@
 /** The checks of rules that need no state. They also bring a rule into the one form from which its id follows. */
-import { Cidr, encodeUtf8, isAlias, isObject } from "../../../base/mod.ts";
+import { Cidr, encodeUtf8, isObject } from "../../../base/mod.ts";
 import type {
   CommandBodies,
   PortRange,
@@ -8,7 +8,14 @@ import type {
   RuleTerms,
   TrustedHosts,
 } from "../../../model/mod.ts";
-import { isNamePattern, MAX_RULES, RULE_ID } from "../../../protocol/mod.ts";
+import {
+  isNamePattern,
+  isRuleName,
+  knowEachOther,
+  MAX_RULES,
+  RULE_ID,
+  splitSpokeRuleName,
+} from "../../../protocol/mod.ts";
 import { array, type Check, flag, integer, object, oneOf, pattern } from "../check.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import { defaultAction, id, labels, nodeIds, prefix } from "../validate.ts";
@@ -16,7 +23,7 @@ import { defaultAction, id, labels, nodeIds, prefix } from "../validate.ts";
 const ruleId = pattern(RULE_ID, "the id of a rule");
 
 const workloadName: Check<string> = (value, at) => {
-  if (typeof value !== "string" || !isAlias(value)) rejectValue(at, "This is no name or alias");
+  if (typeof value !== "string" || !isRuleName(value)) rejectValue(at, "This is no name or alias");
   return value;
 };
 
@@ -86,8 +93,17 @@ export const terms: Check<RuleTerms> = (value, at) => {
     Cidr.parse(from.prefix).family !== Cidr.parse(to.prefix).family
   ) rejectValue(`${at}/to`, "No connection leads from IPv4 to IPv6, or back");
   requireOneCrossing(rule, at);
+  requireOneSpoke(rule, at);
   return rule;
 };
+
+function requireOneSpoke({ from, to }: RuleTerms, at: string): void {
+  const [one, other] = [from, to].map((end) =>
+    end.kind === "name" ? splitSpokeRuleName(end.name)?.site : undefined
+  );
+  if (knowEachOther(one, other)) return;
+  rejectValue(`${at}/to`, `No packet passes between two spokes, such as ${one} and ${other}`);
+}
 
 function requireOneCrossing({ from, to }: RuleTerms, at: string): void {
   if (from.kind !== "outside" && to.kind !== "outside") return;

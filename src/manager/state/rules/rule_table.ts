@@ -51,3 +51,8 @@ export function nodesNamedBy({ from, to, trusted }: RuleTerms): Id[] {
   const ends = [from, to].flatMap((end) => end.kind === "host" ? [end.nodeId] : []);
   return [...new Set([...ends, ...trusted?.ids ?? []])];
 }
+
+/** Whether one of a rule's ends is a subnet. */
+export function namesSubnet({ from, to }: RuleTerms): boolean {
+  return from.kind === "subnet" || to.kind === "subnet";
+}

@@ -10,7 +10,7 @@ export function ingressPortsOf(tables: Tables): readonly Shared[] {
   const ofServices = tables.services.published().flatMap((service): Shared[] => {
     // An older host would drop the connections for its replicas.
     const replicas = tables.networkIndex(service.networkId).endpoints.ordered().filter((one) =>
-      isReplicaOf(service, one) &&
+      one.spoke === undefined && isReplicaOf(service, one) &&
       (tables.nodes.get(one.nodeId)?.facts.featureLevel ?? 0) >= Level.services
     );
     const { published = [] } = service;

@@ -1,5 +1,6 @@
 import type { Id, Piece } from "../../../base/mod.ts";
 import type { Endpoint, NetworkService } from "../../../model/mod.ts";
+import { isReplicaOf } from "../../../protocol/mod.ts";
 
 const NONE: ReadonlyMap<string, NetworkService> = new Map();
 
@@ -7,7 +8,7 @@ const NONE: ReadonlyMap<string, NetworkService> = new Map();
 export class ServiceTable {
   readonly drained: Set<Id> = new Set();
   /** By network, as its members see them. A change deletes the entry. */
-  readonly projected: Map<Id, readonly Piece[]> = new Map();
+  readonly projected: Map<Id, Partial<Record<"hubs" | "spokes", readonly Piece[]>>> = new Map();
   /** Subnets do not overlap, so an address is unique in the cluster. */
   readonly #byIp = new Map<string, NetworkService>();
   readonly #byNetwork = new Map<Id, Map<string, NetworkService>>();
@@ -38,11 +39,12 @@ export class ServiceTable {
   }
 
   /** The services of which an endpoint is a replica. */
-  servedBy({ networkId, name, aliases }: Endpoint): NetworkService[] {
+  servedBy(endpoint: Endpoint): NetworkService[] {
+    const { networkId, name, aliases } = endpoint;
     const services = this.of(networkId);
     if (services.size === 0) return [];
     return [...new Set([name ?? "", ...aliases])].flatMap((one) => services.get(one) ?? [])
-      .filter(({ addresses }) => addresses === undefined);
+      .filter((service) => isReplicaOf(service, endpoint));
   }
 
   /** Adds a service, or replaces the one with the same name and address. */

@@ -106,6 +106,7 @@ export const drainEndpoint: Decide<"endpoint.drain"> = (tables, { ifRevision, ..
     commit: () => {
       if (isDrained) drained.add(id);
       else drained.delete(id);
+      tables.changedSpokes.add(endpoint.spoke);
       return { value, touched: membersOf(tables, endpoint.networkId) };
     },
   };

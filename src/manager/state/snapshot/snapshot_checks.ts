@@ -72,7 +72,14 @@ export const node: Check<Node> = object({
   joinedAs: text(1, 253),
   joinedAtMs: time,
   revision,
-}, { claimedLabels: labelKeys, site, publicAddresses, relay: flag, ownHostname: text(1, 253) });
+}, {
+  claimedLabels: labelKeys,
+  site,
+  publicAddresses,
+  relay: flag,
+  isSpoke: flag,
+  ownHostname: text(1, 253),
+});
 
 export const network: Check<Network> = object({
   id,
@@ -109,6 +116,7 @@ export const endpoint: Check<Endpoint> = object({
   isHost: flag,
   hasPods: flag,
   isSpare: flag,
+  spoke: site,
   kept: object({ name: nullable(endpointName), aliases, ports }, {}),
 });
 
@@ -120,7 +128,7 @@ export const token: Check<Token> = object({
   lifetimeMs: integer(0, ANY),
   usesLeft: integer(0, 100_000),
   revision,
-}, { operatorId: id, rootNumber: revision, labels, site, replacesNode: id });
+}, { operatorId: id, rootNumber: revision, labels, site, isSpoke: flag, replacesNode: id });
 
 export const operator: Check<Operator> = object({
   id,

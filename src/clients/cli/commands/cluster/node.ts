@@ -193,6 +193,7 @@ function formatNodes(nodes: readonly NodeView[]): string {
       "GATEWAY",
       "SITE",
       "LABELS",
+      ...(nodes.some(({ isSpoke }) => isSpoke) ? ["SPOKE"] : []),
     ],
     nodes.map((one) => [
       one.id,
@@ -205,6 +206,7 @@ function formatNodes(nodes: readonly NodeView[]): string {
       one.gateway === "ok" ? "ok" : "no",
       siteOf(one),
       formatNodeLabels(one),
+      ...(one.isSpoke ? ["yes"] : []),
     ]),
   );
   const faults = nodes.flatMap(({ hostname, lastError }) =>
@@ -233,7 +235,7 @@ function formatNode(node: NodeView): string {
     ["Last error", node.lastError ?? "-"],
     ["Control address", node.controlAddress],
     ["Overlay address", node.vtepAddress],
-    ["Site", siteOf(node)],
+    ["Site", siteOf(node) + (node.isSpoke ? " (a spoke)" : "")],
     ["Public addresses", node.publicAddresses?.join(", ") || "-"],
     ["Relay", node.relay ? "yes" : "no"],
     ["Underlay MTU", String(node.underlayMtuBytes)],

@@ -25,7 +25,7 @@ export async function replaceTokens(
   const address = await agent.managerAddress();
   const made: Replacement[] = [];
   for (const token of old) {
-    const { id, role, usesLeft, expiresAt, dead, labels, site, replacesNode } = token;
+    const { id, role, usesLeft, expiresAt, dead, labels, site, isSpoke, replacesNode } = token;
     const lifetimeMs = Date.parse(expiresAt) - Date.now();
     if (dead || usesLeft === 0 || lifetimeMs < MIN_LIFETIME_MS) continue;
     // The compiler asks for each field that a token can have.
@@ -35,6 +35,7 @@ export async function replaceTokens(
       lifetimeMs,
       labels,
       site,
+      isSpoke,
       replacesNode,
     } satisfies Record<
       keyof TokenRequest,

@@ -1,5 +1,5 @@
 import type { Settings } from "../../../../model/mod.ts";
-import { DEFAULT_SETTINGS, siteMtuBytesOf } from "../../../../protocol/mod.ts";
+import { DEFAULT_SETTINGS, siteMtuBytesOf, spokeAddressesOf } from "../../../../protocol/mod.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import { command, group, severalArguments, type Value } from "../../command.ts";
 import { spellDurationMs } from "../../duration.ts";
@@ -31,6 +31,7 @@ const SETTINGS: {
   controlPort: ["control-port", integer("PORT", 1)],
   workAlone: ["work-alone", choice("SWITCH", ["on", "off"])],
   podLinkLocal: ["pod-link-local", addresses],
+  spokeAddresses: ["spoke-addresses", integer("COUNT", 1)],
 };
 
 const DEFAULTS: Settings = {
@@ -38,6 +39,7 @@ const DEFAULTS: Settings = {
   siteMtuBytes: siteMtuBytesOf({}),
   workAlone: "on",
   podLinkLocal: [],
+  spokeAddresses: spokeAddressesOf({}),
 };
 
 const KEYS = Object.keys(SETTINGS) as readonly (keyof Settings)[];

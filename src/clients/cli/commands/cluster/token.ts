@@ -1,7 +1,7 @@
 import { messageOf, pastedSecret } from "../../../../base/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
-import { command, group, option, severalArguments } from "../../command.ts";
+import { command, flag, group, option, severalArguments } from "../../command.ts";
 import { CommandError, RefusedError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { joinCommand, noteToken } from "../../join_command.ts";
@@ -18,6 +18,7 @@ const create = command("create", {
     "agent token create",
     "agent token create --uses 20 --lifetime 1h",
     "agent token create --uses 50 --label role=till --site shop7",
+    "agent token create --site shop7 --spoke --label role=shop",
     "agent token create --replace box7",
   ],
   parameters: {
@@ -38,18 +39,20 @@ const create = command("create", {
       siteName,
       "The site of the hosts that join with the token. The first host creates a new site.",
     ),
+    isSpoke: flag("--spoke", "The site is a spoke: it knows only itself and the hubs."),
     replacesNode: option(
       "--replace",
       reference("NODE"),
       "A dead worker. The host that joins gets its name, site, labels, routes and rules, and the worker is removed.",
     ),
   },
-  run: async (ports, { runDir, format, labels, ...request }) => {
+  run: async (ports, { runDir, format, labels, isSpoke, ...request }) => {
     const agent = await clusterClient(ports, runDir);
     const address = await agent.managerAddress();
     // An older leader refuses the field.
     const created = await agent.createToken({
       ...request,
+      ...(isSpoke && { isSpoke }),
       ...(Object.keys(labels).length > 0 && { labels }),
     });
     const command = joinCommand(address, created.token);
@@ -75,6 +78,7 @@ const ls = command("ls", {
     const tokens = await agent.tokens();
     const hasGrants = tokens.some(({ site, labels }) => (site ?? labels) !== undefined);
     const hasSpares = tokens.some(({ replacesNode }) => replacesNode !== undefined);
+    const hasSpokes = tokens.some(({ isSpoke }) => isSpoke);
     const nodes = hasSpares && format === "text" ? await agent.nodes() : [];
     const names = new Map(nodes.map(({ id, hostname }) => [id, hostname]));
     print(ports, format, { items: tokens, next: null }, () =>
@@ -86,9 +90,20 @@ const ls = command("ls", {
           "EXPIRES",
           ...(hasGrants ? ["SITE", "LABELS"] : []),
           ...(hasSpares ? ["REPLACES"] : []),
+          ...(hasSpokes ? ["SPOKE"] : []),
         ],
         tokens.map((
-          { id, role, usesLeft, expiresAt, dead, site = "-", labels = {}, replacesNode = "-" },
+          {
+            id,
+            role,
+            usesLeft,
+            expiresAt,
+            dead,
+            site = "-",
+            labels = {},
+            replacesNode = "-",
+            isSpoke,
+          },
         ) => [
           id,
           role,
@@ -96,6 +111,7 @@ const ls = command("ls", {
           dead ? "dead: its root was replaced" : expiresAt,
           ...(hasGrants ? [site, formatLabels(labels)] : []),
           ...(hasSpares ? [names.get(replacesNode) ?? replacesNode] : []),
+          ...(hasSpokes ? [isSpoke ? "yes" : "no"] : []),
         ]),
       ));
     return EXIT_CODES.ok;

@@ -1,0 +1,57 @@
+import assert from "node:assert/strict";
+import { idOf } from "../../state/conversation_test.ts";
+import { fleetAfter, sayAll } from "../../state/testing/fleet.ts";
+import { projectWhole } from "../../state/testing/projection.ts";
+import { EpochReports } from "./epoch_reports.ts";
+import { EpochWishes } from "./epoch_wishes.ts";
+
+Deno.test("reports about a spoke's keys reach only that spoke and the hubs", () => {
+  const talk = fleetAfter("endpoint pos/a@cloud1 pos/b@shop1a pos/c@shop2a");
+  const { state } = talk;
+  const [reports, networkId] = [new EpochReports(() => state), idOf("pos")];
+  const report = (host, more = {}) => {
+    const epochs = [{
+      networkId,
+      installed: [1],
+      upTo: state.revision,
+      oldestSending: 1,
+      wantsAfter: null,
+      ...more,
+    }];
+    reports.record(idOf(host), { number: 9, bootKey: state.nodes.get(idOf(host)).bootKey, epochs });
+  };
+  const source = { installed: (id, known) => reports.installed(id, "packed", known) };
+  const seenBy = (host) => projectWhole(state, idOf(host), source);
+  const concerned = () => new Set(reports.takeConcerned(networkId));
+  for (const host of ["cloud1", "shop1a", "shop2a"]) report(host);
+  assert.equal(concerned().size, 3);
+  const before = seenBy("shop2a");
+  assert.deepEqual(
+    before.installed[0].members.map(({ nodeId }) => nodeId),
+    ["cloud1", "shop2a"].map(idOf).sort(),
+  );
+
+  sayAll(talk, "publish shop1a key=new boot=boot2 number=2");
+  report("shop1a");
+  report("cloud1");
+  assert.deepEqual(concerned(), new Set(["cloud1", "shop1a"].map(idOf)));
+  report("cloud1", { except: [{ nodeId: idOf("shop1a"), epoch: 1 }] });
+  assert.equal(seenBy("shop2a").digest, before.digest);
+});
+
+Deno.test("one spoke gets four epochs at once, and then one in ten minutes", () => {
+  let nowMs = 0;
+  const wishes = new EpochWishes({ monotonicMs: () => nowMs });
+  const grant = (epoch, spoke) => wishes.grant("pos", epoch, [spoke]);
+  assert.deepEqual([1, 1, 2, 3, 4, 5].map((epoch) => grant(epoch, "shop1")), [
+    true,
+    true,
+    true,
+    true,
+    true,
+    false,
+  ]);
+  assert.ok(grant(5, "shop2") && grant(6, undefined));
+  nowMs += 600_000;
+  assert.deepEqual([7, 8].map((epoch) => grant(epoch, "shop1")), [true, false]);
+});

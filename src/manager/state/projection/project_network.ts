@@ -1,0 +1,94 @@
+import { cutList, type Id, makePiece, namePieces, type Piece, present } from "../../../base/mod.ts";
+import type { Node, SpareHost } from "../../../model/mod.ts";
+import { Level, projectedOptionsOf, type Spoke } from "../../../protocol/mod.ts";
+import { LEVELLED_RESTRICTIONS } from "../levels.ts";
+import { areInSeveralSites } from "../nodes/sites.ts";
+import { networkMtuBytes } from "../nodes/underlay.ts";
+import type { NetworkPiece, Tables } from "../tables.ts";
+import { type ListsPart, partsOfSpoke, wholePart } from "./network_parts.ts";
+import { encryptedPort, exchangeOf, projectEncryption } from "./project_keys.ts";
+import { projectBorder, projectRules } from "./project_rules.ts";
+import { projectServices } from "./project_services.ts";
+
+/** A list with this network alone, as the hosts of the hubs or of a spoke see it. */
+export function projectNetwork(tables: Tables, networkId: Id, spoke: Spoke): NetworkPiece {
+  if (spoke !== undefined) {
+    return makeNetwork(tables, networkId, partsOfSpoke(tables, networkId, spoke), spoke);
+  }
+  const views = tables.networkIndex(networkId).projected ??= {};
+  return views.whole ??= makeNetwork(tables, networkId, [wholePart(tables, networkId)], spoke);
+}
+
+function makeNetwork(
+  tables: Tables,
+  networkId: Id,
+  parts: readonly ListsPart[],
+  spoke: Spoke,
+): NetworkPiece {
+  const network = present(tables.networks.get(networkId), "The network of an endpoint");
+  const { id, name, vni, subnet, internal, keys, unguardedNodes, kubernetes, spare } = network;
+  const nodes = parts.flatMap((part) => part.nodes);
+  const endpoints = parts.flatMap((part) => part.endpoints);
+  const routes = parts.flatMap((part) => part.routes);
+  // A lone host has no peer, and needs none.
+  const signers = nodes.length < 2 ? [] : parts.flatMap((part) => part.signers);
+  const encryption = keys && projectEncryption(tables, id, keys, parts.map((part) => part.holders));
+  const services = projectServices(tables, networkId, spoke);
+  const lists = parts.map((part) => part.rules);
+  const rules = projectRules(network, lists, nodes);
+  const border = projectBorder(network, lists, nodes);
+  const level = Math.max(
+    0,
+    ...LEVELLED_RESTRICTIONS.map((one) => one.isIn(network, tables) ? one.level : 0),
+  );
+  const hasSpares = spare !== undefined || parts.some((part) => part.hasSpares);
+  const spareHosts = hasSpares ? projectSpareHosts(tables, nodes) : null;
+  const seen = {
+    id,
+    name,
+    vni,
+    subnet,
+    mtuBytes: networkMtuBytes(tables, network, nodes, spoke),
+    unguardedNodes: unguardedNodes.filter((nodeId) => nodes.some((node) => node.id === nodeId)),
+    port: keys === null
+      ? tables.requireCluster().settings.plainVxlanPort
+      : encryptedPort(tables, keys),
+    internal,
+    encryption: encryption?.value ?? null,
+    endpoints: namePieces(endpoints),
+    ...(routes.length > 0 && { routes: namePieces(routes) }),
+    ...(services.length > 0 && { services: namePieces(services) }),
+    ...(kubernetes !== undefined && { kubernetes }),
+    ...projectedOptionsOf(network),
+    ...(rules !== null && { rules: rules.value }),
+    ...(border !== null && { border: border.value }),
+    ...(level > Level.rules && { level }),
+    ...(spareHosts !== null && { spareHosts: namePieces(spareHosts) }),
+    ...(signers.length > 0 && { signers: namePieces(signers) }),
+  };
+  const piece = makePiece([seen], [
+    ...endpoints,
+    ...routes,
+    ...services,
+    ...spareHosts ?? [],
+    ...signers,
+    ...rules?.pieces ?? [],
+    ...border?.pieces ?? [],
+    ...encryption?.pieces ?? [],
+  ]);
+  const isRouted = routes.length > 0 || kubernetes !== undefined;
+  const known = encryption?.known ?? null;
+  return { ...piece, isFar: areInSeveralSites(nodes), isRouted, level, keyed: known };
+}
+
+function projectSpareHosts(tables: Tables, nodes: readonly Node[]): readonly Piece[] {
+  const hosts = nodes.flatMap((node): SpareHost[] => {
+    const { nodeKey, ...port } = exchangeOf(tables, node);
+    const { id: nodeId, facts: { vtepAddress } } = node;
+    return nodeKey === undefined ? [] : [{ nodeId, vtepAddress, nodeKey, ...port }];
+  });
+  return cutList(
+    hosts.sort((one, other) => one.nodeId < other.nodeId ? -1 : 1),
+    (one) => one.nodeId,
+  );
+}

@@ -1,0 +1,178 @@
+/** Makes the hosts of a hub those of a spoke, or the reverse. Their endpoints stay, and their names pass to the other side. */
+import { type Id, present, quote } from "../../../base/mod.ts";
+import type { Endpoint, Network, Node } from "../../../model/mod.ts";
+import {
+  formatRule,
+  restrictionsOf,
+  routersOf,
+  ruleNamesOf,
+  spellRule,
+  type Spoke,
+  spokeOf,
+} from "../../../protocol/mod.ts";
+import type { Decide } from "../decision.ts";
+import { makeRotationsDue } from "../keys/transit.ts";
+import { isAllowed, rejectInUse } from "../networks/allowed.ts";
+import { nameHolders } from "../networks/endpoint_names.ts";
+import { dropEndpoints } from "../networks/endpoints.ts";
+import { holdsNetwork } from "../networks/kept_places.ts";
+import { requireNoIngressAt } from "../networks/published_ports.ts";
+import { reject } from "../rejected.ts";
+import { requireOutsideRoutes } from "../routes/claims.ts";
+import type { Tables } from "../tables.ts";
+import { isSpokeSite, requireFitForSpoke, requireSpokesKnown } from "./joining.ts";
+
+export const updateSite: Decide<"site.update"> = (tables, { site, isSpoke, force = false }) => {
+  const ids = [...tables.sites.members.get(site) ?? []].sort();
+  const tokens = [...tables.tokens.values()].filter((one) => one.site === site);
+  if (ids.length + tokens.length === 0) {
+    reject("not-found", `There is no site ${site}: see \`agent node ls\``, { field: "/site" });
+  }
+  const value = { site, isSpoke };
+  if (isSpokeSite(tables, site) === isSpoke) return { value };
+  const nodes = ids.map((id): Node => {
+    const { isSpoke: _, ...node } = present(tables.nodes.get(id), "A member of a site");
+    return { ...node, ...(isSpoke && { isSpoke }) };
+  });
+  const convert = planConversion(tables, nodes, force);
+  return {
+    commit: (revision) => {
+      convert(revision);
+      for (const { isSpoke: _, ...token } of tokens) {
+        tables.putToken({ ...token, ...(isSpoke && { isSpoke }), revision });
+      }
+      return { value, touched: { subnets: true } };
+    },
+  };
+};
+
+/**
+ * Checks that members can change sides. Returns the function that makes them do so, which changes all projections.
+ *
+ * @param nodes as they will be, all in one site
+ * @param force also if a rule then loses one of their workloads
+ * @throws {Rejected} naming what is in the way
+ */
+export function planConversion(
+  tables: Tables,
+  nodes: readonly Node[],
+  force: boolean,
+): (revision: number) => void {
+  const spoke = spokeOf(nodes[0]);
+  if (spoke !== undefined) requireFitForSpoke(nodes, spoke, "/isSpoke");
+  const endpoints = nodes.flatMap(({ id }) => tables.nodeIndex(id).endpoints.ordered());
+  const lost = nodes.flatMap((node) => requireAdmitted(tables, node));
+  const staying = endpoints.filter((one) => !lost.includes(one));
+  for (const network of new Set(staying.map((one) => networkOf(tables, one)))) {
+    if (spoke !== undefined) requireSpokesKnown(tables, network, []);
+  }
+  for (const endpoint of staying) {
+    requireFreeNames(tables, endpoint, spoke);
+    if (spoke === undefined) requireNoIngressAt(tables, endpoint, "/isSpoke");
+    else requireNoIngress(tables, endpoint);
+  }
+  requireWholeRoutes(tables, nodes);
+  for (const node of nodes) requireOutsideRoutes(tables, node, "/isSpoke");
+  if (!force) { for (const endpoint of staying) requireSameRules(tables, endpoint, spoke); }
+  return (revision) => {
+    dropEndpoints(tables, lost);
+    const drained = staying.filter(({ id }) => tables.services.drained.has(id));
+    for (const endpoint of staying) tables.deleteEndpoint(endpoint);
+    for (const node of nodes) tables.putNode({ ...node, underlayRevision: revision, revision });
+    for (const { spoke: _, ...endpoint } of staying) {
+      tables.addEndpoint({ ...endpoint, ...(spoke && { spoke }), revision });
+    }
+    for (const { id } of drained) tables.services.drained.add(id);
+    for (const { id } of nodes) makeRotationsDue(tables, id);
+  };
+}
+
+/** Returns the spares and kept places that the node loses. */
+function requireAdmitted(tables: Tables, node: Node): readonly Endpoint[] {
+  const denied = tables.nodeIndex(node.id).endpoints.ordered().filter((one) =>
+    !isAllowed(networkOf(tables, one).allowedNodes, node)
+  );
+  const inTheWay = denied.filter(holdsNetwork);
+  if (inTheWay.length === 0) return denied;
+  const names = [...new Set(inTheWay.map((one) => networkOf(tables, one).name))].sort();
+  rejectInUse(
+    inTheWay,
+    `A spoke is only on networks that admit it by name or label, and ${node.facts.hostname} has endpoints on ` +
+      `${
+        names.slice(0, 10).join(", ")
+      }: delete them, or use \`agent network update\` with --allow-node or --allow-label`,
+  );
+}
+
+function requireFreeNames(tables: Tables, endpoint: Endpoint, spoke: Spoke): void {
+  const [holder] = nameHolders(tables, endpoint, spoke);
+  if (holder === undefined) return;
+  reject(
+    "name-taken",
+    `The names of ${describe(tables, endpoint)} would clash with those of ${
+      describe(tables, holder)
+    }: rename one of them first`,
+    { details: { endpoint: holder.id } },
+  );
+}
+
+function requireNoIngress(tables: Tables, endpoint: Endpoint): void {
+  const port = (endpoint.kept ?? endpoint).ports.find(({ mode }) => mode === "ingress");
+  if (port === undefined) return;
+  rejectInUse(
+    [endpoint],
+    `A spoke has no ingress ports, and ${
+      describe(tables, endpoint)
+    } has ${port.hostPort}/${port.protocol}: ` +
+      "delete it, and publish in mode host",
+  );
+}
+
+/** All routers of a route must end on the same side. */
+function requireWholeRoutes(tables: Tables, nodes: readonly Node[]): void {
+  const ids = new Set<Id>(nodes.map(({ id }) => id));
+  for (const route of nodes.flatMap(({ id }) => tables.routes.ofNode(id))) {
+    const other = routersOf(route).find(({ nodeId }) => !ids.has(nodeId));
+    if (other === undefined) continue;
+    reject(
+      "in-use",
+      `All routers of a route are in the hubs, or in one spoke, and ${route.prefix} has one on ` +
+        `${hostnameOf(tables, other.nodeId)}: remove it with \`agent route rm\` and --node`,
+    );
+  }
+}
+
+function requireSameRules(tables: Tables, endpoint: Endpoint, spoke: Spoke): void {
+  const network = networkOf(tables, endpoint);
+  if (restrictionsOf(network).length === 0 || endpoint.isHost === true) return;
+  const names = endpoint.kept ?? endpoint;
+  const before = ruleNamesOf({ ...names, spoke: endpoint.spoke });
+  const after = ruleNamesOf({ ...names, spoke });
+  const rule = tables.rules.of(network.id).find(({ from, to }) =>
+    [from, to].some((end) => end.kind === "name" && before.includes(end.name))
+  );
+  if (rule === undefined) return;
+  const text = formatRule(spellRule(rule, (id) => hostnameOf(tables, id)));
+  rejectInUse(
+    [endpoint],
+    `The rule ${quote(text)} would no longer cover ${
+      describe(tables, endpoint)
+    }, which rules would know as ` +
+      `${after[0]}: add rules with the new names, and then use --force`,
+  );
+}
+
+function describe(tables: Tables, endpoint: Endpoint): string {
+  const { name, aliases } = endpoint.kept ?? endpoint;
+  return `${name ?? aliases[0] ?? endpoint.id} (network ${networkOf(tables, endpoint).name}, on ${
+    hostnameOf(tables, endpoint.nodeId)
+  })`;
+}
+
+function networkOf(tables: Tables, { networkId }: Endpoint): Network {
+  return present(tables.networks.get(networkId), "The network of an endpoint");
+}
+
+function hostnameOf(tables: Tables, nodeId: Id): string {
+  return tables.nodes.get(nodeId)?.facts.hostname ?? nodeId;
+}
