@@ -7,7 +7,7 @@ import { arriving, digits, ipv4, ipv6, refusedFrames } from "../lab/traffic/fals
 import { Talks } from "../lab/traffic/talks.ts";
 import { BEHAVIOURS } from "./behaviours.ts";
 import { carriesEveryFlow, carriesNoFlow } from "./flows.ts";
-import { MAY_LOAD_MODULES, offloadChecks, unloadOffload } from "./offload.ts";
+import { MAY_LOAD_MODULES, offloadChecks } from "./offload.ts";
 import { ip6Of, LAYOUT, onlyInEsp, populate, PORTS, routesOf, type Scene } from "./scene.ts";
 import { leavesDeadReplica } from "./services.ts";
 
@@ -189,4 +189,4 @@ Deno.test("init and join make a cluster of two sites behind NATs", (t) =>
     }
     // So that the hosts' logs are shown.
     assert(isWhole, "a step has failed");
-  }).finally(unloadOffload));
+  }));

@@ -39,11 +39,6 @@ async function modprobe(...args: readonly string[]): Promise<boolean> {
   return (await new Deno.Command("modprobe", { args: [...args, MODULE] }).output()).success;
 }
 
-/** Unloads the module, once the kernel has freed the last SA that has it. */
-export async function unloadOffload(): Promise<void> {
-  if (MAY_LOAD_MODULES) await waitFor(`${MODULE} to be unused`, () => modprobe("--remove"));
-}
-
 /** The VXLAN devices in a host's namespaces that take no bursts. */
 async function limitedDevices(host: ClusterHost): Promise<readonly string[]> {
   const text = await host.sh(
@@ -151,6 +146,17 @@ export function offloadChecks(scene: Scene): Readonly<Record<string, () => Promi
       assert.deepEqual(await limitedDevices(manager), [...SEALED, "agent-young vxlan0"].sort());
       assert.deepEqual(await manager.plan(), []);
       await waitFor("the doctor", () => isWell(manager, /have refused connections/));
+    },
+
+    // The tests after this one run in the same guest.
+    async "the module can be unloaded when the last SA has gone"() {
+      for (const host of world.hosts) {
+        await host.killAgent();
+        await host.sh(`set -e; for at in "" "-n ${FAR}"; do
+          ip $at xfrm policy flush; ip $at xfrm state flush
+        done`);
+      }
+      await waitFor(`${MODULE} to be unused`, () => modprobe("--remove"));
     },
   };
 }
