@@ -28,7 +28,7 @@ import { routeRoutes } from "./routes/route_routes.ts";
 import { ruleRoutes } from "./routes/rule_routes.ts";
 import { selfRoutes } from "./routes/self_routes.ts";
 import { serviceRoutes } from "./routes/service_routes.ts";
-import { updateSite } from "./routes/node_place.ts";
+import { convertSite } from "./routes/node_place.ts";
 import { tokenRoutes } from "./routes/token_routes.ts";
 import { trafficRoutes } from "./routes/traffic_routes.ts";
 import { specRoutes } from "./spec/spec_routes.ts";
@@ -69,7 +69,7 @@ export function clusterAppRoutes(
     ...ruleRoutes,
     ...specRoutes,
     ...nodeRoutes,
-    updateSite,
+    convertSite,
     ...tokenRoutes,
     ...autolockRoutes,
     ...operatorRoutes,

@@ -2,6 +2,7 @@ import * as z from "zod";
 import { MAX_ALIASES } from "../../base/mod.ts";
 import type { PublishedPort, PublishRequest } from "../../model/mod.ts";
 import { MAX_PUBLISHED_PORTS } from "../mod.ts";
+import { site } from "./node.ts";
 import {
   addressText,
   alias,
@@ -143,7 +144,7 @@ export const endpointView = named(
     hasPods: [z.boolean().optional(), HAS_PODS],
     isSpare: [z.boolean().optional(), IS_SPARE],
     spoke: [
-      z.string().optional(),
+      site.optional(),
       "The site of its node, if that is a spoke. Its names count only there. Otherwise absent.",
     ],
     isKept: [

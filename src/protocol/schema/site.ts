@@ -4,8 +4,8 @@ import { named, shape } from "./shape.ts";
 const IS_SPOKE = "A spoke knows only itself and the hubs, which are all other sites.";
 
 /** A change of a site. */
-export const sitePatch = named(
-  "SitePatch",
+export const siteConversion = named(
+  "SiteConversion",
   shape({
     isSpoke: [z.boolean(), IS_SPOKE],
     force: [
@@ -14,7 +14,7 @@ export const sitePatch = named(
     ],
   }),
 );
-export type SitePatch = z.output<typeof sitePatch>;
+export type SiteConversion = z.output<typeof siteConversion>;
 
 /** A site after a change. */
 export const siteView = named(

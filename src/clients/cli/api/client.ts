@@ -52,7 +52,7 @@ import type {
   RulesView,
   ServiceRequest,
   ServiceView,
-  SitePatch,
+  SiteConversion,
   SiteView,
   SpecChange,
   TokenCreated,
@@ -412,9 +412,9 @@ export class AgentClient extends ApiCaller {
     return this.send("PATCH", `/v1/nodes/${encodeURIComponent(node)}${queryOf(departure)}`, body);
   }
 
-  /** `PATCH /v1/sites/{site}` */
-  updateSite(site: string, body: SitePatch): Promise<SiteView> {
-    return this.send("PATCH", `/v1/sites/${encodeURIComponent(site)}`, body);
+  /** `POST /v1/sites/{site}/convert` */
+  convertSite(site: string, body: SiteConversion): Promise<SiteView> {
+    return this.send("POST", `/v1/sites/${encodeURIComponent(site)}/convert`, body);
   }
 
   /** `DELETE /v1/nodes/{node}` */

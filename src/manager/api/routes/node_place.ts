@@ -4,7 +4,7 @@ import { problemOfRejection, type Route } from "../../../protocol/http/mod.ts";
 import { parsePublicAddress, siteOf } from "../../../protocol/mod.ts";
 import type { NodePatch } from "../../../protocol/schema/mod.ts";
 import { noQuery } from "../../../protocol/schema/parts.ts";
-import { sitePatch, siteView } from "../../../protocol/schema/site.ts";
+import { siteConversion, siteView } from "../../../protocol/schema/site.ts";
 import { valueOf } from "../../state/mod.ts";
 import {
   type ClusterContext,
@@ -18,11 +18,11 @@ import type { View } from "../control.ts";
 /** Maximum number of sites that a refusal names. */
 const MAX_NAMED = 10;
 
-/** `PATCH /v1/sites/{site}`. */
-export const updateSite: Route<ClusterContext> = clusterRoute({
-  method: "PATCH",
-  path: "/v1/sites/{site}",
-  operationId: "updateSite",
+/** `POST /v1/sites/{site}/convert`. */
+export const convertSite: Route<ClusterContext> = clusterRoute({
+  method: "POST",
+  path: "/v1/sites/{site}/convert",
+  operationId: "convertSite",
   summary: "Make a site a spoke or a hub, with its nodes and join tokens",
   access: "operator",
   status: 200,
@@ -35,7 +35,7 @@ export const updateSite: Route<ClusterContext> = clusterRoute({
     "subnet-in-use-on-host",
     "upgrade-needed",
   ],
-  body: sitePatch,
+  body: siteConversion,
   query: noQuery,
   reply: siteView,
   handle: async (call) => {

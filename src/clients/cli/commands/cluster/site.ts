@@ -21,7 +21,7 @@ const update = command("update", {
   run: async (ports, { runDir, format, name, spoke, hub, force }) => {
     if (spoke === hub) throw new CommandError(EXIT_CODES.usage, "Give either --spoke or --hub");
     const agent = await clusterClient(ports, runDir);
-    const view = await agent.updateSite(name, { isSpoke: spoke, ...(force && { force }) });
+    const view = await agent.convertSite(name, { isSpoke: spoke, ...(force && { force }) });
     print(ports, format, view, () => `${view.name} is a ${view.isSpoke ? "spoke" : "hub"}\n`);
     return EXIT_CODES.ok;
   },
