@@ -112,6 +112,8 @@ Deno.test("all documented commands exist", () => {
     "settings",
     "settings ls",
     "settings set",
+    "site",
+    "site update",
     "status",
     "token",
     "token create",
