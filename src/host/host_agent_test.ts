@@ -50,6 +50,8 @@ Deno.test(
     while (!isStarted || !host.agent.status().ready) {
       const { length } = given;
       assert(length < 60, "The host is not ready, although its kernel follows");
+      // A slow round. Without it, a fast machine makes all 60 changes before a stream counts as one.
+      await new Promise((resolve) => setTimeout(resolve, 250));
       await manager.cluster.network(`net${length}`);
       await eventually(() => given.length > length);
     }
