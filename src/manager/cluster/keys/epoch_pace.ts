@@ -1,4 +1,4 @@
-import type { Clock, Id } from "../../../base/mod.ts";
+import { type Clock, type Id, Pace } from "../../../base/mod.ts";
 
 /** Maximum number of epochs of a network that may begin one right after the other. */
 const BURST = 5;
@@ -15,25 +15,22 @@ const MEMBER_MS = 10;
  * clock: a wall clock that was wrong once must not keep hosts from a new key.
  */
 export class EpochPace {
-  readonly #clock: Clock;
-  /** When the minimum time of all epochs that have begun is over, by the monotonic clock. */
-  readonly #paidAtMs = new Map<Id, number>();
+  /** The burst depends on the number of members, so it is not in here. */
+  readonly #pace: Pace;
 
   constructor(clock: Clock) {
-    this.#clock = clock;
+    this.#pace = new Pace(clock, 0);
   }
 
   /** How long the next epoch of a network has to wait, in ms; 0: it may begin now. */
   waitMs(networkId: Id, members: number): number {
-    const aheadMs = (this.#paidAtMs.get(networkId) ?? 0) - this.#clock.monotonicMs();
-    return Math.max(0, aheadMs - (BURST - 1) * costMs(members));
+    return Math.max(0, this.#pace.waitMs(networkId) - (BURST - 1) * costMs(members));
   }
 
   /** Reserves the next turn to begin an epoch. Returns how long the caller has to wait for it, in ms. */
   take(networkId: Id, members: number): number {
     const waitMs = this.waitMs(networkId, members);
-    const paidAtMs = Math.max(this.#clock.monotonicMs(), this.#paidAtMs.get(networkId) ?? 0);
-    this.#paidAtMs.set(networkId, paidAtMs + costMs(members));
+    this.#pace.charge(networkId, costMs(members));
     return waitMs;
   }
 }
