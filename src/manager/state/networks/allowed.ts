@@ -5,6 +5,7 @@ import { requireEnforced } from "../levels.ts";
 import { reject } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 import { requireIpv6Mtu } from "./ipv6.ts";
+import { holdsNetwork } from "./kept_places.ts";
 
 /** Maximum number of ids that a rejection lists. */
 const MAX_LISTED = 100;
@@ -72,6 +73,28 @@ export function rejectInUse(endpoints: readonly Endpoint[], message: string): ne
   reject("in-use", message, {
     details: { endpoints: ids.slice(0, MAX_LISTED), endpointCount: ids.length },
   });
+}
+
+/**
+ * Checks that a node, as it will be, stays allowed on the networks where it has endpoints. Returns the spares and kept places
+ * that it loses.
+ *
+ * @param refusal makes the message of the names of the networks that are in the way
+ */
+export function requireStillAllowed(
+  tables: Tables,
+  node: Node,
+  refusal: (networks: string) => string,
+): readonly Endpoint[] {
+  const networkOf = ({ networkId }: Endpoint): Network =>
+    present(tables.networks.get(networkId), "The network of an endpoint");
+  const denied = tables.nodeIndex(node.id).endpoints.ordered().filter((endpoint) =>
+    !isAllowed(networkOf(endpoint).allowedNodes, node)
+  );
+  const inTheWay = denied.filter(holdsNetwork);
+  if (inTheWay.length === 0) return denied;
+  const names = [...new Set(inTheWay.map((endpoint) => networkOf(endpoint).name))];
+  rejectInUse(inTheWay, refusal(names.sort().slice(0, 10).join(", ")));
 }
 
 /** Endpoints of the network on nodes that would no longer be allowed. */

@@ -1,13 +1,5 @@
 import { canonicalJson, type Id, present } from "../../../base/mod.ts";
-import type {
-  CertificateRecord,
-  Endpoint,
-  Network,
-  NewNode,
-  Node,
-  NodeFacts,
-  Token,
-} from "../../../model/mod.ts";
+import type { CertificateRecord, NewNode, Node, NodeFacts, Token } from "../../../model/mod.ts";
 import { ageMs, isMapped, knowEachOther, siteOf, spokeOf } from "../../../protocol/mod.ts";
 import { noteLockedDisk } from "../authority/autolock.ts";
 import { isTokenDead, noteDeparture } from "../authority/root_history.ts";
@@ -17,10 +9,10 @@ import { exchangesKeys, remove, signsStatements } from "../keys/holders.ts";
 import { withSharedKeys, withSharedNetworks } from "../keys/keys.ts";
 import { changeTransitKeys, followAbility, makeRotationsDue } from "../keys/transit.ts";
 import { requireManagerLevel } from "../levels.ts";
-import { isAllowed, rejectInUse } from "../networks/allowed.ts";
+import { requireStillAllowed } from "../networks/allowed.ts";
 import { dropEndpoints } from "../networks/endpoints.ts";
 import { hasTunnel, nodesWithIngress } from "../networks/published_ports.ts";
-import { holdsNetwork, isNotKept } from "../networks/kept_places.ts";
+import { isNotKept } from "../networks/kept_places.ts";
 import { mergeNodeUpdate } from "../patches.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import { requireOutsideRoutes } from "../routes/claims.ts";
@@ -250,7 +242,12 @@ export const updateNode: Decide<"node.update"> = (tables, asked) => {
   requireOutsideRoutes(tables, { ...kept, ...place }, isMoved ? "/site" : "/publicAddresses");
   const { labels = node.labels, role = node.role, claimedLabels = claimedBefore } = body;
   const labelled = { labels, ...claimsOf(claimedLabels) };
-  const lostSpares = requireStillAllowed(tables, node, labelled);
+  const lostSpares = requireStillAllowed(
+    tables,
+    { ...kept, ...placeOf(node), ...labelled },
+    (networks) =>
+      `Without these labels the node is not allowed on ${networks}, where it has endpoints: delete them first`,
+  );
   if (role === "worker") requireOtherManager(tables, node);
   const isReroled = role !== node.role;
   if (place.isSpoke && (isReroled || place.relay)) {
@@ -388,27 +385,6 @@ function exchangingWith(tables: Tables, nodeId: Id): Set<Id> {
     tables.networkIndex(id).nodes.keys()
   );
   return withSharedKeys(tables, nodeId).union(new Set(peers));
-}
-
-/** The node must stay allowed on the networks where it has endpoints. Returns the spares and kept places that it loses. */
-function requireStillAllowed(
-  tables: Tables,
-  node: Node,
-  labelled: Pick<Node, "labels" | "claimedLabels">,
-): readonly Endpoint[] {
-  const networkOf = ({ networkId }: Endpoint): Network =>
-    present(tables.networks.get(networkId), "The network of an endpoint");
-  const denied = tables.nodeIndex(node.id).endpoints.ordered().filter((endpoint) =>
-    !isAllowed(networkOf(endpoint).allowedNodes, { id: node.id, ...placeOf(node), ...labelled })
-  );
-  const inTheWay = denied.filter(holdsNetwork);
-  if (inTheWay.length === 0) return denied;
-  const names = [...new Set(inTheWay.map((endpoint) => networkOf(endpoint).name))];
-  rejectInUse(
-    inTheWay,
-    `Without these labels the node is not allowed on ${names.sort().slice(0, 10).join(", ")}, ` +
-      "where it has endpoints: delete them first",
-  );
 }
 
 function rejectLeaving(node: Node): never {

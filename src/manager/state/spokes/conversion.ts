@@ -12,10 +12,9 @@ import {
 } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
 import { makeRotationsDue } from "../keys/transit.ts";
-import { isAllowed, rejectInUse } from "../networks/allowed.ts";
+import { rejectInUse, requireStillAllowed } from "../networks/allowed.ts";
 import { nameHolders } from "../networks/endpoint_names.ts";
 import { dropEndpoints } from "../networks/endpoints.ts";
-import { holdsNetwork } from "../networks/kept_places.ts";
 import { requireNoIngressAt } from "../networks/published_ports.ts";
 import { reject } from "../rejected.ts";
 import { requireOutsideRoutes } from "../routes/claims.ts";
@@ -61,7 +60,15 @@ export function planConversion(
   const spoke = spokeOf(nodes[0]);
   if (spoke !== undefined) requireFitForSpoke(nodes, spoke, "/isSpoke");
   const endpoints = nodes.flatMap(({ id }) => tables.nodeIndex(id).endpoints.ordered());
-  const lost = nodes.flatMap((node) => requireAdmitted(tables, node));
+  const lost = nodes.flatMap((node) =>
+    requireStillAllowed(
+      tables,
+      node,
+      (networks) =>
+        `A spoke is only on networks that admit it by name or label, and ${node.facts.hostname} has endpoints on ` +
+        `${networks}: delete them, or use \`agent network update\` with --allow-node or --allow-label`,
+    )
+  );
   const staying = endpoints.filter((one) => !lost.includes(one));
   for (const network of new Set(staying.map((one) => networkOf(tables, one)))) {
     if (spoke !== undefined) requireSpokesKnown(tables, network, []);
@@ -85,23 +92,6 @@ export function planConversion(
     for (const { id } of drained) tables.services.drained.add(id);
     for (const { id } of nodes) makeRotationsDue(tables, id);
   };
-}
-
-/** Returns the spares and kept places that the node loses. */
-function requireAdmitted(tables: Tables, node: Node): readonly Endpoint[] {
-  const denied = tables.nodeIndex(node.id).endpoints.ordered().filter((one) =>
-    !isAllowed(networkOf(tables, one).allowedNodes, node)
-  );
-  const inTheWay = denied.filter(holdsNetwork);
-  if (inTheWay.length === 0) return denied;
-  const names = [...new Set(inTheWay.map((one) => networkOf(tables, one).name))].sort();
-  rejectInUse(
-    inTheWay,
-    `A spoke is only on networks that admit it by name or label, and ${node.facts.hostname} has endpoints on ` +
-      `${
-        names.slice(0, 10).join(", ")
-      }: delete them, or use \`agent network update\` with --allow-node or --allow-label`,
-  );
 }
 
 function requireFreeNames(tables: Tables, endpoint: Endpoint, spoke: Spoke): void {
