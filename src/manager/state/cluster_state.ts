@@ -24,7 +24,6 @@ import type {
   Transit,
   WaitingNumber,
 } from "../../model/mod.ts";
-import type { Spoke } from "../../protocol/mod.ts";
 import { hostsOn } from "./nodes/sites.ts";
 import { networkMtuBytes, refusalOfVtep } from "./nodes/underlay.ts";
 import type { Applied } from "./applied.ts";
@@ -40,7 +39,6 @@ import { endpointOfRoute } from "./routes/routes.ts";
 import { tryRuleChange } from "./rules/trial.ts";
 import { planPut } from "./spec/put.ts";
 import { type TaggedPart, tagOf } from "./spec/tags.ts";
-import { isSpokeSite } from "./spokes/joining.ts";
 import { ipv4Number, Tables } from "./tables.ts";
 import { tryCommand } from "./trial.ts";
 
@@ -213,11 +211,6 @@ export class ClusterState {
     return this.#tables.sites.hubHosts;
   }
 
-  /** Whether a site is a spoke, or a token would make it one. */
-  isSpoke(site: string): boolean {
-    return isSpokeSite(this.#tables, site);
-  }
-
   /** All endpoints, with the kept places. The lists by network and by node leave those out. */
   get endpoints(): ReadonlyMap<Id, Endpoint> {
     return this.#tables.endpoints;
@@ -302,10 +295,10 @@ export class ClusterState {
     return this.#tables.tokenBySecret.get(secretHash);
   }
 
-  /** The endpoint of that name among the hubs or in a spoke; of several that share it, the first by id. */
-  endpointByName(networkId: Id, name: string, spoke?: Spoke): Endpoint | undefined {
+  /** The endpoint of that name among the hubs; of several that share it, the first by id. */
+  endpointByName(networkId: Id, name: string): Endpoint | undefined {
     if (!this.#tables.networks.has(networkId)) return undefined;
-    return this.#tables.networkIndex(networkId).names.called(name, spoke)[0];
+    return this.#tables.networkIndex(networkId).names.called(name, undefined)[0];
   }
 
   /** The endpoints that have one of the names that an endpoint wants, and would keep it from them. */

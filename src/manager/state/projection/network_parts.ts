@@ -11,7 +11,7 @@ import type {
   Rule,
   RuleEnd,
 } from "../../../model/mod.ts";
-import { splitSpokeRuleName, type Spoke } from "../../../protocol/mod.ts";
+import { knowEachOther, splitSpokeRuleName, type Spoke } from "../../../protocol/mod.ts";
 import { projectKept } from "../networks/kept_places.ts";
 import { formatIpv4Prefix, toIpv4Prefix } from "../networks/prefix_index.ts";
 import { hostsOn } from "../nodes/sites.ts";
@@ -130,7 +130,7 @@ function partOf(
 /** The spoke that a rule names; null: it names two, and so allows nothing. */
 function spokeOfRule(tables: Tables, { from, to }: Rule): Spoke | null {
   const [one, other] = [spokeOfEnd(tables, from), spokeOfEnd(tables, to)];
-  return one === undefined || other === undefined || one === other ? one ?? other : null;
+  return knowEachOther(one, other) ? one ?? other : null;
 }
 
 function spokeOfEnd(tables: Tables, end: RuleEnd): Spoke {

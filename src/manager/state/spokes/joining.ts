@@ -2,6 +2,7 @@
 import type { Network, NewNode, Node, NodePlace, Token } from "../../../model/mod.ts";
 import { siteOf } from "../../../protocol/mod.ts";
 import { hostnamesOf, SPOKE } from "../levels.ts";
+import { hostsOn } from "../nodes/sites.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 
@@ -70,9 +71,7 @@ export function requireFitForSpoke(
  * @throws {Rejected} naming the hosts to upgrade
  */
 export function requireSpokesKnown(tables: Tables, network: Network, own: readonly Node[]): void {
-  const hubs = tables.hasSpokesOn(network.id)
-    ? []
-    : [...tables.networkIndex(network.id).nodes.keys()].flatMap((id) => tables.nodes.get(id) ?? []);
+  const hubs = tables.hasSpokesOn(network.id) ? [] : hostsOn(tables, network.id);
   requireAware([...new Set([...own, ...hubs])], `each host of the network ${network.name}`);
 }
 
