@@ -178,7 +178,7 @@ function termsOf(rule: SpelledRule): (readonly [key: string, value: string])[] {
 }
 
 function parseSpokeName(text: string): string {
-  // As a name, `any` would match nothing, and nobody would see why.
+  // As a name, `any` would match nothing, without a visible reason.
   if (isRuleName(text) && splitSpokeRuleName(text)?.name !== "any") return text;
   throw new SyntaxError(
     `${quote(text)} does not name a workload of a spoke: write spoke:NAME or spoke:NAME@SITE`,

@@ -23,7 +23,7 @@ export interface LoanParties {
   readonly peer: ExchangePeer;
 }
 
-/** {@linkcode KeyMessage.newest}. It leaves out what `receives` says, so that a message needs no more room. */
+/** {@linkcode KeyMessage.newest}. It leaves out what `receives` says, so that the message does not grow. */
 export function newestEpochs({ shared }: ExchangePeer, receives: EpochsByNetwork): EpochByNetwork {
   return Object.fromEntries(
     shared.flatMap(({ id, epochs: [newest] }) =>

@@ -107,7 +107,7 @@ export function requireCarrierPortFree(settings: Settings, field: string): void 
 
 /**
  * Checks that all hosts of a network reach each other after these have come onto it, or have changed their site. A host
- * that is cut off from its far peers already keeps nobody out, and neither does one of a spoke.
+ * that is cut off from its far peers already does not block the others. Neither does a host of a spoke.
  *
  * @throws {Rejected} naming the hosts that would not
  */
