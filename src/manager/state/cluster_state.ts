@@ -24,6 +24,7 @@ import type {
   Transit,
   WaitingNumber,
 } from "../../model/mod.ts";
+import { ruleNamesOf } from "../../protocol/mod.ts";
 import { hostsOn } from "./nodes/sites.ts";
 import { networkMtuBytes, refusalOfVtep } from "./nodes/underlay.ts";
 import type { Applied } from "./applied.ts";
@@ -327,11 +328,14 @@ export class ClusterState {
     return contestedAddresses(this.#tables, nodeId);
   }
 
-  /** The name of the stopped or deleted endpoint that had this IPv4 address last, while the address is kept for it. */
+  /** The name by which rules knew the stopped or deleted endpoint that had this IPv4 address last, while the address is kept for it. */
   formerNameAt(networkId: Id, ip: string): string | undefined {
     if (!this.#tables.networks.has(networkId)) return undefined;
-    return this.#tables.networkIndex(networkId).byIp.get(ipv4Number(ip))?.kept?.name ??
-      this.#tables.former.of(networkId).get(ipv4Number(ip))?.name;
+    const place = this.#tables.networkIndex(networkId).byIp.get(ipv4Number(ip));
+    const { name = null, spoke } = place?.kept === undefined
+      ? this.#tables.former.of(networkId).get(ipv4Number(ip)) ?? {}
+      : { name: place.kept.name, spoke: place.spoke };
+    return ruleNamesOf({ name, aliases: [], spoke })[0];
   }
 
   /** Endpoints on a node, ordered by id; none when there is no such node. */

@@ -1,11 +1,13 @@
 import type { Id } from "../../base/mod.ts";
 import type { CommandBodies, Node } from "../../model/mod.ts";
+import { siteOf } from "../../protocol/mod.ts";
 import { noteDeparture } from "./authority/root_history.ts";
 import type { Decide } from "./decision.ts";
 import { beginEpoch, newestEpoch, retire } from "./keys/holders.ts";
 import { discardTransit } from "./keys/transit.ts";
 import { dropMember, newMember } from "./nodes/nodes.ts";
 import { reject, rejectValue } from "./rejected.ts";
+import { isSpokeSite, requireFitForSpoke } from "./spokes/joining.ts";
 import type { Tables } from "./tables.ts";
 
 /**
@@ -21,6 +23,9 @@ export const recoverCluster: Decide<"cluster.recover"> = (tables, body) => {
     rejectValue("/incarnation", "The cluster has this incarnation already: draw a new one");
   }
   const leaving = leavingManagers(tables, body);
+  if (node !== undefined && isSpokeSite(tables, siteOf(node))) {
+    requireFitForSpoke([node], siteOf(node), "/node/site");
+  }
   const addMember = node === undefined ? () => {} : newMember(tables, node, null, leaving);
   const encrypted = [...tables.networks.values()]
     .filter(({ keys }) => keys !== null)

@@ -107,6 +107,19 @@ Deno.test("two shops share a network with the cloud, and nothing with each other
       },
     );
 
+    await t.step(
+      "a published service has only the cloud's replicas, and opens no port in a shop",
+      async () => {
+        await cloud.must("service", "add", "pos", "api", "--port", "80", "--publish", "8443:80");
+        const [{ ip, replicas }] = (await cloud.socket.get("/v1/networks/pos/services")).items;
+        assert.deepEqual(replicas.map((one) => one.ip), [api.ip]);
+        await leadsTo(till2, "api", { ip });
+        await waitFor("the port of the cloud", () => cloud.sh("ss -ltnH | grep :8443"));
+        for (const box of [north, south]) assert.doesNotMatch(await box.sh("ss -ltnH"), /:8443/);
+        await cloud.must("service", "rm", "pos", "api");
+      },
+    );
+
     await t.step("the check finds no fault, also after a new key and a restart", async () => {
       await cloud.must("network", "rotate", "pos");
       await south.killAgent();
@@ -114,6 +127,20 @@ Deno.test("two shops share a network with the cloud, and nothing with each other
       await waitFor("the till to reach the cloud", () => till2.reaches(api.ip));
       await cloud.must("network", "check", "pos");
     });
+
+    await t.step(
+      "without a leader, a restarted box keeps its names, and reaches the cloud",
+      async () => {
+        await cloud.killAgent();
+        await south.killAgent();
+        south.startAgent();
+        await leadsTo(till2, "stock", stock2);
+        await leadsTo(till2, "api", api);
+        assert.ok(await till2.reaches(api.ip));
+        await cloud.restartAgent();
+        await Promise.all([north.ready(), south.ready()]);
+      },
+    );
 
     await t.step("a spoke becomes a hub when its names are free", async () => {
       const refused = await cloud.agent("site", "update", "shop1", "--hub", "--force");

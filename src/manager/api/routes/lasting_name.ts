@@ -1,6 +1,6 @@
 /** Which of a workload's names a rule should have, so that it also holds for the next replica. */
 import type { EndpointNames } from "../../../model/mod.ts";
-import { ruleNamesOf } from "../../../protocol/mod.ts";
+import { ruleNamesOf, spokeRuleName } from "../../../protocol/mod.ts";
 
 /** Docker and Podman give each container the start of its id as an alias. */
 const SHORT_ID = /^[0-9a-f]{12}$/;
@@ -10,6 +10,7 @@ const RANDOM_NAME = /^[a-z]+_[a-z]+[0-9]?$/;
 /**
  * The alias of the workload's service, if its own name is that of one instance: `web` for `app_web_1`. Otherwise its own
  * name, because an alias may stand for workloads that need different rights. Of several aliases, the narrowest counts.
+ * For a workload of a spoke, the name covers all spokes.
  *
  * @param countOf the number of workloads that have a name
  */
@@ -17,7 +18,14 @@ export function lastingNameOf(
   endpoint: EndpointNames,
   countOf: (name: string) => number,
 ): string | undefined {
-  const { name } = endpoint;
+  const { name, spoke } = endpoint;
+  if (spoke !== undefined) {
+    const plain = lastingNameOf(
+      { ...endpoint, spoke: undefined },
+      (one) => countOf(spokeRuleName(one)),
+    );
+    return plain && spokeRuleName(plain);
+  }
   const names = ruleNamesOf(endpoint);
   const aliases = names.filter((one) => one !== name && !SHORT_ID.test(one));
   const services = name === null || RANDOM_NAME.test(name)

@@ -19,3 +19,8 @@ Deno.test("an offered rule names the service of an instance, and no wider group"
     ] as const
   ) assert.equal(lastingNameOf({ name, aliases }, countOf), expected, `${name}`);
 });
+
+Deno.test("an offered rule for a workload of a spoke serves all spokes", () => {
+  const endpoint = { name: "pos_till_1", aliases: ["0123456789ab", "till"], spoke: "shop7" };
+  assert.equal(lastingNameOf(endpoint, () => 1), "spoke:till");
+});

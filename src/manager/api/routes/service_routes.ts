@@ -248,7 +248,9 @@ function viewerOf(view: View, networkId: Id): (service: NetworkService) => Servi
       failsClosed = false,
       addresses = [],
     } = service;
-    const backends = new Set(chooseBackends(replicasOf(service), readinessOf, service));
+    // The replicas of a spoke serve only there, and replace none of the hubs.
+    const sides = Map.groupBy(replicasOf(service), ({ spoke }) => spoke).values();
+    const backends = new Set(sides.flatMap((some) => chooseBackends(some, readinessOf, service)));
     const replicas = replicasOf(service).map((one) => ({
       endpointId: one.id,
       name: one.name,

@@ -15,6 +15,7 @@ Deno.test("a spoke has no managers and no relays, and its hosts stay in it", () 
     "place shop1a site=default": /cannot leave it/,
     "token t1 spoke=default": /default is a hub/,
     "token t2 spoke=shop9 role=manager": /has no managers/,
+    "recover next node=x9 site=shop1 level=11 secrets=a": /shop1 has no managers/,
     "site default spoke": /cloud1 must be a worker/,
     "join x7 token=shop1 level=11": /The token is for the spoke shop1/,
     "join x7 token=boss role=manager site=shop1 level=11": /has no managers/,
@@ -87,4 +88,9 @@ Deno.test("a site becomes a spoke only when nothing of it would stop working una
   assert.deepEqual([seenBy("shop1a"), seenBy("box9a")], [["x"], ["till"]]);
   sayAll(talk, "site shop9 hub");
   assert.deepEqual(seenBy("shop1a"), ["till", "x"]);
+});
+
+Deno.test("a rule that is offered for a spoke's former workload does not name one of the hubs", () => {
+  const talk = fleetAfter("endpoint plain/till@shop1a ip=10.99.0.9", "drop till");
+  assert.equal(talk.state.formerNameAt(idOf("plain"), "10.99.0.9"), "spoke:till");
 });
