@@ -298,3 +298,18 @@ Deno.test("statements: a projection without signers switches all of it off", () 
     [],
   ]);
 });
+
+Deno.test("statements: a cluster that changes without a pause does not drown a host that has no leader", () => {
+  const shop = new Shop(1, 4);
+  const [alone, ...busy] = shop.hosts;
+  shop.link(...busy);
+  const change = () => busy.forEach((host) => host.start());
+  shop.run(30_000, change);
+  const before = shop.recording.length;
+  shop.run(20_000, change);
+  const got = shop.recording.slice(before).filter(({ to }) => to === alone.address);
+  // Each of the two asks once in 2 s.
+  assert(got.length <= busy.length * 22, `${got.length} datagrams in 20 s`);
+  shop.run(5_000);
+  shop.assertAgreement();
+});

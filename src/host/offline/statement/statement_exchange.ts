@@ -201,6 +201,7 @@ export class StatementExchange {
       const talk = this.#talkWith(peer);
       talk.probedUntilMs = this.#nowMs + forMs;
       talk.hurry(this.#nowMs);
+      talk.forgetQuestions();
     }
   }
 
@@ -224,6 +225,8 @@ export class StatementExchange {
       if (peer === undefined) this.#talks.delete(nodeId);
       else talk.follow(basisOf(peer), this.#placesFor(peer), this.#nowMs);
       if (differs("isOffline", "isLed")) talk.hurry(this.#nowMs);
+      // A workload that starts without a leader waits until the peers have its names.
+      if (differs("isOffline", "isLed") || !situation.isLed) talk.forgetQuestions();
     }
   }
 
@@ -246,7 +249,7 @@ export class StatementExchange {
     if (message.address !== this.#addressOf(peer)) this.#hearOfMove(peer, talk, message, source);
     else if (talk.isFresh(message)) this.#take(peer, talk, message, source);
     else if (message.asks && message.echo !== talk.challenge) {
-      this.#send(peer, talk, [source], { echo: message.nonce });
+      this.#send(peer, talk, [source], { echo: message.nonce, asks: talk.takeQuestion() });
     }
   }
 
@@ -270,8 +273,9 @@ export class StatementExchange {
       Number(a.isFar) - Number(b.isFar) || one.dueAtMs - other.dueAtMs
     );
     for (const [peer, talk] of asked) {
-      if (talk.dueAtMs <= nowMs && this.#questions.waitMs("") === 0) this.#ask(peer, talk);
-      nextAtMs = Math.min(nextAtMs, talk.dueAtMs);
+      const isDue = talk.dueAtMs <= nowMs && this.#questions.waitMs("") === 0;
+      if (isDue && talk.takeQuestion()) this.#ask(peer, talk);
+      nextAtMs = Math.min(nextAtMs, Math.max(talk.dueAtMs, nowMs + talk.waitMs));
     }
     return Math.max(nextAtMs - nowMs, 2 * QUESTIONS.costMs);
   }
@@ -317,7 +321,7 @@ export class StatementExchange {
 
   #talkWith(peer: StatementPeer): PeerTalk {
     const talk = this.#talks.get(peer.nodeId) ??
-      new PeerTalk(this.#options.random, basisOf(peer), this.#placesFor(peer), this.#nowMs);
+      new PeerTalk(this.#options, basisOf(peer), this.#placesFor(peer));
     this.#talks.set(peer.nodeId, talk);
     return talk;
   }
@@ -401,7 +405,7 @@ export class StatementExchange {
     if (!peer.isFar) this.#noteAddresses(peer, message);
     const isSettled = hasPlaces && talk.isConfirmed && isFound;
     if (isSettled) Object.assign(talk, { tries: 0, dueAtMs: this.#nowMs + this.#repeatMs(peer) });
-    const asks = isNews && isFound && !isSettled;
+    const asks = isNews && isFound && !isSettled && talk.takeQuestion();
     if (message.asks || asks) this.#send(peer, talk, [source], { asks, sealed: this.#seal(talk) });
   }
 

@@ -1,11 +1,16 @@
 /** What a process remembers of its talk with one peer, and when it speaks next. Pure. */
-import { type Id, isSameJson, newId, type Random } from "../../../base/mod.ts";
+import { type Clock, type Id, isSameJson, newId, Pace, type Random } from "../../../base/mod.ts";
 import type { DatagramSource } from "../../ports.ts";
 import type { StatementMessage } from "./message.ts";
 import type { StatedPlaces } from "./statement.ts";
 
 /** How long a host waits for the first answer. The pause doubles. */
 const FIRST_PAUSE_MS = 250;
+/**
+ * Maximum rate of questions to one peer. In a busy cluster, each answer finds a new challenge and new places, and would ask again.
+ * The signatures would leave a host that has no leader no time to find one.
+ */
+const QUESTIONS = { costMs: 2_000, burst: 12 } as const;
 
 /** A new address that the peer claims, while it is probed. */
 export interface ClaimedMove {
@@ -20,6 +25,8 @@ export interface ClaimedMove {
 /** One side of a talk. */
 export class PeerTalk {
   readonly #random: Random;
+  readonly #clock: Pick<Clock, "monotonicMs">;
+  #questions: Pace | null = null;
   challenge: Id;
   /** The leader's word about the peer when the challenge was drawn. */
   basis: string;
@@ -46,17 +53,40 @@ export class PeerTalk {
   probedUntilMs = -Infinity;
   dueAtMs: number;
 
-  constructor(random: Random, basis: string, places: StatedPlaces, nowMs: number) {
+  constructor(
+    { random, clock }: { readonly random: Random; readonly clock: Pick<Clock, "monotonicMs"> },
+    basis: string,
+    places: StatedPlaces,
+  ) {
     this.#random = random;
+    this.#clock = clock;
     this.challenge = newId(random);
     this.basis = basis;
     this.own = { places, version: newId(random) };
-    this.heardAtMs = this.dueAtMs = nowMs;
+    this.heardAtMs = this.dueAtMs = clock.monotonicMs();
   }
 
   /** Whether the peer's kernel has this host's present places. */
   get isConfirmed(): boolean {
     return this.last?.taken === this.own.version;
+  }
+
+  /** How long the next question has to wait. The probes of a move have their own pace. */
+  get waitMs(): number {
+    return this.move === null ? this.#questions?.waitMs("") ?? 0 : 0;
+  }
+
+  /** Counts a message that asks for an answer. False: it must not ask. */
+  takeQuestion(): boolean {
+    if (this.waitMs > 0) return false;
+    this.#questions ??= new Pace(this.#clock, QUESTIONS.burst * QUESTIONS.costMs);
+    if (this.move === null) this.#questions.charge("", QUESTIONS.costMs);
+    return true;
+  }
+
+  /** Allows a whole burst of questions again. */
+  forgetQuestions(): void {
+    this.#questions = null;
   }
 
   /** Takes the leader's present word about the peer, and this host's present places. */
