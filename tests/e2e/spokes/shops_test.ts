@@ -2,14 +2,8 @@
 /** A cloud and two shops as spokes. The shops have the same LAN, and run workloads with the same names. */
 import assert from "node:assert/strict";
 import { waitFor } from "../../lab/cluster/wait.ts";
-import { MANAGER_NAME, withWorld } from "../../lab/sites/world.ts";
-
-/** The addresses that a workload's C library gets for a name. */
-async function resolve(workload, name) {
-  const found = await workload.sh(`set -e; echo nameserver 10.64.0.1 >/run/resolv.pos
-    mount --bind /run/resolv.pos /etc/resolv.conf; getent ahostsv4 ${name} || true`);
-  return [...new Set(found.match(/^[\d.]+/gm))].sort();
-}
+import { withWorld } from "../../lab/sites/world.ts";
+import { joinSpoke, leadsTo, resolve } from "./fleet.ts";
 
 const LAYOUT = {
   cloud: { nat: "one-to-one" },
@@ -21,19 +15,8 @@ Deno.test("two shops share a network with the cloud, and nothing with each other
   withWorld(LAYOUT, async (world) => {
     const [cloud, north, south] = world.hosts;
     await world.found();
-    for (const [box, site] of [[north, "shop1"], [south, "shop2"]]) {
-      const made = await cloud.must(
-        "token",
-        "create",
-        "--site",
-        site,
-        "--spoke",
-        "--label",
-        "role=shop",
-        "--json",
-      );
-      await box.must("join", MANAGER_NAME, "--token", JSON.parse(made).token);
-    }
+    await joinSpoke(cloud, "shop1", north);
+    await joinSpoke(cloud, "shop2", south);
     const admitted = ["--allow-node", cloud.name, "--allow-label", "role=shop"];
     await cloud.must("network", "create", "pos", "--encrypted", "--default", "deny", ...admitted);
     for (
@@ -48,11 +31,6 @@ Deno.test("two shops share a network with the cloud, and nothing with each other
     const api = await start(cloud, "api");
     const [till1, stock1] = [await start(north, "till"), await start(north, "stock")];
     const [till2, stock2] = [await start(south, "till"), await start(south, "stock")];
-    const leadsTo = (client, name, server) =>
-      waitFor(
-        `${name} to be ${server.ip}`,
-        async () => `${await resolve(client, name)}` === server.ip,
-      );
 
     await t.step("one rule serves all shops, and each till finds its own stock", async () => {
       for (const [till, stock] of [[till1, stock1], [till2, stock2]]) {
