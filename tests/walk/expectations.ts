@@ -83,7 +83,7 @@ function* overlay(model: Model, from: Party): Generator<Probe> {
     const text = source !== undefined && network.isEncrypted ? SECRET : "";
     for (const port of LISTENERS) {
       const passes = source !== undefined && model.allows(network, source, to, port) &&
-        (to.open?.includes(port) ?? true);
+        (to.open?.includes(port) ?? true) && model.knowEachOther(from.host, party.host);
       for (const address of [to.ip, ...isLan ? [] : ipv6Of(to)]) {
         yield { ...connection(from, address, port, passes ? [party.id] : []), text };
       }
@@ -96,7 +96,9 @@ function* services(model: Model, from: Party): Generator<Probe> {
   const published: string[] = [];
   for (const service of model.networks.flatMap((network) => network.services)) {
     const { network, name } = service;
-    const ready = model.named(network, name).filter(({ isDrained }) => !isDrained);
+    const spoke = model.spokes.get(from.host);
+    const own = spoke !== undefined && service.prefersHost ? model.named(network, name, spoke) : [];
+    const ready = [...model.named(network, name), ...own].filter(({ isDrained }) => !isDrained);
     if (service.isPublished && model.crosses(network, "ingress", name, ROUTER, "80/tcp")) {
       published.push(...ready.map(({ party }) => party.id));
     }
@@ -121,7 +123,12 @@ function* services(model: Model, from: Party): Generator<Probe> {
   }
   if (from.id !== "router" || !model.isWhole) return;
   for (const host of model.hosts) {
-    yield connection(from, model.addressOf(host), `${SERVICE_PORT}/tcp`, published);
+    yield connection(
+      from,
+      model.addressOf(host),
+      `${SERVICE_PORT}/tcp`,
+      model.spokes.has(host) ? [] : published,
+    );
   }
 }
 
@@ -167,7 +174,8 @@ function* publishedPorts(model: Model, from: Party): Generator<Probe> {
       // The leader takes a silent host's workloads out of an ingress port at a time of its own.
       if (isIngress && !model.isWhole) continue;
       const portOf = ({ request }: Workload) => request.ports.find((one) => one.number === number);
-      const behind = model.workloads(isIngress ? model.hosts : [host]).filter(portOf);
+      const behind = model.workloads(isIngress && !model.spokes.has(host) ? model.hosts : [host])
+        .filter(portOf);
       const [address, port] = [model.addressOf(host), `${number}/${protocol}`];
       const idsFor = (client: string) =>
         behind.map((one) => letsIn(model, one, client, protocol) ? one.id : SILENCE);
@@ -201,6 +209,11 @@ function* names(model: Model, from: Party): Generator<Probe> {
       const found = own.includes(network) ? resolve(model, from, network, name) : [];
       const [full, ips] = [`${name}.${network.name}`, found.map(({ ip }) => ip)];
       if (found.length > 0 || model.isWhole) yield query("A", full, ips);
+      for (const [host, spoke] of model.isWhole && name !== LAN.via ? model.spokes : []) {
+        const isKnown = own.includes(network) && model.knowEachOther(from.host, host);
+        const there = isKnown ? model.named(network, name, spoke) : [];
+        yield query("A", `${name}.${spoke}.${network.name}`, there.map(({ ip }) => ip));
+      }
       if (found.length === 0) continue;
       yield query("AAAA", full, found.flatMap(ipv6Of));
       // Docker has no order among a container's networks.
@@ -216,9 +229,14 @@ function resolve(
   network: Network,
   name: string,
 ): Pick<Endpoint, "network" | "ip">[] {
-  const all = model.named(network, name);
+  const spoke = model.spokes.get(from.host);
+  const own = spoke === undefined ? [] : model.named(network, name, spoke);
+  const all = own.length > 0 ? own : model.named(network, name);
   if (all.some((one) => one.party === from || one.name === name)) return all;
-  const service = network.services.find((one) => one.name === name);
+  // docs/network/spokes.md: without `--prefer`, a spoke's workload hides the service.
+  const service = network.services.find((one) =>
+    one.name === name && (own.length === 0 || one.prefersHost)
+  );
   return service === undefined ? all.filter(({ isDrained }) => !isDrained) : [service];
 }
 
@@ -226,6 +244,8 @@ function resolve(
 function* mtus(model: Model, from: Party): Generator<Probe> {
   for (const { party, network, device } of model.endpoints) {
     if (party !== from || device === undefined) continue;
+    // Between sites, it also depends on kept endpoints and spares, which the model lacks.
+    if (model.spokes.size > 0) continue;
     const bytes = network.mtuBytes ?? (network.isEncrypted ? 1416 : 1450);
     yield { from, kind: "mtu", to: device, right: [`${bytes}`] };
   }

@@ -56,6 +56,13 @@ export async function setUpMachines(walk: Walk): Promise<ClusterHost[]> {
   return [router, lan];
 }
 
+/** Lets a host join a spoke. */
+export async function joinSpoke(walk: Walk, host: ClusterHost, site: string): Promise<void> {
+  const { token } = JSON.parse(await walk.manage(`token create --site ${site} --spoke --json`));
+  await walk.agent(host, `join ${walk.model.managers[0].address} --token ${token}`);
+  walk.model.spokes.set(host, site);
+}
+
 /** Starts Docker on a member, with the image `probe`, which needs the host's /usr. */
 export async function setUpDocker(walk: Walk, host: ClusterHost): Promise<void> {
   await startDockerd(host);

@@ -135,6 +135,8 @@ export class Model {
   offline: readonly ClusterHost[] = [];
   /** The underlay addresses that differ from a host's first one. */
   readonly leases = new Map<ClusterHost, string>();
+  /** The site of each host that is in a spoke. */
+  readonly spokes = new Map<ClusterHost, string>();
 
   constructor(hosts: readonly ClusterHost[], managers: number) {
     this.hosts = hosts;
@@ -156,6 +158,17 @@ export class Model {
     return this.online.length === this.hosts.length;
   }
 
+  /** The hosts that are in no spoke. */
+  get hubs(): ClusterHost[] {
+    return this.hosts.filter((host) => !this.spokes.has(host));
+  }
+
+  /** docs/network/spokes.md: whether packets can pass between two hosts. */
+  knowEachOther(one: ClusterHost, other: ClusterHost): boolean {
+    const [here, there] = [this.spokes.get(one), this.spokes.get(other)];
+    return here === undefined || there === undefined || here === there;
+  }
+
   /** Those of all workloads that run or will run again. */
   get requests(): Request[] {
     return [...this.workloads(), ...this.stopped].map(({ request }) => request);
@@ -172,7 +185,9 @@ export class Model {
   }
 
   networksFor(host: ClusterHost): Network[] {
-    return this.networks.filter(({ allowedHosts }) => allowedHosts?.includes(host) ?? true);
+    return this.networks.filter(({ allowedHosts }) =>
+      allowedHosts?.includes(host) ?? !this.spokes.has(host)
+    );
   }
 
   endpointsOn(network: Network): Endpoint[] {
@@ -183,14 +198,20 @@ export class Model {
     return this.endpointsOn(network).find((endpoint) => endpoint.party === party);
   }
 
-  named(network: Network, name: string): Endpoint[] {
-    return this.endpointsOn(network).filter((one) => [one.name, ...one.aliases].includes(name));
+  /** Those of the hubs, or of one spoke. */
+  named(network: Network, name: string, spoke?: string): Endpoint[] {
+    return this.endpointsOn(network).filter((one) =>
+      [one.name, ...one.aliases].includes(name) && this.spokes.get(one.party.host) === spoke
+    );
   }
 
-  /** Whether no workload has this name, or would ask for it at its next start. */
-  isFree(network: Network, name: string): boolean {
-    return this.named(network, name).length === 0 &&
-      !this.requests.some((one) => one.name === name && one.networks.includes(network));
+  /** Whether no workload on the side of this host has this name, or would ask for it at its next start. */
+  isFree(network: Network, name: string, host?: ClusterHost): boolean {
+    const spoke = host && this.spokes.get(host);
+    return this.named(network, name, spoke).length === 0 &&
+      !this.requests.some((one) =>
+        one.name === name && one.networks.includes(network) && this.spokes.get(one.host) === spoke
+      );
   }
 
   /** The endpoint through which a route leads at present. A route is bound to its host. */
@@ -204,6 +225,12 @@ export class Model {
       if (term === "any") return true;
       if (typeof side === "string") return term === side;
       if (side.open !== undefined) return term === `host:${side.name}`;
+      const spoke = this.spokes.get(side.party.host);
+      if (spoke !== undefined) {
+        return [side.name, ...side.aliases].some((name) =>
+          [`spoke:${name}`, `spoke:${name}@${spoke}`].includes(term)
+        );
+      }
       return this.named(network, term).includes(side) &&
         (nodes.length === 0 || nodes.includes(side.party.host));
     };

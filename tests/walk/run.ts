@@ -9,7 +9,7 @@ import { Cluster, type ClusterHost } from "../lab/cluster/cluster.ts";
 import { KeyLedger } from "../lab/esp/key_ledger.ts";
 import { Capture } from "../lab/traffic/capture.ts";
 import { checkLog } from "./checks.ts";
-import { hasDocker, setUpDocker, setUpMachines } from "./machines.ts";
+import { hasDocker, joinSpoke, setUpDocker, setUpMachines } from "./machines.ts";
 import { Model } from "./model.ts";
 import { SECRET } from "./probes.ts";
 import { type Equipment, Walk } from "./walk.ts";
@@ -17,6 +17,8 @@ import { type Equipment, Walk } from "./walk.ts";
 /** The course of a walk. Rounds follow each other until the steps are used up. */
 export interface Story {
   managers(seed: number): number;
+  /** The site of each of the last hosts, which are in spokes. */
+  spokes?(seed: number): readonly string[];
   begin(walk: Walk): Promise<void>;
   round(walk: Walk): Promise<void>;
   end(walk: Walk): Promise<void>;
@@ -64,8 +66,12 @@ async function runWalk(options: WalkOptions, seed: number): Promise<void> {
     };
     try {
       outsiders = await setUpMachines(walk);
-      await Cluster.form(hosts, { managers });
+      const sites = story.spokes?.(seed) ?? [];
+      await Cluster.form(hosts.slice(0, hosts.length - sites.length), { managers });
       walk.note(`# a cluster of ${hosts.length} hosts, with managers up to host${managers}`);
+      for (const [at, site] of sites.entries()) {
+        await joinSpoke(walk, hosts[hosts.length - sites.length + at], site);
+      }
       if (hasDocker(walk)) await Promise.all(hosts.map((host) => setUpDocker(walk, host)));
       await (options.encrypts ? watchEncryption(walk, play) : play());
       hosts.forEach(checkLog);

@@ -142,7 +142,7 @@ export function newRequest(
   const id = `w${++walk.counts.workloads}`;
   // Docker has one list of names for all networks.
   const free = NAMES.filter((name) =>
-    (isDocker ? model.networks : networks).every((network) => model.isFree(network, name))
+    (isDocker ? model.networks : networks).every((network) => model.isFree(network, name, host))
   );
   const name = walk.pick([...free, isDocker ? id : ""]);
   const aliases = walk.some(ALIASES, 0.45);
@@ -154,7 +154,7 @@ export function newRequest(
       ports.some((one) => one.number === number)
     );
     return isIngress
-      ? model.online.includes(host) && holders.every(isReplica)
+      ? model.online.includes(host) && !model.spokes.has(host) && holders.every(isReplica)
       : holders.every((other) => other.host !== host);
   }).map((port) => ({ ...port, hasIpv6: !isDocker && walk.chance(0.4) }));
   return { id, host, runtime, networks, name, aliases, ports };

@@ -45,6 +45,7 @@ export const endpointSteps = {
       const { model } = walk;
       const workload = walk.pick(model.workloads(without(model.online, host)));
       walk.require(without(workload.request.networks, ...model.networksFor(host)).length === 0);
+      walk.require(model.spokes.get(host) === model.spokes.get(workload.host));
       const { request, endpoints } = await remove(walk, workload);
       const ports = request.ports.filter(({ isIngress }) => isIngress);
       await start(walk, { ...request, host, ports }, endpoints);
@@ -63,7 +64,7 @@ export const endpointSteps = {
       );
       const name = walk.pick(without(NAMES, VPN.via));
       walk.require(
-        model.isFree(endpoint.network, name) && endpoint.party.request?.runtime !== "docker",
+        model.isFree(endpoint.network, name, host) && endpoint.party.request?.runtime !== "docker",
       );
       await walk.manage(`endpoint update ${endpoint.ip} --name ${name}`);
       endpoint.name = name;

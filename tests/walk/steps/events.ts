@@ -196,7 +196,7 @@ export const events = {
   promote: {
     weight: 3,
     async run(walk, host) {
-      walk.require(!walk.model.managers.includes(host));
+      walk.require(!walk.model.managers.includes(host) && !walk.model.spokes.has(host));
       await walk.manage(`node promote ${host.name}`);
       walk.model.managers.push(host);
     },
@@ -215,6 +215,8 @@ export const events = {
     async run(walk, host) {
       const { model } = walk;
       walk.require(!hasDocker(walk) && model.managers.some((one) => one !== host));
+      // A network without its last allowed hub, and a new token of a spoke, are not in the model.
+      walk.require(model.spokes.size === 0);
       model.managers = without(model.managers, host);
       const isRemoved = walk.chance(0.6);
       if (isRemoved) await walk.manage(`node rm ${host.name}`);

@@ -23,16 +23,26 @@ export async function createNetwork(
   wanted: Pick<Network, "name" | "isInternal" | "isEncrypted" | "denies">,
   flags = "",
 ): Promise<void> {
+  const { hosts, spokes } = walk.model;
+  const allowedHosts = spokes.size > 0 ? hosts : undefined;
   const json = await walk.manage(words(
     `network create ${wanted.name} --json --if-not-exists`,
     wanted.isInternal && "--internal",
     wanted.isEncrypted && "--encrypted",
     wanted.denies && "--default deny",
     walk.chance(0.3) && "--ipv6",
+    (allowedHosts ?? []).map(({ name }) => `--allow-node ${name}`),
     flags,
   ));
   const stem = JSON.parse(json).subnet.replace("0/24", "");
-  walk.model.networks.push({ ...wanted, stem, stem6: stem6Of(json), rules: [], services: [] });
+  walk.model.networks.push({
+    ...wanted,
+    stem,
+    stem6: stem6Of(json),
+    rules: [],
+    services: [],
+    allowedHosts,
+  });
 }
 
 /** Removes a network and all that is on it. */
@@ -119,6 +129,8 @@ export const networkSteps = {
   allowAny: {
     weight: 3,
     async run(walk) {
+      // That would shut the spokes out.
+      walk.require(walk.model.spokes.size === 0);
       const network = walk.pick(walk.model.networks.filter(({ allowedHosts }) => allowedHosts));
       await update(walk, network, "--allow-any");
       delete network.allowedHosts;
@@ -137,8 +149,14 @@ export const networkSteps = {
     weight: 14,
     async run(walk) {
       const network = walk.pick(walk.model.networks);
-      const present = walk.model.endpointsOn(network)
-        .flatMap(({ open, name, aliases }) => open ? `host:${name}` : [name || "any", ...aliases]);
+      const present = walk.model.endpointsOn(network).flatMap(({ open, name, aliases, party }) => {
+        if (open) return `host:${name}`;
+        const spoke = walk.model.spokes.get(party.host);
+        if (spoke === undefined) return [name || "any", ...aliases];
+        return [name, ...aliases].filter(Boolean).flatMap((
+          one,
+        ) => [one, `spoke:${one}`, `spoke:${one}@${spoke}`]);
+      });
       const term = () =>
         walk.pick([...present, "any", "any", walk.pick(NAMES), walk.pick([LAN, VPN]).prefix]);
       const rule: Rule = {
@@ -147,8 +165,11 @@ export const networkSteps = {
         port: walk.pick(["", ...LISTENERS]),
         nodes: [],
       };
-      if ([...NAMES, ...ALIASES].includes(rule.to) && walk.chance(0.3)) {
-        rule.nodes = walk.some(walk.model.hosts, 0.6);
+      if (
+        [...NAMES, ...ALIASES].includes(rule.to) && !rule.from.startsWith("spoke:") &&
+        walk.chance(0.3)
+      ) {
+        rule.nodes = walk.some(walk.model.hubs, 0.6);
       }
       await walk.manage(`rule add ${network.name} ${ruleFlags(rule)}`);
       network.rules.push(rule);
@@ -168,7 +189,11 @@ export const networkSteps = {
     async run(walk) {
       const { model } = walk;
       const to = walk.pick(without([LAN, VPN], ...model.routes.map((route) => route.to)));
-      const { network, party } = walk.pick(model.endpoints.filter(({ name }) => name === to.via));
+      const { network, party } = walk.pick(
+        model.endpoints.filter(({ name, party }) =>
+          name === to.via && !model.spokes.has(party.host)
+        ),
+      );
       await walk.manage(words(
         `route add ${network.name} ${to.prefix} --force --via ${to.via}`,
         to === LAN && walk.chance(0.4) && "--keep-source",

@@ -16,9 +16,9 @@ export const standbyTakesOver: Step = {
       walk.pick(model.endpoints.filter(({ name }) => name === VPN.via)).network;
     const first = workloadOf(VPN.via, network);
     const route = found ?? { to: VPN, network, host: first.host };
-    walk.require(route.host === first.host);
+    walk.require(route.host === first.host && !model.spokes.has(first.host));
     const host = walk.pick(
-      without(model.hosts, first.host).filter((one) => model.networksFor(one).includes(network)),
+      without(model.hubs, first.host).filter((one) => model.networksFor(one).includes(network)),
     );
     const named = `${network.name} ${VPN.prefix}`;
     const others = without(model.routes, route);
