@@ -4,7 +4,7 @@ import { ClusterHost } from "../../lab/cluster/cluster.ts";
 import { Socket } from "../../lab/cluster/socket.ts";
 import { pause, waitFor } from "../../lab/cluster/wait.ts";
 import type { TestLab } from "../../lab/hosts.ts";
-import type { Census, Commands, Job } from "./members_process.ts";
+import type { Census, Commands, Job, Newcomer } from "./members_process.ts";
 import { MEMBERS_PREFIX, places } from "./places.ts";
 
 /** Maximum number of members in one process. Each has up to five connections, and a process may have 20,000 files. */
@@ -107,6 +107,15 @@ export class Members {
       token,
       atOnce: this.#share(JOINS_AT_ONCE),
     }));
+  }
+
+  /** Resolves when the member has its workload. */
+  async add(one: Newcomer): Promise<void> {
+    await this.#ask("add", (isOwn) => ({ jobs: isOwn(one.place) ? [one] : [] }));
+  }
+
+  async stateOf(place: number): Promise<{ readonly bytes: number; readonly peers: number }> {
+    return (await this.#ask("states", (isOwn) => ({ places: [place].filter(isOwn) }))).flat()[0];
   }
 
   async start(): Promise<void> {

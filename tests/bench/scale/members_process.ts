@@ -19,6 +19,12 @@ export interface Job {
   readonly network: string;
 }
 
+/** A member that has yet to join, and its workload. */
+export interface Newcomer extends Job {
+  readonly address: string;
+  readonly token: string;
+}
+
 /** How the members of a process are. */
 export interface Census {
   readonly pid: number;
@@ -66,6 +72,27 @@ const commands = {
       const member = new LightMember(place);
       await member.join(asked.address, asked.token);
       members.set(place, member);
+    });
+  },
+
+  /** Lets one member join, start and attach a workload. */
+  async add(asked: { jobs: Newcomer[] }) {
+    for (const { place, network, address, token } of asked.jobs) {
+      const member = new LightMember(place);
+      await member.join(address, token);
+      members.set(place, member);
+      await member.start(logger).ready;
+      if (await commands.attach({ jobs: [{ place, network }], atOnce: 1 }) > 0) {
+        throw new Error(`The member ${place} has no workload: ${[...troubles.keys()].at(-1)}`);
+      }
+    }
+  },
+
+  /** The size of these members' projections, and the number of other hosts in them. */
+  states({ places }: { places: number[] }) {
+    return places.map((place) => {
+      const text = JSON.stringify(agentAt(place).projection());
+      return { bytes: text.length, peers: new Set(text.match(/"nodeId":"\w+"/g)).size - 1 };
     });
   },
 
