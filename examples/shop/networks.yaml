@@ -10,4 +10,4 @@ networks:
     spare: 2
     defaultAction: deny
     rules:
-      - { from: till, to: stock, ports: [8000] }
+      - { from: "spoke:till", to: stock, ports: [8000] }

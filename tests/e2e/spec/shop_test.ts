@@ -12,6 +12,6 @@ Deno.test("the example of a shop works as it stands, with the labels and the sit
     const token = (await cloud.sh(inCloud + found)).match(/AGTKN-\S+/g).at(-1);
     cloud.start(["sh", "-c", inCloud + serve], { output: "null" });
     assert.match(await shop.sh(`${inShop}TOKEN=${token}\n${join}`), /networks\.yaml/);
-    const { site, labels } = await cloud.socket.get(`/v1/nodes/${shop.name}`);
-    assert.deepEqual([site, labels], ["shop7", { fleet: "sales" }]);
+    const { site, labels, isSpoke } = await cloud.socket.get(`/v1/nodes/${shop.name}`);
+    assert.deepEqual([site, labels, isSpoke], ["shop7", { fleet: "sales" }, true]);
   }));
