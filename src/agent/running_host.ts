@@ -236,7 +236,7 @@ export async function startHost(
     check: (order, projection) => checkAsOrdered(checkPorts, order, projection),
     findUses,
     replicaUse: (networkId, ip) => overlay.replicaUse(networkId, ip),
-    unready: () => readiness.unready,
+    verdicts: () => readiness.verdicts,
     liveness: () => peerWatch.liveness,
     trace: (task) => tracer.obey(task),
     tapPort: (port, listener) => watcher.tapPort(port, listener),

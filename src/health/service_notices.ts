@@ -1,4 +1,5 @@
 /** Notices about services, with their words. A replica that fails is a fault of its own host. */
+import { Level } from "../protocol/mod.ts";
 import type { Notice, Observation } from "./notice.ts";
 import { listed } from "./wording.ts";
 
@@ -26,17 +27,27 @@ export function* serviceNotices(
         command: `agent service ls ${name}`,
       };
     }
-    const ids = all[0]?.outdatedNodes ?? [];
-    if (ids.length === 0) continue;
-    const outdated = listed(
-      nodes.filter((node) => ids.includes(node.id)).map(({ hostname }) => hostname),
-    );
-    yield {
-      subject: "versions",
-      tone: "warn",
-      title: `The services of ${name} have no virtual IPs on ${outdated}`,
-      text:
-        `Clients there get the replicas' own addresses. Replicas there are not checked, and get nothing from a published port. Upgrade ${outdated}.`,
-    };
+    const ids = new Set(all.flatMap(({ outdatedNodes }) => outdatedNodes));
+    const older = nodes.filter((node) => ids.has(node.id));
+    for (
+      const [knowsServices, some] of Map.groupBy(older, (one) => one.featureLevel >= Level.services)
+    ) {
+      const outdated = listed(some.map(({ hostname }) => hostname));
+      yield knowsServices
+        ? {
+          subject: "versions",
+          tone: "bad",
+          title: `Some services of ${name} have options that ${outdated} ignores`,
+          text:
+            `Target ports, ranges, affinity, --keep-source and the options of checks need version 0.5.0. Upgrade ${outdated}.`,
+        }
+        : {
+          subject: "versions",
+          tone: "warn",
+          title: `The services of ${name} have no virtual IPs on ${outdated}`,
+          text:
+            `Clients there get the replicas' own addresses. Replicas there are not checked, and get nothing from a published port. Upgrade ${outdated}.`,
+        };
+    }
   }
 }

@@ -118,6 +118,16 @@ export const silentHost = (host: string, duration: string | null): Notice => ({
   command: `ssh ${host} agent status`,
 });
 
+export const silentSpokes = (hosts: number, sites: readonly string[]): Notice => ({
+  subject: "hosts",
+  tone: "bad",
+  title: `${hosts} hosts of spokes are unreachable`,
+  text: `They are in ${
+    listed(sites)
+  }. If they run, their packets go on, but changes do not reach them.`,
+  command: "agent site ls",
+});
+
 export const justSilent = (host: string): Notice => ({
   ...silentHost(host, null),
   text:

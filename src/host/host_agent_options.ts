@@ -14,7 +14,7 @@ import type {
   ReplicaUse,
   ReportedIpsec,
   TraceSight,
-  UnreadyWorkload,
+  WorkloadVerdict,
 } from "../model/mod.ts";
 import type { BootId } from "./keys/boot_id.ts";
 import type { BootKeys } from "./keys/boot_keys.ts";
@@ -87,8 +87,8 @@ export interface HostAgentOptions {
   readonly findUses?: (prefixes: readonly ClosingPrefix[]) => Promise<readonly PrefixUse[]>;
   /** Whether the kernel still uses the replica with this address; absent or null: the host cannot tell. */
   readonly replicaUse?: (networkId: Id, ip: string) => Promise<ReplicaUse | null>;
-  /** The own workloads that are not ready, as the same object until it changes; absent: none. */
-  readonly unready?: () => readonly UnreadyWorkload[];
+  /** What it has found of its workloads, as the same object until it changes; absent: none. */
+  readonly verdicts?: () => readonly WorkloadVerdict[];
   /** What the host knows of its peers by packets, as the same object until it changes; absent: nothing. */
   readonly liveness?: () => PeerLiveness;
   /** Takes a step of a trace, as the leader has sent it; absent: the host does not answer. */

@@ -103,6 +103,8 @@ Deno.test("a dead host's replicas are out within 4 s, and those of a stopped age
   assert.deepEqual(client.absent(), ["first unreachable"]);
   client.start();
   assert.deepEqual(client.absent(), ["first unreachable"]);
+  pass(4);
+  assert.deepEqual(client.absent(), ["first lost"]);
   mend();
   pass(1);
   assert.deepEqual(client.absent(), []);

@@ -202,7 +202,7 @@ function buildForwarded(
   own: readonly GatewayWorkload[],
 ): readonly ForwardedPort[] {
   if (hosts.length === 0 && standby.length === 0) return [];
-  const { protocol, hostPort } = ingress;
+  const { protocol, hostPort, hasAffinity } = ingress;
   const hasTarget = hosts.length > 0 ||
     own.some(({ ports }) =>
       ports.some((one) => one.protocol === protocol && one.hostPort === hostPort)
@@ -211,7 +211,13 @@ function buildForwarded(
   const targets = hasTarget ? { hosts, standby } : { hosts: standby, standby: [] };
   const hasIpv6 = ingress.ipv6 === "routed";
   return addressesOf(ingress).flatMap((hostAddress) =>
-    portIn(family, { protocol, hostAddress, hostPort, ...targets }, { hasIpv6 })
+    portIn(family, {
+      protocol,
+      hostAddress,
+      hostPort,
+      ...targets,
+      ...(hasAffinity && { hasAffinity }),
+    }, { hasIpv6 })
   );
 }
 

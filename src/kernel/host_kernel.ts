@@ -49,7 +49,7 @@ import {
   Round,
 } from "./round/mod.ts";
 import { RulesPart } from "./rules/mod.ts";
-import { ServicesPart } from "./services/mod.ts";
+import { AnswerRoutesPart, ServicesPart } from "./services/mod.ts";
 import { SubnetPart } from "./subnet_part.ts";
 import { TrackingPart } from "./tracking_part.ts";
 
@@ -204,6 +204,7 @@ export class HostKernel {
           tables: [tracking.table, hostRules, interfaces, border],
           expect,
         }),
+        new AnswerRoutesPart(host),
         interfaces,
         new DropPart({ host, clock, tablesOf: (name) => sandboxes.get(name)?.portTables }),
       ],

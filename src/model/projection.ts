@@ -4,7 +4,7 @@ import type { EndpointNames } from "./command.ts";
 import type { ProjectedOptions } from "./network_options.ts";
 import type { KubernetesRanges, ProjectedRoute, RealPrefix } from "./routes.ts";
 import type { ProjectedRules } from "./rules.ts";
-import type { ProjectedService, UnreadyReason } from "./services.ts";
+import type { CheckResult, CheckTrouble, ProjectedService, UnreadyReason } from "./services.ts";
 import type { ProjectedSites } from "./sites.ts";
 
 /** A port that every host of the cluster leads to the same endpoints. */
@@ -27,6 +27,8 @@ export interface IngressPort extends Pick<PublishedPort, "protocol" | "hostPort"
   readonly ipv6?: "routed" | "relayed";
   /** True when no endpoint has asked for IPv4 clients. */
   readonly isIpv6Only?: true;
+  /** True when the connections of one client address go to one host. */
+  readonly hasAffinity?: true;
 }
 
 /** A host that passes connections to ports of every host on, and receives them. */
@@ -208,8 +210,12 @@ export interface RefusedSa {
 export interface AbsentEndpoint {
   /** The endpoint's own. */
   readonly id: Id;
-  /** Absent: `silent`. */
+  /** The worst of its reasons, which release 0.4.0 applies to all services. Absent: `silent`. */
   readonly reason?: UnreadyReason;
+  /** The checks that it has not passed. Each counts only for its own services. Absent: none, and `reason` counts for all. */
+  readonly checks?: readonly CheckResult<CheckTrouble>[];
+  /** Beside `checks`: the reason that counts for all. Absent: there is none. */
+  readonly general?: UnreadyReason;
 }
 
 /** A network as a member sees it. */

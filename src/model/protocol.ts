@@ -5,7 +5,7 @@ import type { DialResult } from "./dial_trial.ts";
 import type { Fault } from "./fault.ts";
 import type { PeerFault } from "./pair_check.ts";
 import type { RefusedSa } from "./projection.ts";
-import type { UnreadyWorkload } from "./services.ts";
+import type { UnreadyWorkload, WorkloadVerdict } from "./services.ts";
 import type { PeerPath } from "./sites.ts";
 import type { HostRate, PeerRate } from "./traffic.ts";
 
@@ -290,8 +290,10 @@ export interface NodeReport {
   readonly applied: string | null;
   /** Endpoints of this node that are attached to a workload now. */
   readonly attached: readonly Id[];
-  /** Endpoints of this node whose workloads are not ready. Absent: none, or the format level is below that of services. */
+  /** At the format level of services, in place of `verdicts`. Release 0.4.0 leaves an empty list out. */
   readonly unready?: readonly UnreadyWorkload[] | undefined;
+  /** What the node has found of its workloads. Absent: the format level is below that of spokes, or the node does not know it yet. */
+  readonly verdicts?: readonly WorkloadVerdict[] | undefined;
   /** Endpoints whose workload is gone: the leader deletes them. */
   readonly gone: readonly Id[];
   /** Endpoints whose workload has stopped: the leader makes them kept endpoints. Absent: none. */

@@ -17,13 +17,19 @@ export interface NetworkRoute {
   /** True when it is the node's part of the network's pod range. */
   readonly isPods?: boolean;
   /** The routers that take over, in their order. Each router is on a different node. Absent: none. */
-  readonly standbys?: readonly RouteTarget[];
+  readonly standbys?: readonly StandbyRouter[];
 }
 
 /** A router that a person asks for. */
 export interface NewNetworkRoute extends Omit<NetworkRoute, "isPods" | "standbys"> {
   /** True: it goes to the end of the standbys of a route that exists. */
   readonly standby?: boolean;
+}
+
+/** A router that takes over. */
+export interface StandbyRouter extends RouteTarget {
+  /** The revision of the state when it was added. Absent: that was below the format level of spokes. */
+  readonly since?: number;
 }
 
 /** One router of a route. */
@@ -66,6 +72,8 @@ export interface ProjectedRouter {
   readonly via?: string;
   /** Null: it has no endpoint now. */
   readonly endpointId: Id | null;
+  /** As {@linkcode StandbyRouter.since}. */
+  readonly since?: number;
 }
 
 /** A router has taken the place of one that failed. Hosts tell each other, and no manager keeps it. */
@@ -74,13 +82,17 @@ export interface RouteTakeover {
   readonly term: number;
   /** The host of that router. */
   readonly nodeId: Id;
+  /** That of the router then, or 0. A router that is removed and added again has taken nothing over. Absent: release 0.4.0 has told it. */
+  readonly since?: number;
 }
 
 /** What a host has found out about its peers by packets. */
 export interface PeerLiveness {
   /** Hosts that answer no echoes, by network and node. */
   readonly unreachable: ReadonlySet<string>;
-  /** The same for those that have never answered, and may only be too old for that. Empty while a leader judges them. */
+  /** Those of them that have been silent for so long that their connections are reset. Absent: none. */
+  readonly lost?: ReadonlySet<string>;
+  /** Hosts that have never answered, and may only be too old for that. Empty while a leader judges them. */
   readonly unheard: ReadonlySet<string>;
   /** Routers that have lost their LAN or their workload, by prefix and node. */
   readonly unfit: ReadonlySet<string>;

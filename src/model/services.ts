@@ -2,8 +2,13 @@ import type { Id } from "../base/mod.ts";
 import type { PublishedPort } from "./cluster.ts";
 import type { TagCondition } from "./command.ts";
 
-/** A port of a service. Its replicas listen on the same one. */
-export type ServicePort = Pick<PublishedPort, "protocol" | "port">;
+/** A port of a service, or a range of them. */
+export interface ServicePort extends Pick<PublishedPort, "protocol" | "port"> {
+  /** The end of a range that begins at `port`. Absent: it is one port. */
+  readonly lastPort?: number | undefined;
+  /** Where the replicas listen. Absent: on the same port. A range has none. */
+  readonly targetPort?: number | undefined;
+}
 
 /** An ingress port that leads to a port of a service. */
 export interface ServiceIngress extends Pick<PublishedPort, "protocol" | "hostPort" | "port"> {
@@ -16,7 +21,15 @@ export interface ServiceCheck {
   /** The TCP port to which it connects. */
   readonly port: number;
   /** It sends a GET for this path, and expects a status of 200 to 399. Absent: the connection is enough. */
-  readonly path?: string;
+  readonly path?: string | undefined;
+  /** True: the request goes in TLS. The certificate is not checked. */
+  readonly isHttps?: boolean | undefined;
+  /** The name in the request, and in the handshake of TLS. Absent: the replica's address. */
+  readonly host?: string | undefined;
+  /** Absent: 2 s. */
+  readonly intervalMs?: number | undefined;
+  /** Absent: 2 s. */
+  readonly timeoutMs?: number | undefined;
 }
 
 /** What a person says of a service. */
@@ -31,8 +44,12 @@ export interface ServiceTerms {
   readonly check?: ServiceCheck;
   /** Clients use the replicas of their own host or site while one is ready. Absent: they use all. */
   readonly prefer?: "host" | "site";
-  /** True: when all replicas fail their checks, clients are refused. */
+  /** True: only replicas that have passed their checks get connections, and keep them. */
   readonly failsClosed?: boolean;
+  /** `client-ip`: the connections of one address go to one replica. Absent: each is balanced by itself. */
+  readonly affinity?: "client-ip";
+  /** True: at a published TCP port, a replica sees the client's address. Absent: it sees the virtual IP. */
+  readonly keepsSource?: boolean;
   /** IPv4 addresses behind routes of the network, which serve in place of replicas. Absent: none. */
   readonly addresses?: readonly string[];
 }
@@ -59,7 +76,7 @@ export interface NetworkService extends ProjectedService {
  */
 export type WorkloadTrouble = "starting" | "unhealthy" | "check-failed" | "paused" | "stopping";
 
-/** An endpoint of a host whose workload is not ready. */
+/** An endpoint whose workload is not ready, as release 0.4.0 says it: one reason for all its services. */
 export interface UnreadyWorkload {
   /** The endpoint's own. */
   readonly id: Id;
@@ -67,14 +84,44 @@ export interface UnreadyWorkload {
   readonly reason: WorkloadTrouble;
 }
 
+/** `starting`: the workload has not passed the check in this run. `check-failed`: it did, or it ran before the check. */
+export type CheckState = "ready" | "starting" | "check-failed";
+
+/** The result of a check. Services with the same check share it. */
+export interface CheckResult<State = CheckState> {
+  /** As `checkKey` gives it. */
+  readonly check: string;
+  /** What it says of the workload. */
+  readonly state: State;
+}
+
+/** What a host has found of one of its workloads. It holds until that host says otherwise. */
+export interface WorkloadVerdict {
+  /** The endpoint's own. */
+  readonly id: Id;
+  /** What keeps it out of all services and names. Absent: nothing. */
+  readonly reason?: WorkloadTrouble | undefined;
+  /** Without those that have no result yet. Absent: none. */
+  readonly checks?: readonly CheckResult[] | undefined;
+}
+
+/** Why a check keeps a replica out of its service. `unchecked`: it has no result. */
+export type CheckTrouble = Exclude<CheckState, "ready"> | "unchecked";
+
 /**
  * Why an endpoint is not ready.
  *
  * - `drained`: a person has taken it out.
  * - `silent`: the leader does not hear its host's agent. The workload may well run.
- * - `unreachable`: its host answers no packets.
+ * - `unreachable`: its host answers no packets. `lost`: that has lasted too long for a hiccup. Only a host finds these two.
  */
-export type UnreadyReason = WorkloadTrouble | "drained" | "silent" | "unreachable";
+export type UnreadyReason =
+  | WorkloadTrouble
+  | CheckTrouble
+  | "drained"
+  | "silent"
+  | "unreachable"
+  | "lost";
 
 /** How one host's kernel uses a replica. */
 export interface ReplicaUse {
@@ -119,4 +166,6 @@ export interface ServiceCommands {
     readonly isDrained: boolean;
     readonly ifRevision?: number;
   };
+  /** Replaces the verdicts of these endpoints, for the next leader. They end as a drain does. */
+  readonly "verdicts.set": { readonly verdicts: readonly WorkloadVerdict[] };
 }

@@ -181,6 +181,18 @@ export interface SightDetail {
   readonly lacksRouteBack: boolean;
   /** The link that has the host's address; null: no link that carries packets has it. Only in the last answer. */
   readonly underlay: UnderlayLink | null;
+  /** Only in the last answer of the source's host, from the format level of spokes on. */
+  readonly client?: ClientSigns | undefined;
+}
+
+/** What may make a real client fail although the probe passes. */
+export interface ClientSigns {
+  /** The name of a variable that sends the source's requests for the target to a proxy. Its value may hold a password. */
+  readonly proxyVariable: string | null;
+  /** Other addresses near the target that the source has tried in vain. */
+  readonly unanswered: readonly string[];
+  /** Whether the server has closed the connection unasked, with an error or without a word. */
+  readonly isTurnedAway: boolean;
 }
 
 /** The link of a host that has its underlay address. */

@@ -79,6 +79,9 @@ export const Level = {
    * - A join token can replace a worker.
    * - A route can map its prefix to a different one, and a network can have more than 256 routes.
    * - A host lends its newest epoch to a peer that has missed it.
+   * - Each check has a verdict of its own, which the state keeps. A standby router has the revision at which it was added.
+   * - A service can have ranges of ports, target ports, affinity, and the clients' addresses.
+   * - A check can have TLS, a host name and a pace.
    */
   spokes: 11,
 } as const;

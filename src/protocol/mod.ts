@@ -177,23 +177,38 @@ export {
 } from "./rule_match.ts";
 export { formatOpenOptions, formatOpenPorts, formatTraceCommand } from "./commands.ts";
 export {
+  CHECK_HOST,
+  CHECK_MS,
   CHECK_PATH,
+  checkKey,
+  findServicePort,
   formatServiceCheck,
   formatServiceIngress,
   formatServicePort,
+  hasLaterOptions,
   holdersOf,
   isReplicaOf,
   MAX_SERVICE_ITEMS,
+  MAX_SERVICE_RANGES,
   MAX_SERVICES,
   replicasIn,
 } from "./services/terms.ts";
 export {
-  balancedAmong,
-  chooseBackends,
+  absenceOf,
+  CHECK_STATES,
+  checkKeysIn,
+  checkTroublesOf,
+  generalReasonOf,
+  type JudgingService,
+  MAX_CHECKS,
   readinessIn,
   type ReadinessOf,
+  reasonsIn,
+  servingKey,
+  unreadyOf,
   WORKLOAD_TROUBLES,
-} from "./services/backends.ts";
+} from "./services/readiness.ts";
+export { balancedAmong, chooseBackends } from "./services/backends.ts";
 export { type IngressGroup, ingressGroupsOf } from "./services/ingress_groups.ts";
 export {
   knowEachOther,

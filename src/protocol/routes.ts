@@ -8,6 +8,7 @@ import type {
   ProjectedRoute,
   ProjectedRouter,
   RouteTarget,
+  StandbyRouter,
 } from "../model/mod.ts";
 
 /** Maximum number of routes, without those of pods. Each is in every workload of its network, and closed on every host. */
@@ -20,7 +21,7 @@ export const MAX_ROUTES_OF_HOST = 256;
 export const MAX_STANDBYS = 7;
 
 /** The first router of a route, and then its standbys. */
-export function routersOf({ nodeId, via, standbys = [] }: NetworkRoute): readonly RouteTarget[] {
+export function routersOf({ nodeId, via, standbys = [] }: NetworkRoute): readonly StandbyRouter[] {
   return [{ nodeId, via }, ...standbys];
 }
 

@@ -40,7 +40,11 @@ const container = z.object({
   State: z.object({
     Error: z.string(),
     Paused: z.boolean().optional(),
-    Health: z.object({ Status: z.string() }).nullish(),
+    StartedAt: z.string().optional(),
+    Health: z.object({
+      Status: z.string(),
+      Log: z.array(z.object({ Start: z.string(), ExitCode: z.number() })).nullish(),
+    }).nullish(),
   }),
   Config: z.object({
     Labels: texts,
@@ -130,12 +134,8 @@ async function follow(
   onEnd: () => void,
 ): Promise<void> {
   const filters = encodeURIComponent(JSON.stringify({ type: ["container"], event: actions }));
-  const input = await new Promise<IncomingMessage>((resolve, reject) => {
-    request(
-      { socketPath: SOCKET, agent: false, path: `/events?filters=${filters}`, signal },
-      resolve,
-    ).on("error", reject).end();
-  });
+  const path = `${await versionPrefix(signal)}/events?filters=${filters}`;
+  const input = await send("GET", path, undefined, signal);
   input.on("error", () => {}).on("close", onEnd);
   createInterface({ input }).on("error", () => {}).on("line", (line) => {
     try {

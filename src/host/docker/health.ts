@@ -144,14 +144,23 @@ export function isStopSignal(signal: number, stopSignal: string | null | undefin
   return [own, constants.signals.SIGTERM, constants.signals.SIGKILL].includes(signal);
 }
 
-/** A container that has never been healthy stays `starting`, so that no service falls back on it. */
-function stateAfter(
+/**
+ * A container that has never been healthy stays `starting`, so that no service falls back on it. A dockerd with `--live-restore`
+ * calls each container `starting` again after its own start, until the next probe. That says nothing about the container.
+ */
+export function stateAfter(
   before: Followed["state"] | undefined,
-  { Paused, Health }: DockerContainer["State"],
+  { Paused, Health, StartedAt }: DockerContainer["State"],
 ): Followed["state"] {
   if (Paused) return "paused";
   if (Health?.Status === "unhealthy") return before === "starting" ? "starting" : "unhealthy";
-  return Health?.Status === "starting" ? "starting" : "ready";
+  if (Health?.Status !== "starting") return "ready";
+  if (before === "ready" || before === "unhealthy") return before;
+  // The log also has the probes of earlier runs.
+  const last = Health.Log?.at(-1);
+  return last?.ExitCode === 0 && Date.parse(last.Start) >= Date.parse(StartedAt ?? "")
+    ? "ready"
+    : "starting";
 }
 
 function keysOf(

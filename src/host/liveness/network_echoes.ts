@@ -5,6 +5,8 @@ import { failoverGroupsOf, ingressGroupsOf, reachIn } from "../../protocol/mod.t
 
 /** Maximum number of requests in a row that a living peer leaves unanswered. A path to a far one may be changing. */
 const MAX_MISSES: Readonly<Record<EchoSide, number>> = { near: 6, far: 8 };
+/** Number of further ones after which its connections are reset. */
+const LOST_MISSES = 6;
 /** How long after the last packet to one of a group its hosts are watched. */
 const IN_USE_MS = 300_000;
 /** How often a dead peer is asked while its groups are idle. They may be idle because it is dead. */
@@ -59,6 +61,13 @@ export class NetworkEchoes {
       else if (peer.hasAnswered) verdicts.set(id, "alive");
     }
     return verdicts;
+  }
+
+  /** Whether a dead peer has been silent for too long to wait for it. */
+  isLost(nodeId: Id): boolean {
+    const peer = this.#peers.get(nodeId);
+    return peer !== undefined &&
+      this.#isSilent(nodeId, { ...peer, misses: peer.misses - LOST_MISSES });
   }
 
   /** @param recall what an earlier agent knew of a peer */
@@ -174,7 +183,7 @@ export class NetworkEchoes {
 }
 
 function newPeer(verdict: PeerVerdict | undefined): WatchedPeer {
-  const misses = verdict === "dead" || verdict === "unknown" ? Infinity : 0;
+  const misses = verdict === "dead" || verdict === "unknown" ? MAX_MISSES.far + 1 : 0;
   return {
     misses,
     hasAnswered: verdict === "alive" || verdict === "dead",

@@ -3,7 +3,7 @@ import { decodeUtf8, encodeUtf8, isObject } from "../../base/mod.ts";
 import type { RouteTakeover } from "../../model/mod.ts";
 
 /** Maximum number of routes in a frame, so that it fits an MTU of 576. */
-const ROUTES_PER_FRAME = 4;
+const ROUTES_PER_FRAME = 3;
 
 /** What a host says of one route. */
 export interface RouteNotice {
@@ -39,9 +39,9 @@ export function decodeNotices(body: Uint8Array): readonly RouteNotice[] {
 /** Undefined: it is none. */
 export function decodeTakeover(value: unknown): RouteTakeover | undefined {
   if (!isObject(value)) return undefined;
-  const { term, nodeId } = value;
+  const { term, nodeId, since } = value;
   return typeof term === "number" && Number.isSafeInteger(term) && term > 0 &&
       typeof nodeId === "string"
-    ? { term, nodeId }
+    ? { term, nodeId, ...(typeof since === "number" && { since }) }
     : undefined;
 }

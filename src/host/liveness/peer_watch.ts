@@ -168,7 +168,7 @@ export class PeerWatch {
   #publish(): void {
     const { agent, files, logger } = this.#options;
     const verdicts = new Map<string, PeerVerdict>();
-    const [unreachable, unheard] = [new Set<string>(), new Set<string>()];
+    const [unreachable, lost, unheard] = [new Set<string>(), new Set<string>(), new Set<string>()];
     for (const [id, { echoes, election }] of this.#networks) {
       for (const [nodeId, verdict] of echoes.verdicts) {
         verdicts.set(livenessKey(id, nodeId), verdict);
@@ -176,12 +176,14 @@ export class PeerWatch {
         // No router is too old to answer.
         if (verdict === "dead" || election.isRouter(nodeId)) {
           unreachable.add(livenessKey(id, nodeId));
+          if (echoes.isLost(nodeId)) lost.add(livenessKey(id, nodeId));
         } else if (agent().worksAlone) unheard.add(livenessKey(id, nodeId));
       }
     }
     const elections = [...this.#networks.values()].map(({ election }) => election);
     const found: PeerLiveness = {
       unreachable,
+      ...(lost.size > 0 && { lost }),
       unheard,
       unfit: new Set(elections.flatMap(({ unfit }) => [...unfit])),
       takeovers: new Map(elections.flatMap(({ takeovers }) => [...takeovers])),
@@ -216,10 +218,11 @@ function tell({ echoes, election }: WatchedNetwork, hosts: readonly Id[]): void 
 }
 
 function summaryOf(
-  { unreachable, unheard, unfit, takeovers }: PeerLiveness,
+  { unreachable, lost, unheard, unfit, takeovers }: PeerLiveness,
 ): Readonly<Record<string, string>> {
   return {
     unreachable: [...unreachable].sort().join(),
+    lost: [...lost ?? []].sort().join(),
     unheard: [...unheard].sort().join(),
     unfit: [...unfit].sort().join(),
     takeovers: [...takeovers].map(([prefix, { nodeId, term }]) => `${prefix} ${nodeId} ${term}`)

@@ -84,11 +84,11 @@ export class RouterElection {
     );
   }
 
-  /** A takeover ends when its router is taken off the list. */
+  /** A takeover ends when its router is taken off the list, also if this host has missed that. */
   update({ routes = [] }: ProjectedNetwork): void {
     this.#routes = routes.filter(({ routers }) => routers);
-    for (const [prefix, { nodeId }] of this.#takeovers) {
-      if (!this.isRouter(nodeId, prefix)) this.#takeovers.delete(prefix);
+    for (const [prefix, takeover] of this.#takeovers) {
+      if (!this.#holds(prefix, takeover)) this.#takeovers.delete(prefix);
     }
   }
 
@@ -108,7 +108,7 @@ export class RouterElection {
         !this.#takeovers.has(prefix);
       if (
         takeover && (this.isRouter(sender, prefix) || hasForgotten) &&
-        this.isRouter(takeover.nodeId, prefix) &&
+        this.#holds(prefix, takeover) &&
         isLater(takeover, this.#takeovers.get(prefix))
       ) {
         this.#takeovers.set(prefix, takeover);
@@ -139,6 +139,18 @@ export class RouterElection {
     }
   }
 
+  #holds(prefix: string, { nodeId, since }: RouteTakeover): boolean {
+    const listed = this.#sinceOf(prefix, nodeId);
+    return listed !== undefined && listed === (since ?? listed);
+  }
+
+  /** Undefined: the host is no router of the prefix. */
+  #sinceOf(prefix: string, nodeId: Id): number | undefined {
+    const router = this.#routes.find((route) => route.prefix === prefix)?.routers
+      ?.find((one) => one.nodeId === nodeId);
+    return router && (router.since ?? 0);
+  }
+
   /** The active router, if this host should take its place. */
   #findFailed(
     route: ProjectedRoute,
@@ -163,6 +175,7 @@ export class RouterElection {
     this.#takeovers.set(prefix, {
       term: (this.#takeovers.get(prefix)?.term ?? 0) + 1,
       nodeId: this.#here,
+      since: this.#sinceOf(prefix, this.#here) ?? 0,
     });
     this.#ousted.set(failed, (this.#ousted.get(failed) ?? new Set<string>()).add(prefix));
     this.#tookOverAt = this.#beat;

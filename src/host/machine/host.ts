@@ -13,6 +13,7 @@ import type {
 import type { Transport } from "../../lib/netlink/mod.ts";
 import {
   captureSent,
+  ClientSocket,
   createNamedNamespace,
   createNamespace,
   deleteNamedNamespace,
@@ -201,6 +202,11 @@ export class MachineHost implements Host {
   /** Relays a port of a namespace that this object has opened. */
   relayPort(namespace: Namespace, port: RelayedPort): HeldPort {
     return this.#relays.open(port, (open) => inNamespace(own(namespace), open));
+  }
+
+  /** As {@linkcode Host.sendSyn}. */
+  sendSyn(...[namespace, from, to]: Parameters<Host["sendSyn"]>): void {
+    new ClientSocket(own(namespace), { protocol: "tcp", ...to, from }).close();
   }
 
   /** Text of a file below `/proc/thread-self/net`, or null. */

@@ -1,5 +1,5 @@
 import type { Id } from "../../base/mod.ts";
-import type { AbsentEndpoint, LocalEndpoint, Projection } from "../../model/mod.ts";
+import type { LocalEndpoint, Projection, WorkloadVerdict } from "../../model/mod.ts";
 import type { HostAgentOptions } from "../host_agent_options.ts";
 import type { IdentityStore, NodeRecord } from "../identity/identity.ts";
 import { NewestProjection } from "../leader/newest_projection.ts";
@@ -18,7 +18,7 @@ import { merge, type OwnWord } from "./merge/merge.ts";
 import { withoutIdleNetworks } from "./merge/running_places.ts";
 import { PeerExchange } from "./peer_exchange.ts";
 
-const ALL_READY: readonly AbsentEndpoint[] = [];
+const NO_VERDICTS: readonly WorkloadVerdict[] = [];
 
 /** The workloads of this host, as the desired state needs them. */
 export interface OwnPlaces {
@@ -173,8 +173,8 @@ export class DesiredState {
     this.kept.close();
   }
 
-  get #own(): Pick<OwnWord, "uses" | "unready"> {
-    return { uses: this.#places().uses, unready: this.#options.unready?.() ?? ALL_READY };
+  get #own(): Pick<OwnWord, "uses" | "verdicts"> {
+    return { uses: this.#places().uses, verdicts: this.#options.verdicts?.() ?? NO_VERDICTS };
   }
 
   #afterExchange(): void {

@@ -63,7 +63,7 @@ export interface PeerExchangeOptions extends PeerLineOptions {
   readonly overlay: Pick<Overlay, "status" | "settled">;
   readonly leader: NewestProjection;
   readonly addresses: Pick<AddressState, "vtepAddress">;
-  readonly own: () => Pick<StatementSituation, "uses" | "unready" | "spares">;
+  readonly own: () => Pick<StatementSituation, "uses" | "verdicts" | "spares">;
   readonly isLed: () => boolean;
   readonly isOffline: () => boolean;
   /** False on a machine that may be a copy of the node. */

@@ -1,17 +1,16 @@
 /**
- * What a host says of its own workloads: which are not ready, and why. Docker's word and the checks of services make one
- * readiness for each endpoint. The leader and the peers get it, and `chooseBackends` of `protocol` decides what follows.
+ * What a host says of its own workloads. Docker's word counts for all names and services of a container, and a check only for the
+ * services that have it. The leader and the peers get these verdicts, and `chooseBackends` of `protocol` decides what follows.
  *
- * A workload that has a check is not ready before it has passed it. A restart of the agent, or a new check, changes
- * nothing before the first result.
+ * A workload is not ready for a service before it has passed its check. A restart of the agent changes no result.
  *
  * ```ts
  * import { OwnReadiness, type OwnReadinessOptions } from "./mod.ts";
  *
- * function unreadyIds(options: OwnReadinessOptions): readonly string[] {
+ * function judgedIds(options: OwnReadinessOptions): readonly string[] {
  *   const readiness = new OwnReadiness(options);
  *   readiness.update();
- *   return readiness.unready.map(({ id }) => id);
+ *   return readiness.verdicts.map(({ id }) => id);
  * }
  * ```
  *

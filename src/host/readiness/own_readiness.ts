@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8, type Id, isSameJson, requireFormat } from "../../base/mod.ts";
+import { type Id, isSameJson } from "../../base/mod.ts";
 import type {
   Attachment,
   KnownFault,
@@ -6,18 +6,22 @@ import type {
   ProjectedEndpoint,
   ProjectedNetwork,
   Projection,
-  UnreadyWorkload,
+  ServiceTerms,
   WorkloadTrouble,
+  WorkloadVerdict,
 } from "../../model/mod.ts";
-import { balancedAmong, formatServiceCheck, isReplicaOf } from "../../protocol/mod.ts";
-import { READINESS_FILE } from "../files/mod.ts";
-import type { RunFiles } from "../mod.ts";
 import {
+  balancedAmong,
   CHECK_MS,
-  type CheckState,
-  RunningCheck,
-  type RunningCheckPorts,
-} from "./running_check.ts";
+  checkKey,
+  checkKeysIn,
+  chooseBackends,
+  isReplicaOf,
+  readinessIn,
+} from "../../protocol/mod.ts";
+import type { RunFiles } from "../mod.ts";
+import { type CheckTarget, RunningCheck, type RunningCheckPorts } from "./running_check.ts";
+import { readVerdicts, writeVerdicts } from "./verdicts_file.ts";
 
 /** What a container runtime says of its containers, by the `container` of their attachments. */
 export interface RuntimeHealth {
@@ -50,14 +54,14 @@ interface Watched {
   readonly network: ProjectedNetwork;
   /** What holds while its runtime has not told. */
   readonly presumed: WorkloadTrouble | "ready";
-  /** By their texts. */
+  /** By `checkKey`. */
   readonly checks: ReadonlyMap<string, RunningCheck>;
 }
 
 /** The readiness of this host's workloads. */
 export class OwnReadiness {
   readonly #options: OwnReadinessOptions;
-  #unready: readonly UnreadyWorkload[];
+  #verdicts: readonly WorkloadVerdict[];
   /** Null before the first projection. */
   #watched: ReadonlyMap<Id, Watched> | null = null;
   #isClosed = false;
@@ -65,12 +69,12 @@ export class OwnReadiness {
   /** Begins with what the last process has found. */
   constructor(options: OwnReadinessOptions) {
     this.#options = options;
-    this.#unready = readUnready(options.files);
+    this.#verdicts = readVerdicts(options.files);
   }
 
   /** Ordered by network and id. It stays the same object until it changes. */
-  get unready(): readonly UnreadyWorkload[] {
-    return this.#unready;
+  get verdicts(): readonly WorkloadVerdict[] {
+    return this.#verdicts;
   }
 
   /** Call it when the projection, the attachments or the runtime's word may have changed. */
@@ -81,41 +85,42 @@ export class OwnReadiness {
     const containerOf = this.#listWorkloads();
     runtime.watch([...containerOf.values()].filter((one) => one !== null));
     const watched = new Map<Id, Watched>();
-    const troubleOf = (
-      network: ProjectedNetwork,
-      endpoint: ProjectedEndpoint,
-    ): WorkloadTrouble | undefined => {
-      const container = containerOf.get(endpoint.id);
-      if (container === undefined) {
-        return network.services?.some((one) => isReplicaOf(one, endpoint)) ? "starting" : undefined;
-      }
-      const one = this.#watch(network, endpoint, container);
-      watched.set(endpoint.id, one);
-      const said = container === null ? "ready" : runtime.stateOf(container) ?? one.presumed;
-      return [said, ...one.checks.values().map(({ state }) => state)].find((state) =>
-        state !== "ready"
-      );
-    };
-    const unready = projection.networks.flatMap((network) =>
-      network.endpoints.filter(({ nodeId }) => nodeId === projection.node.id).flatMap(
-        (endpoint) => {
-          const reason = troubleOf(network, endpoint);
-          return reason === undefined ? [] : [{ id: endpoint.id, reason }];
-        },
-      )
-    );
+    const verdicts = projection.networks.flatMap((network) => {
+      const keysOf = checkKeysIn(network.services);
+      const own = network.endpoints.filter(({ nodeId }) => nodeId === projection.node.id);
+      return own.flatMap((endpoint): WorkloadVerdict[] => {
+        const [{ id }, container] = [endpoint, containerOf.get(endpoint.id)];
+        if (container === undefined) {
+          if (!network.services?.some((one) => isReplicaOf(one, endpoint))) return [];
+          const checks = keysOf(endpoint).map((check) => ({ check, state: "starting" as const }));
+          return [{ id, reason: "starting", ...(checks.length > 0 && { checks }) }];
+        }
+        const one = this.#watch(network, endpoint, container);
+        watched.set(id, one);
+        const reason = container === null ? "ready" : runtime.stateOf(container) ?? one.presumed;
+        const checks = [...one.checks].flatMap(([check, { state }]) =>
+          state ? { check, state } : []
+        );
+        if (reason === "ready" && checks.length === 0) return [];
+        return [{
+          id,
+          ...(reason !== "ready" && { reason }),
+          ...(checks.length > 0 && { checks }),
+        }];
+      });
+    });
     this.#replace(watched);
-    if (isSameJson(unready, this.#unready)) return;
-    this.#unready = unready;
-    writeUnready(files, unready);
+    if (isSameJson(verdicts, this.#verdicts)) return;
+    this.#verdicts = verdicts;
+    writeVerdicts(files, verdicts);
     onChange();
   }
 
   /** One for each replica that fails. A start, a pause and a stop are what a person wanted. */
   faults(): readonly KnownFault[] {
-    return this.#unready.flatMap(({ id, reason: trouble }): KnownFault[] => {
+    return this.#verdicts.flatMap(({ id, reason: trouble }): KnownFault[] => {
       const watched = this.#watched?.get(id);
-      const reason = watched && failureOf(watched, trouble);
+      const reason = watched && this.#failureOf(watched, trouble);
       if (watched === undefined || reason === undefined) return [];
       const { endpoint, network } = watched;
       if (!balancedAmong(network.endpoints, network.services).has(endpoint)) return [];
@@ -155,27 +160,43 @@ export class OwnReadiness {
     // A workload that starts again keeps its endpoint, and has to pass its checks again.
     const before = known?.container === container ? known : undefined;
     const isInherited = this.#watched === null;
-    const last = this.#unready.find(({ id }) => id === endpoint.id)?.reason ?? "ready";
+    const last = this.#verdicts.find(({ id }) => id === endpoint.id);
     const checks = new Map<string, RunningCheck>();
-    for (const service of network.services ?? []) {
-      if (service.check === undefined || !isReplicaOf(service, endpoint)) continue;
-      const key = formatServiceCheck(service.check);
+    for (const [key, target] of targetsOf(network, endpoint)) {
+      const running = before?.checks.get(key);
       const hasServed = isInherited ||
-        (before !== undefined && isReplicaOf(service, before.endpoint));
-      const state: CheckState = !hasServed || last === "starting"
-        ? "starting"
-        : last === "ready"
-        ? "ready"
-        : "check-failed";
-      const target = { ...service.check, network: network.name, ip: endpoint.ip };
+        (before !== undefined && servicesOf(network, before.endpoint).some(asks(key)));
+      const state = hasServed && last?.reason !== "starting"
+        ? last?.checks?.find(({ check }) => check === key)?.state
+        : running?.state ?? "starting";
       const ports = { ...this.#options, onChange: () => this.update() };
-      checks.set(
-        key,
-        checks.get(key) ?? before?.checks.get(key) ?? new RunningCheck(target, state, ports),
-      );
+      const stays = running !== undefined && isSameJson(running.target, target);
+      checks.set(key, stays ? running : new RunningCheck(target, state, ports));
     }
-    const presumed = before?.presumed ?? (isInherited ? last : "starting");
+    const presumed = before?.presumed ?? (isInherited ? last?.reason ?? "ready" : "starting");
     return { container, endpoint, network, presumed, checks };
+  }
+
+  #failureOf(watched: Watched, trouble: WorkloadTrouble | undefined): string | undefined {
+    const { endpoint, network, checks } = watched;
+    const services = servicesOf(network, endpoint);
+    // Where a check finds the primary, all others fail it by design.
+    const isStandbyIn = (service: ServiceTerms): boolean =>
+      service.failsClosed === true && chooseBackends(
+          network.endpoints.filter((one) => isReplicaOf(service, one)),
+          readinessIn(this.#options.projection() ?? {}),
+          service,
+        ).length > 0;
+    if (trouble === "unhealthy") return "Docker calls it unhealthy";
+    if (trouble !== undefined) return undefined;
+    for (const [key, { state, failure, target }] of checks) {
+      if (state === "ready" || failure === null) continue;
+      const failingMs = failure.count * (target.intervalMs ?? CHECK_MS.usual);
+      if (state === "starting" && failingMs < START_MS) continue;
+      if (services.filter(asks(key)).every(isStandbyIn)) continue;
+      return `It fails the check ${key}: ${failure.reason}`;
+    }
+    return undefined;
   }
 
   #replace(watched: ReadonlyMap<Id, Watched>): void {
@@ -188,37 +209,33 @@ export class OwnReadiness {
   }
 }
 
-function failureOf({ checks }: Watched, trouble: WorkloadTrouble): string | undefined {
-  if (trouble === "unhealthy") return "Docker calls it unhealthy";
-  for (const [text, { state, failure }] of checks) {
-    if (state !== trouble || failure === null) continue;
-    if (state === "check-failed" || failure.count * CHECK_MS >= START_MS) {
-      return `It fails the check ${text}: ${failure.reason}`;
-    }
-  }
-  return undefined;
+function servicesOf(
+  { services = [] }: ProjectedNetwork,
+  endpoint: ProjectedEndpoint,
+): ServiceTerms[] {
+  return services.filter((one) => isReplicaOf(one, endpoint));
 }
 
-/** Without the file, workloads that run count as ready until their first results. */
-function readUnready(files: RunFiles): readonly UnreadyWorkload[] {
-  try {
-    const bytes = files.read(READINESS_FILE);
-    if (bytes === null) return [];
-    const { v, unready } = JSON.parse(decodeUtf8(bytes));
-    requireFormat(READINESS_FILE, v, 1);
-    return [...unready];
-  } catch {
-    return [];
-  }
+function asks(key: string): (service: ServiceTerms) => boolean {
+  return ({ check }) => check !== undefined && checkKey(check) === key;
 }
 
-function writeUnready(files: RunFiles, unready: readonly UnreadyWorkload[]): void {
-  try {
-    files.remove(READINESS_FILE);
-    if (unready.length > 0) {
-      files.replace(READINESS_FILE, encodeUtf8(JSON.stringify({ v: 1, unready })));
-    }
-  } catch {
-    // A full directory has a fault of its own, and no file is better than an outdated one.
+/** By `checkKey`. Services that ask the same share a check, which has the shortest interval and the longest timeout of theirs. */
+function targetsOf(
+  network: ProjectedNetwork,
+  endpoint: ProjectedEndpoint,
+): Map<string, CheckTarget> {
+  const targets = new Map<string, CheckTarget>();
+  for (const { check } of servicesOf(network, endpoint)) {
+    if (check === undefined) continue;
+    const both = [check, targets.get(checkKey(check)) ?? check];
+    targets.set(checkKey(check), {
+      ...check,
+      network: network.name,
+      ip: endpoint.ip,
+      intervalMs: Math.min(...both.map(({ intervalMs = CHECK_MS.usual }) => intervalMs)),
+      timeoutMs: Math.max(...both.map(({ timeoutMs = CHECK_MS.usual }) => timeoutMs)),
+    });
   }
+  return targets;
 }

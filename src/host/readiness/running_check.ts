@@ -1,5 +1,6 @@
 import type { Cancel, Clock } from "../../base/mod.ts";
-import type { ServiceCheck } from "../../model/mod.ts";
+import type { CheckState, ServiceCheck } from "../../model/mod.ts";
+import { CHECK_MS } from "../../protocol/mod.ts";
 
 /** One check of one workload. */
 export interface CheckTarget extends ServiceCheck {
@@ -11,13 +12,8 @@ export interface CheckTarget extends ServiceCheck {
 /** Tries once. Resolves with why the workload has failed, or null. Rejects if this host could not try. */
 export type HealthProbe = (target: CheckTarget) => Promise<string | null>;
 
-/** How often a check runs, and how long its answer may take. */
-export const CHECK_MS = 2_000;
 /** Number of failures in a row after which a ready workload is out. */
 const FAILURES = 2;
-
-/** What a check says of its workload. */
-export type CheckState = "ready" | "starting" | "check-failed";
 
 /** What a {@linkcode RunningCheck} works with. */
 export interface RunningCheckPorts {
@@ -30,21 +26,21 @@ export interface RunningCheckPorts {
 export class RunningCheck {
   readonly target: CheckTarget;
   readonly #ports: RunningCheckPorts;
-  #state: CheckState;
+  #state: CheckState | undefined;
   #failure: string | null = null;
   #failures = 0;
   /** Null: it is closed. */
   #cancel: Cancel | null;
 
-  /** `state` holds until the results say otherwise. */
-  constructor(target: CheckTarget, state: CheckState, ports: RunningCheckPorts) {
+  /** `state` holds until the results say otherwise. Undefined: the workload ran before this check, and the first result decides. */
+  constructor(target: CheckTarget, state: CheckState | undefined, ports: RunningCheckPorts) {
     this.target = target;
     this.#ports = ports;
     this.#state = state;
     this.#cancel = ports.clock.schedule(0, () => void this.#run());
   }
 
-  get state(): CheckState {
+  get state(): CheckState | undefined {
     return this.#state;
   }
 
@@ -60,7 +56,7 @@ export class RunningCheck {
 
   async #run(): Promise<void> {
     const { clock, probe, onChange } = this.#ports;
-    const nextAtMs = clock.monotonicMs() + CHECK_MS;
+    const nextAtMs = clock.monotonicMs() + (this.target.intervalMs ?? CHECK_MS.usual);
     // A shortage of this host, such as of descriptors, says nothing against the workload.
     const failure = await probe(this.target).catch(() => undefined);
     if (this.#cancel === null) return;
@@ -73,7 +69,9 @@ export class RunningCheck {
     this.#failure = failure;
     this.#failures = failure === null ? 0 : this.#failures + 1;
     if (failure === null) this.#state = "ready";
-    else if (before === "ready" && this.#failures >= FAILURES) this.#state = "check-failed";
+    else if (before === undefined || before === "ready" && this.#failures >= FAILURES) {
+      this.#state = "check-failed";
+    }
     if (this.#state !== before) onChange();
   }
 }

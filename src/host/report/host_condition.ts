@@ -8,7 +8,14 @@ import type {
   PeerFault,
   ReportReply,
 } from "../../model/mod.ts";
-import { clockSkew, faultIf, Level, limitFaults, singleFaultsOf } from "../../protocol/mod.ts";
+import {
+  clockSkew,
+  faultIf,
+  Level,
+  limitFaults,
+  singleFaultsOf,
+  unreadyOf,
+} from "../../protocol/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
 import type { HostAgentOptions } from "../host_agent_options.ts";
 import type { ManagerContact } from "../identity/manager_contact.ts";
@@ -153,12 +160,14 @@ export class HostCondition {
       pathRevision: pathRevision(),
       facts: facts(),
     });
-    const unready = level() >= Level.services ? this.#options.unready?.() ?? [] : [];
+    const verdicts = this.#options.verdicts?.() ?? [];
     const stopped = addressFault === null ? workloads.stopped() : [];
     return {
       ...report,
       nowMs: clock.nowMs(),
-      ...(unready.length > 0 && { unready }),
+      ...(level() >= Level.spokes
+        ? { verdicts }
+        : level() >= Level.services && { unready: unreadyOf(verdicts) }),
       ...(stopped.length > 0 && { stopped }),
       credentials: renewal.credentials,
     };

@@ -84,7 +84,7 @@ export function outlineOf(report: NodeReport): string {
       received,
       applied,
       attached,
-      report.unready,
+      report.verdicts ?? report.unready,
       epochs,
       unguarded,
       pathRevision,

@@ -16,6 +16,7 @@ import {
   pidsInNamespace,
   readUntrustedFile,
   SyscallError,
+  type UntrustedFile,
 } from "../../lib/sys/mod.ts";
 import type { NameLookup } from "../../model/mod.ts";
 import { DNS_PORT } from "../../protocol/mod.ts";
@@ -104,9 +105,7 @@ async function readFiles(
     const resolvConf = await read(`${etc}/resolv.conf`);
     if (resolvConf === null) continue;
     const files = { hosts: await textOf("hosts"), nsswitch: await textOf("nsswitch.conf") };
-    const { onlyForUid } = resolvConf;
-    const isDenied = onlyForUid !== undefined &&
-      pids.some((pid) => ![0, onlyForUid].includes(userOf(pid)));
+    const isDenied = pids.some((pid) => !mayRead(pid, resolvConf));
     if (root === "/" || !resolvConf.isShared) {
       return { ...files, resolvConf: resolvConf.text, isDenied };
     }
@@ -117,18 +116,25 @@ async function readFiles(
   return shared;
 }
 
-function oldestProcesses({ identity }: NetworkNamespace): readonly number[] {
+/** Those of a namespace whose files are tried. */
+export function oldestProcesses({ identity }: NetworkNamespace): readonly number[] {
   return pidsInNamespace(identity).flatMap((pid) => identifyProcess(pid) ?? [])
     .sort((one, other) => one.startTicks - other.startTicks).slice(0, MAX_PROCESSES).map((
       { pid },
     ) => pid);
 }
 
-/** The effective user of a process; root for one that has ended. */
-function userOf(pid: number): number {
+/** By the file's mode, and the ids of the process for the file system. True for a process that has ended. */
+function mayRead(pid: number, { onlyForUid, orForGid }: UntrustedFile): boolean {
+  if (onlyForUid === undefined) return true;
   try {
-    return Deno.statSync(`/proc/${pid}`).uid ?? 0;
+    const status = Deno.readTextFileSync(`/proc/${pid}/status`);
+    const idsOf = (name: string): number[] =>
+      new RegExp(`^${name}:(.*)$`, "m").exec(status)?.[1]?.match(/\d+/g)?.map(Number) ?? [];
+    const groups = [...idsOf("Gid").slice(-1), ...idsOf("Groups")];
+    return [0, onlyForUid].includes(idsOf("Uid").at(-1) ?? 0) ||
+      groups.some((one) => one === orForGid);
   } catch {
-    return 0;
+    return true;
   }
 }

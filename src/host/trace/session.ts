@@ -3,6 +3,7 @@ import { endpointOfAlias } from "../../kernel/mod.ts";
 import { getLink, getRoute, type Link } from "../../lib/netlink/mod.ts";
 import { RawSender, SyscallError } from "../../lib/sys/mod.ts";
 import type {
+  ClientSigns,
   CountRound,
   NameLookup,
   PlaceSight,
@@ -13,7 +14,8 @@ import type {
 } from "../../model/mod.ts";
 import { COUNT_ROUNDS, hasEnded, TRACE_LIMITS } from "../../protocol/trace/mod.ts";
 import { own } from "../machine/mod.ts";
-import { lookUp } from "./lookup.ts";
+import { findProxyVariable, readUnanswered } from "./client_signs.ts";
+import { lookUp, oldestProcesses } from "./lookup.ts";
 import { readListeners, readQueued } from "./net_files.ts";
 import { answerPortOffset, encodeProbe, firstNumberOf, protocolOf } from "./packets.ts";
 import { type Head, portOf } from "./passages.ts";
@@ -80,6 +82,7 @@ export class TraceSession {
     const connection = this.#connection ??= new TrialConnection(
       own(origin.namespace),
       this.watch.probe,
+      this.#clock,
     );
     await this.#until(() => hasEnded(connection.advance()), waitMs);
   }
@@ -99,6 +102,7 @@ export class TraceSession {
   async sight(
     which: "interim" | "last",
     hostAddress: string | undefined,
+    { tellsOfClient }: { readonly tellsOfClient: boolean },
   ): Promise<Omit<TraceSight, "problem" | "openPorts" | "path">> {
     const isLast = which === "last";
     // Read before the lookup is awaited, so that both hosts tell of the same packets.
@@ -124,7 +128,10 @@ export class TraceSession {
       lacksRouteBack: isLast && this.#lacksRouteBack(),
       underlay: link ?? null,
     };
-    return { ...sight, detail: { ...found, lookup: isLast ? await this.#lookup : null } };
+    const source = isLast && tellsOfClient ? this.#at("source") : undefined;
+    const client = source && await this.#clientSigns(source);
+    const lookup = isLast ? await this.#lookup : null;
+    return { ...sight, detail: { ...found, lookup, ...(client && { client }) } };
   }
 
   /** Closes all, also if one fails. */
@@ -134,6 +141,21 @@ export class TraceSession {
     await this.#lookup;
     const results = await Promise.allSettled(this.#places.map((place) => place.close()));
     for (const result of results) if (result.status === "rejected") throw result.reason;
+  }
+
+  async #clientSigns(source: WatchedPlace): Promise<ClientSigns | undefined> {
+    const { probe: { protocol, destination, port }, detail } = this.watch;
+    if (protocol !== "tcp") return undefined;
+    const pids = oldestProcesses(own(source.namespace));
+    const unanswered = [
+      ...readUnanswered(source.readNetFile, port),
+      ...await source.unansweredAt(port),
+    ];
+    return {
+      proxyVariable: await findProxyVariable(pids, detail?.name ?? destination),
+      unanswered: [...new Set(unanswered)].slice(0, TRACE_LIMITS.addresses),
+      isTurnedAway: this.#connection?.isTurnedAway ?? false,
+    };
   }
 
   /** Returns whether the source has a route. */

@@ -10,6 +10,7 @@ import {
 } from "../../base/mod.ts";
 import type { Host } from "../../kernel/mod.ts";
 import type { Trace, TraceRequest, TraceSight, TraceTask, TraceWatch } from "../../model/mod.ts";
+import { Level } from "../../protocol/mod.ts";
 import { traceTask } from "../../protocol/schema/trace.ts";
 import { conductTrace, noSight, ProbePorts, TRACE_LIMITS } from "../../protocol/trace/mod.ts";
 import type { FarPaths, HostAgent, RunFiles } from "../mod.ts";
@@ -22,7 +23,7 @@ import { WatchedPlace } from "./watched_place.ts";
 /** What {@linkcode Tracer} needs. */
 export interface TracerOptions {
   readonly host: Host;
-  readonly agent: Pick<HostAgent, "projection" | "targetOf" | "connected"> & {
+  readonly agent: Pick<HostAgent, "projection" | "targetOf" | "connected" | "level"> & {
     readonly record: { readonly nodeId: Id };
   };
   readonly farPaths: Pick<FarPaths, "list">;
@@ -131,6 +132,7 @@ export class Tracer {
       ...await session.sight(
         task.step === "end" ? "last" : "interim",
         session.watch.detail && agent.projection()?.node.vtepAddress,
+        { tellsOfClient: agent.level >= Level.spokes },
       ),
       openPorts: workload?.kind === "host" ? workload.openPorts : [],
       path: path ? { way: path.way, relayId: path.relayId, roundTripMs: path.roundTripMs } : null,

@@ -1,4 +1,4 @@
-import { IpAddress, messageOf, truncate } from "../../base/mod.ts";
+import { IpAddress, messageOf, pause, truncate } from "../../base/mod.ts";
 import { carriesPackets, type Host, type Namespace } from "../../kernel/mod.ts";
 import {
   Connection,
@@ -6,11 +6,13 @@ import {
   decodeNftTrace,
   deleteNftTable,
   dumpAddresses,
+  dumpFlows,
   dumpLinks,
   dumpNeighbours,
   dumpNftHandles,
   getLink,
   getRoute,
+  IPPROTO,
   type Link,
   type Neighbour,
   NetlinkError,
@@ -19,7 +21,7 @@ import {
   OverrunError,
   type Query,
 } from "../../lib/netlink/mod.ts";
-import { type NetlinkSocket, openNetlinkSocket } from "../../lib/sys/mod.ts";
+import { type NetlinkSocket, openNetlinkSocket, systemClock } from "../../lib/sys/mod.ts";
 import type {
   DroppingRule,
   PlaceSight,
@@ -157,6 +159,20 @@ export class WatchedPlace {
       if (error instanceof NetlinkError) return null;
       throw error;
     }
+  }
+
+  /** The IPv4 addresses whose TCP port has lately not answered, if conntrack runs here. It does in a container of Docker. */
+  async unansweredAt(destinationPort: number): Promise<readonly string[]> {
+    const asked = dumpFlows({
+      family: 4,
+      protocol: IPPROTO.tcp,
+      destinationPort,
+      isAnswered: false,
+    });
+    const flows = await this.#filter?.dumpInParts(asked, () => pause(systemClock, 0)).catch(
+      () => [],
+    );
+    return flows?.map(({ destination }) => `${destination}`) ?? [];
   }
 
   /** Asks for a link or a route; null: there is none. */

@@ -1,4 +1,4 @@
-import type { Cancel } from "../../base/mod.ts";
+import type { Cancel, IpAddress } from "../../base/mod.ts";
 import type { Transport } from "../../lib/netlink/mod.ts";
 import type { NamespaceIdentity, PublishedPort, WorkloadTarget } from "../../model/mod.ts";
 
@@ -44,6 +44,14 @@ export interface RelayedPort {
   readonly from: string;
   /** The IPv4 address of the server, which the host's namespace reaches. */
   readonly to: string;
+}
+
+/** One end of a TCP connection. */
+export interface TcpEnd {
+  /** Of either family. */
+  readonly address: IpAddress;
+  /** 1 … 65535. */
+  readonly port: number;
 }
 
 /** Sends Ethernet frames out at interfaces of a namespace. */
@@ -160,6 +168,9 @@ export interface Host {
   holdPort(port: HostPort): HeldPort | "taken" | "no-address";
   /** Relays a port of a namespace. Closing it ends its connections. @throws when it cannot listen there */
   relayPort(namespace: Namespace, port: RelayedPort): HeldPort;
+
+  /** Sends one SYN from an address and a port of a namespace, and keeps no socket. */
+  sendSyn(namespace: Namespace, from: TcpEnd, to: TcpEnd): void;
 
   /** Opens a socket that sends frames from a namespace. */
   openFrameSender(namespace: Namespace): FrameSender;

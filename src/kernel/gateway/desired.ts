@@ -106,6 +106,8 @@ export function relayedPortsOf(desired: DesiredGateway): readonly GatewayPort[] 
 
 /** A port in mode `ingress` with workloads of other hosts behind it. This host may have some, too. */
 export interface ForwardedPort extends Relayable {
+  /** True when the connections of one client address go to one host. */
+  readonly hasAffinity?: true;
   /** Identities of the peers that get new connections: one entry for each of their workloads. */
   readonly hosts: readonly string[];
   /** The peers that get no new connections, but keep those of TCP. */

@@ -1,5 +1,5 @@
 /** The maps of the gateway's table that say where ports of the host lead. */
-import { IpAddress, present } from "../../base/mod.ts";
+import { IpAddress } from "../../base/mod.ts";
 import {
   type NftKey,
   type NftRule,
@@ -9,7 +9,13 @@ import {
 } from "../../lib/netlink/mod.ts";
 import type { OpenPorts, PublishedPort } from "../../model/mod.ts";
 import type { HostPort } from "../access/mod.ts";
-import type { DesiredGateway, DesiredTunnel, GatewayWorkload, WorkloadPort } from "./desired.ts";
+import type {
+  DesiredGateway,
+  DesiredTunnel,
+  ForwardedPort,
+  GatewayWorkload,
+  WorkloadPort,
+} from "./desired.ts";
 import { type Family, identityIn } from "./families/family.ts";
 import { markOf } from "./names.ts";
 
@@ -33,7 +39,10 @@ export const PUBLISHED: NftSetId = {
 };
 
 /** Maximum number of targets of a port. It is a multiple of each number from 1 to 6: up to six targets get equal shares. */
-const BUCKETS = 60;
+export const BUCKETS = 60;
+
+/** With this bit, a bucket of a TCP port leads to a different host than without it. */
+export const OTHER_HOST = 64;
 
 /** Puts a random bucket into the packet's mark. */
 export const CHOOSE_BUCKET: NftStatement = {
@@ -117,20 +126,41 @@ export function groupTunnels(
 
 /** The elements of the map to these peers. */
 export function forwardedElements(
-  { workloads, forwarded }: Pick<DesiredGateway, "workloads" | "forwarded">,
+  desired: Pick<DesiredGateway, "workloads" | "forwarded">,
   peers: ReadonlySet<string>,
 ): readonly NftKey[] {
+  return targetsOf(desired).flatMap(({ port, targets, hasSecondChoice }) => {
+    const elementOf = (bucket: number, peer: string | null | undefined): NftKey[] =>
+      peer && peers.has(peer)
+        ? [[PROTOCOLS[port.protocol], port.hostPort, bucket, markOf(peer)]]
+        : [];
+    return shareBuckets(targets).flatMap((target, bucket) => {
+      const at = bucket % targets.length;
+      const next = [...targets.slice(at), ...targets].find((one) => one !== target);
+      return [
+        ...elementOf(bucket, target),
+        ...hasSecondChoice ? elementOf(bucket | OTHER_HOST, next) : [],
+      ];
+    });
+  });
+}
+
+/** The ports that lead to peers. Their targets are the identities of those, and null for each workload of this host. */
+export function targetsOf(
+  { workloads, forwarded }: Pick<DesiredGateway, "workloads" | "forwarded">,
+): readonly {
+  readonly port: ForwardedPort;
+  readonly targets: readonly (string | null)[];
+  readonly hasSecondChoice: boolean;
+}[] {
   const own = groupByPort(workloads);
-  return once(forwarded).filter(({ hosts }) => hosts.length > 0).flatMap((port) =>
-    shareBuckets([...own.get(keyOf(port))?.filter(isServing) ?? [], ...port.hosts]).flatMap((
-      target,
-      bucket,
-    ) =>
-      typeof target === "string" && peers.has(target)
-        ? [[PROTOCOLS[port.protocol], port.hostPort, bucket, markOf(target)]]
-        : []
-    )
-  );
+  return once(forwarded).filter(({ hosts }) => hosts.length > 0).map((port) => {
+    const targets = [
+      ...own.get(keyOf(port))?.filter(isServing).map(() => null) ?? [],
+      ...port.hosts,
+    ];
+    return { port, targets, hasSecondChoice: port.protocol === "tcp" && new Set(targets).size > 1 };
+  });
 }
 
 function isServing({ isStandby }: WorkloadPort): boolean {
@@ -139,9 +169,9 @@ function isServing({ isStandby }: WorkloadPort): boolean {
 
 /** The target of each bucket. */
 function shareBuckets<Target>(targets: readonly Target[]): readonly Target[] {
-  return Array.from(
-    { length: BUCKETS },
-    (_, bucket) => present(targets[bucket % targets.length], "A target"),
+  return Array.from({ length: Math.ceil(BUCKETS / targets.length) }, () => targets).flat(1).slice(
+    0,
+    BUCKETS,
   );
 }
 

@@ -2,7 +2,13 @@ import assert from "node:assert/strict";
 import type { NftKey } from "../../lib/netlink/mod.ts";
 import type { PublishedPort } from "../../model/mod.ts";
 import type { GatewayWorkload } from "./desired.ts";
-import { forwardedElements, ingressElements, publishedElements } from "./port_maps.ts";
+import {
+  BUCKETS,
+  forwardedElements,
+  ingressElements,
+  OTHER_HOST,
+  publishedElements,
+} from "./port_maps.ts";
 
 function workload(ip: string, mode: PublishedPort["mode"], hostPort: number): GatewayWorkload {
   const id = `workload${ip}`;
@@ -31,7 +37,12 @@ Deno.test("the targets of a port of every host share its buckets equally", () =>
       [target, { length }],
     ) => [target, length]);
   // The other 24 buckets are those of the two workloads of this host.
-  assert.deepEqual(shares(forwardedElements({ workloads, forwarded }, new Set(hosts))), [[
+  const elements = forwardedElements({ workloads, forwarded }, new Set(hosts));
+  const peerOf = new Map(elements.map(([, , bucket, mark]) => [bucket, mark]));
+  for (let bucket = 0; bucket < BUCKETS; bucket++) {
+    assert.notEqual(peerOf.get(bucket | OTHER_HOST), peerOf.get(bucket));
+  }
+  assert.deepEqual(shares(elements.filter(([, , bucket]) => bucket < BUCKETS)), [[
     `6 8080 ${0xc0000201}`,
     24,
   ], [`6 8080 ${0xc0000202}`, 12]]);

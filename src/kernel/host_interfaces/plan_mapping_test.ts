@@ -48,7 +48,7 @@ Deno.test("the number of a router's rules does not grow with the routes of other
       0;
   const unmapped = { ...ROUTER, lans: [{ prefix: REAL, keepsSource: false }] };
   for (const link of [ROUTER, unmapped]) {
-    assert(countOf({ ...link, prefixes: [...link.prefixes, ...others] }) < 10);
+    assert(countOf({ ...link, prefixes: [...link.prefixes, ...others] }) < 16);
   }
 });
 

@@ -139,7 +139,7 @@ function arriving({ links, guard }: InterfaceFacts): readonly NftRule[] {
   );
   // A router on the way to a LAN may have any address. Conntrack checks such an error later.
   const ofRouters = links.flatMap((link) => {
-    const ways = planLanWays(link, guard.own).filter(({ keepsSource }) => keepsSource);
+    const ways = planLanWays(link, guard.own);
     return [...new Set(ways.map(({ interfaceName }) => interfaceName))].flatMap((name) =>
       ICMP_ERRORS.map((error): NftRule => [
         ...error,

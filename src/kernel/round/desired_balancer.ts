@@ -1,4 +1,4 @@
-import { Cidr, IpAddress, type IpFamily, type MacText } from "../../base/mod.ts";
+import { Cidr, type Id, IpAddress, type IpFamily, type MacText } from "../../base/mod.ts";
 import type { ProjectedNetwork, ProjectedService } from "../../model/mod.ts";
 import { ipv6AddressOf } from "../../protocol/mod.ts";
 
@@ -12,15 +12,28 @@ export interface Hop {
 export type BackendShares = readonly (readonly string[])[];
 
 /** A service as this host balances it. */
-export interface BalancedService extends Pick<ProjectedService, "ports" | "published">, Hop {
+export interface BalancedService
+  extends Pick<ProjectedService, "ports" | "published" | "affinity">, Hop {
   /** Also those that are not ready, because their connections go on. */
   readonly replicas: readonly Hop[];
+  /** The addresses of those whose TCP connections are reset. Absent: none. */
+  readonly failed?: readonly string[];
   /** For the clients on the network. Empty: they are refused. */
   readonly shares: BackendShares;
   /** For connections to its ingress ports, which the gateways have led to this host already. Absent: it gets none. */
   readonly ingress?: { readonly shares: BackendShares; readonly isStandby: boolean };
   /** Routes are only for IPv4, and so are the fixed addresses behind them. */
   readonly isIpv4Only: boolean;
+}
+
+/** A replica of this host that sees the addresses of the clients of published ports. */
+export interface SourceKeeper {
+  readonly endpointId: Id;
+  readonly ip: string;
+  /** The TCP ports on which it listens for them. */
+  readonly ports: readonly number[];
+  /** A virtual IP, by which its answers go to the balancer. */
+  readonly via: Hop;
 }
 
 /** The balancer of one network on this host. */
@@ -32,6 +45,8 @@ export interface DesiredBalancer extends Pick<ProjectedNetwork, "subnet" | "subn
   readonly services: readonly BalancedService[];
   /** The endpoints of this host. */
   readonly clients: readonly Hop[];
+  /** Absent: none. */
+  readonly keepers?: readonly SourceKeeper[];
   /** The prefixes behind them. */
   readonly routes: readonly { readonly prefix: string; readonly via: string }[];
 }

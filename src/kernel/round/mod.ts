@@ -38,6 +38,7 @@ export {
   type DesiredBalancer,
   familiesOf,
   type Hop,
+  type SourceKeeper,
   virtualNeighboursOf,
 } from "./desired_balancer.ts";
 export type {

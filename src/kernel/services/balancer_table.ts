@@ -9,6 +9,9 @@
  * 3. The client repeats the SYN. To conntrack that is a new connection, and the sets say which attempt it is.
  * 4. The last attempt is remembered for longer, and its reset passes. So a slow link connects, and a refusal arrives.
  *
+ * Many servers listen only on IPv4. So over IPv6, a reset is dropped only if a replica of the service has lately accepted a
+ * connection of that family. Otherwise the client gets it at once, and tries IPv4.
+ *
  * A packet that is not translated ends at the balancer, which has the virtual IPs. Its kernel refuses it.
  */
 import {
@@ -34,6 +37,7 @@ import type {
 } from "../round/mod.ts";
 import { MAX_ATTEMPTS } from "./desired.ts";
 import { BACK, FRONT, SERVICES_TABLE, TO_BACK } from "./names.ts";
+import { rangesOf, singlePorts } from "./port_ranges.ts";
 import { setOf } from "./steering_table.ts";
 
 /** What a table may ask of the kernel. */
@@ -65,6 +69,10 @@ const ATTEMPT_MS = 8_000;
 const MAX_REMEMBERED = 262_144;
 /** The mark of a connection that has a further attempt. */
 const MAY_RETRY = 1;
+/** How long a service counts as one that listens on IPv6. */
+const LISTENING_MS = 600_000;
+/** In a packet's mark, beside the number of its service's shares: the service has affinity. */
+const STICKY = 0x1000000;
 const TCP = { syn: 2, rst: 4 } as const;
 
 const ATTEMPTS = Array.from({ length: MAX_ATTEMPTS }, (_, attempt) => attempt);
@@ -89,7 +97,7 @@ const ENTRANCES: readonly Entrance[] = [
 
 /** The table of one family. Pure. */
 export function balancerTable(
-  { clients }: DesiredBalancer,
+  { clients, keepers }: DesiredBalancer,
   family: BalancerFamily,
   support: BalancerSupport,
 ): NftTable {
@@ -104,6 +112,17 @@ export function balancerTable(
   const fromVirtualIp: NftStatement = {
     snat: { fields: [conntrackTuple("original").destination[version]], map: virtual },
   };
+  const virtualIp = [conntrackTuple("original").destination[version]];
+  const listening: readonly NftSet[] = version === 4 ? [] : [
+    {
+      ...setOf("listening", [addressType], []),
+      maxElements: MAX_REMEMBERED,
+      timeoutMs: LISTENING_MS,
+    },
+  ];
+  const kept = keepers?.flatMap(({ ip, ports }) => ports.map((port) => [addressOf(ip), port]));
+  const keeping = kept ? [setOf("keepers", [addressType, "inet_service"], kept)] : [];
+  const fromGateway: NftStatement = { field: iif, is: GATEWAY_LINK_INDEX };
   const entrances = ENTRANCES.map((entrance) => planEntrance(entrance, family, support));
   const chains: readonly NftChain[] = [
     { ...HOOKS.balancer.choose, rules: entrances.flatMap(({ rules }) => rules) },
@@ -115,20 +134,28 @@ export function balancerTable(
         [
           { field: iif, is: FRONT.index },
           { field: { ...ctStatus, mask: assured | snat }, is: assured },
+          ...keeping.map(() => ({ field: ctDirection, is: conntrackDirection.original })),
           { set: metaMark, to: TO_BACK },
           "accept",
         ],
+        ...listening.map(({ name }): NftRule => [
+          ...IS_SYN,
+          IS_REPLY,
+          IS_TRANSLATED,
+          { fields: virtualIp, addTo: name },
+        ]),
         [
           IS_TCP,
           { field: tcpFlags, hasAnyOf: TCP.rst },
           IS_REPLY,
           { field: ctMark, is: MAY_RETRY },
           { field: { ...ctStatus, mask: assured }, is: 0 },
+          ...listening.map(({ name }) => ({ fields: virtualIp, in: name })),
           "drop",
         ],
         [{ set: metaMark, to: 0 }, { field: iif, isNot: FRONT.index }, "accept"],
-        // A replica of this host answers a connection that came to it from the virtual IP.
-        [IS_REPLY, { field: ctStatus, hasAnyOf: snat }, IS_TRANSLATED, "accept"],
+        // A replica of this host answers a connection that came to it from the virtual IP, or from the gateway.
+        [IS_REPLY, ...kept ? [] : [{ field: ctStatus, hasAnyOf: snat }], IS_TRANSLATED, "accept"],
         [isToItself, "accept"],
         [{ set: metaMark, to: TO_BACK }],
       ],
@@ -144,7 +171,13 @@ export function balancerTable(
     {
       ...HOOKS.balancer.postrouting,
       // Without this, the answers would not come back here.
-      rules: [[isToItself, fromVirtualIp], [{ field: iif, is: GATEWAY_LINK_INDEX }, fromVirtualIp]],
+      rules: [
+        [isToItself, fromVirtualIp],
+        ...keeping.map((
+          { name },
+        ): NftRule => [fromGateway, IS_TCP, { fields: [daddr, thDport], in: name }, "accept"]),
+        [fromGateway, fromVirtualIp],
+      ],
     },
   ];
   return {
@@ -153,6 +186,8 @@ export function balancerTable(
     ...(support.hasTimeoutPolicies && { timeoutPolicies: [IMPATIENT] }),
     sets: [
       virtual,
+      ...listening,
+      ...keeping,
       setOf("itself", [addressType, addressType], clients.map(twice)),
       ...ATTEMPTS.slice(1).map((attempt): NftSet => ({
         ...setOf(`due${attempt}`, SYN_KEY.map(({ type }) => type), []),
@@ -177,36 +212,61 @@ function planEntrance(
     ...one,
     address: addressOf(one.ip),
     shares: sharesOf(one),
+    mark: sharesOf(one).length + (one.affinity === undefined ? 0 : STICKY),
   }))
     .filter(({ shares }) => shares.length > 0);
-  const counts = [...new Set(served.map(({ shares }) => shares.length))].sort((one, other) =>
-    one - other
-  );
-  const shareAmong = (modulus: number): NftField => ({
+  const marksOf = (some: typeof served): readonly number[] =>
+    [...new Set(some.map(({ mark }) => mark))].sort((one, other) => one - other);
+  const shareOf = (mark: number): NftField => ({
     type: "mark",
     from: "hash",
-    of: [saddr, thSport],
-    modulus,
+    of: mark > STICKY ? [saddr] : [saddr, thSport],
+    modulus: mark % STICKY,
   });
-  const ports = served.flatMap(({ address, ports, shares }) =>
-    ports.map(({ protocol, port }) => [address, IPPROTO[protocol], port, shares.length])
+  const ports = served.flatMap(({ address, ports, mark }) =>
+    singlePorts(ports).map(({ protocol, port }) => [address, IPPROTO[protocol], port, mark])
   );
+  const ranges = rangesOf(served).map(({ name: range, services, matches }) => ({
+    matches,
+    map: {
+      ...setOf(`${name}_${range}`, [addressType], services.map((one) => [one.address, one.mark])),
+      data: ["mark"],
+    } satisfies NftSet,
+  }));
+  const moved = served.filter(({ ports }) => ports.some(({ targetPort }) => targetPort));
   const attempts = ATTEMPTS.map((attempt) => {
-    const replicas = served.flatMap(({ address, shares }) =>
+    const choicesOf = ({ address, shares }: (typeof served)[number]) =>
       shares.flatMap((share, at) =>
-        share.slice(0, attempt + 1).slice(-1).map((ip) => [address, at, addressOf(ip)])
-      )
-    );
+        share.slice(0, attempt + 1).slice(-1).map((ip) => [address, at, addressOf(ip)] as const)
+      );
     const map: NftSet = {
-      ...setOf(`${name}${attempt}`, [addressType, "mark"], replicas),
+      ...setOf(`${name}${attempt}`, [addressType, "mark"], served.flatMap(choicesOf)),
       data: [addressType],
     };
-    const translations = counts.map((count): NftRule => [
-      { field: metaMark, is: count },
-      { dnat: { fields: [daddr, shareAmong(count)], map } },
-    ]);
+    const targets = moved.flatMap((service) =>
+      service.ports.flatMap(({ protocol, port, targetPort }) =>
+        targetPort === undefined ? [] : choicesOf(service).map((
+          [address, at, replica],
+        ) => [address, IPPROTO[protocol], port, at, replica, targetPort])
+      )
+    );
+    const withPorts: NftSet = {
+      ...setOf(`${map.name}_ports`, [addressType, "inet_proto", "inet_service", "mark"], targets),
+      data: [addressType, "inet_service"],
+    };
+    const maps = moved.length > 0 ? [map, withPorts] : [map];
+    const translations = [
+      ...marksOf(moved).map((mark): NftRule => [
+        { field: metaMark, is: mark },
+        { dnat: { fields: [daddr, l4proto, thDport, shareOf(mark)], map: withPorts } },
+      ]),
+      ...marksOf(served).map((mark): NftRule => [
+        { field: metaMark, is: mark },
+        { dnat: { fields: [daddr, shareOf(mark)], map } },
+      ]),
+    ];
     if (attempt + 1 === MAX_ATTEMPTS) {
-      return { sets: [map], chain: { name: map.name, rules: translations } };
+      return { sets: maps, chain: { name: map.name, rules: translations } };
     }
     const withMore = served.filter(({ shares: [share = []] }) => share.length > attempt + 1);
     const more = setOf(
@@ -221,19 +281,32 @@ function planEntrance(
       { set: ctMark, to: MAY_RETRY },
       ...(hasTimeoutPolicies ? [{ timeoutPolicy: IMPATIENT.name }] : []),
     ];
-    return { sets: [map, more], chain: { name: map.name, rules: [allowRetry, ...translations] } };
+    return {
+      sets: [...maps, more],
+      chain: { name: map.name, rules: [allowRetry, ...translations] },
+    };
   });
+  const lookups: readonly NftRule[] = [
+    [{ set: metaMark, to: { fields: [daddr, l4proto, thDport], map: name } }],
+    ...ranges.map(({ matches, map }): NftRule => [
+      ...matches("thDport"),
+      { set: metaMark, to: { fields: [daddr], map: map.name } },
+    ]),
+  ];
   return {
     sets: [
       { ...setOf(name, [addressType, "inet_proto", "inet_service"], ports), data: ["mark"] },
+      ...ranges.map(({ map }) => map),
       ...attempts.flatMap(({ sets }) => sets),
     ],
     chains: attempts.map(({ chain }) => chain),
-    rules: ATTEMPTS.toReversed().map((attempt): NftRule => [
-      { field: iif, is: index },
-      ...(attempt === 0 ? [] : [...IS_SYN, { fields: SYN_KEY, in: `due${attempt}` }]),
-      { set: metaMark, to: { fields: [daddr, l4proto, thDport], map: name } },
-      { jump: `${name}${attempt}` },
-    ]),
+    rules: ATTEMPTS.toReversed().flatMap((attempt) =>
+      lookups.map((lookup): NftRule => [
+        { field: iif, is: index },
+        ...(attempt === 0 ? [] : [...IS_SYN, { fields: SYN_KEY, in: `due${attempt}` }]),
+        ...lookup,
+        { jump: `${name}${attempt}` },
+      ])
+    ),
   };
 }

@@ -7,7 +7,7 @@ import type { BalancerFamily } from "../round/mod.ts";
 export type Answerers = ReadonlyMap<string, ReadonlySet<string>>;
 
 /**
- * A TCP connection stays with its replica as long as that exists. A UDP flow never ends by itself, so it leaves a replica
+ * A TCP connection stays with its replica as long as that exists, and has not failed. A UDP flow never ends by itself, so it leaves a replica
  * that gets no new ones. That includes the balancer itself, which has refused it while there was no backend.
  */
 export function answerersOf(
@@ -16,11 +16,11 @@ export function answerersOf(
 ): Answerers {
   return new Map(
     services.filter(({ ports }) => ports.some((one) => one.protocol === protocol)).map(
-      ({ ip, replicas, shares, ingress }) => {
+      ({ ip, replicas, failed = [], shares, ingress }) => {
         const backends = [...shares, ...(ingress?.isStandby === false ? ingress.shares : [])]
           .flat();
         const ips = protocol === "tcp"
-          ? replicas.map((one) => one.ip)
+          ? replicas.map((one) => one.ip).filter((one) => !failed.includes(one))
           : backends.length > 0
           ? backends
           : [ip];

@@ -8,6 +8,7 @@ import {
   dumpMarkRules,
   dumpNeighbours,
   dumpRoutes,
+  type Flow,
   IPPROTO,
   type NftTable,
   RTNLGRP_IPV4_IFADDR,
@@ -152,6 +153,7 @@ export class LiveBalancer {
             family,
             protocol: IPPROTO.tcp,
             isOpen: true,
+            isServed: true,
             isAnswered: true,
             orTranslated: true,
           }),
@@ -235,6 +237,23 @@ export class LiveBalancer {
     return [{ where, lines: [`set table ${table.family} ${table.name}`], run }];
   }
 
+  /**
+   * A reset needs the sequence number that the client expects. So the client gets a SYN, and answers with an ACK that has this
+   * number (RFC 5961, section 4). The balancer's kernel has no socket for that, and sends the reset.
+   */
+  async #reset(forgotten: readonly Flow[]): Promise<void> {
+    const { host, namespace, slicer } = this.#options;
+    for (const { source, sourcePort, destination, destinationPort } of forgotten) {
+      try {
+        const client = { address: source, port: sourcePort };
+        host.sendSyn(namespace, { address: destination, port: destinationPort }, client);
+      } catch {
+        // The client is gone, or its next packet gets the reset.
+      }
+      await slicer.pause();
+    }
+  }
+
   async #forgetStaleFlows(wanted: DesiredBalancer): Promise<void> {
     const [{ slicer }, { connection }] = [this.#options, this.#tables];
     for (const family of familiesOf(wanted)) {
@@ -245,11 +264,13 @@ export class LiveBalancer {
             dumpFlows({ family: family.version, protocol: IPPROTO[protocol], isOpen: true }),
             () => slicer.pause(),
           );
-          const deletions = flows.filter((flow) => isStale(flow, answerers)).map(deleteFlow);
+          const stale = flows.filter((flow) => isStale(flow, answerers));
+          const deletions = stale.map(deleteFlow);
           // A flow that has ended meanwhile is no failure.
           if (deletions.length > 0) {
             await slicer.offThread(() => connection.batchOffThread(deletions));
           }
+          if (protocol === "tcp") await this.#reset(stale);
         }
         this.#answerers.set(key, answerers);
       }

@@ -13,6 +13,7 @@
  *
  * @module
  */
+export { AnswerRoutesPart } from "./answer_routes.ts";
 export { buildBalancer } from "./desired.ts";
 export { gatewayWorkloadsOf } from "./gateway_workload.ts";
 export { ServicesPart } from "./services_part.ts";

@@ -28,6 +28,7 @@ import {
   VXLAN_INDEX,
 } from "../round/mod.ts";
 import { BACK, FRONT, SERVICES_TABLE } from "./names.ts";
+import { rangesOf, singlePorts } from "./port_ranges.ts";
 
 /** Identifies the table. */
 export const STEERING_TABLE = { family: "bridge", name: SERVICES_TABLE } as const;
@@ -80,6 +81,9 @@ export function steeringTable(balancer: DesiredBalancer): NftTable {
     sets: [
       setOf("clients", ["ether_addr"], balancer.clients.map(({ mac }) => [mac])),
       ...families.flatMap(setsOf),
+      ...balancer.keepers
+        ? [setOf("keepers_via", ["ether_addr"], balancer.keepers.map(({ via }) => [via.mac]))]
+        : [],
     ],
     chains: [{ ...HOOKS.network.services, rules }, {
       name: "from_peer",
@@ -95,29 +99,44 @@ export function setOf(name: string, key: readonly NftType[], elements: readonly 
 }
 
 function steer(
-  { frontMac, backMac }: DesiredBalancer,
-  { version }: BalancerFamily,
+  { frontMac, backMac, keepers }: DesiredBalancer,
+  { version, services }: BalancerFamily,
 ): readonly NftChain[] {
   const { saddr, daddr } = addressField[version];
   const { fragment, error } = PORTLESS[version];
   const [replicas, ports] = [`replicas${version}`, `ports${version}`];
   const toFront: NftRule = [{ rewrite: etherDaddr, to: frontMac }, ...UNJUDGED];
   const toBack: NftRule = [IS_TO_CLIENT, { rewrite: etherDaddr, to: backMac }, "accept"];
+  const ranges = rangesOf(services);
+  // A router on the way to a fixed address sends its errors from an address of its own.
+  const hasRouted = services.some(({ isIpv4Only }) => isIpv4Only);
+  const fromReplica: NftStatement = { fields: [saddr], in: replicas };
   return [{
     name: `from_here${version}`,
     rules: [
       [{ fields: [daddr], in: `virtual${version}` }, ...toFront],
+      // An answer to a client of a published port: see `answer_routes.ts`.
+      ...keepers ? [[{ fields: [etherDaddr], in: "keepers_via" }, ...toFront]] : [],
       [IS_TO_CLIENT, { jump: `answers${version}` }],
       [{ fields: [daddr, l4proto, thDport], in: ports }, ...toFront],
+      ...ranges.map(({ name, matches }): NftRule => [
+        ...matches("thDport"),
+        { fields: [daddr], in: `${replicas}_${name}` },
+        ...toFront,
+      ]),
       [...fragment, { fields: [daddr], in: replicas }, ...toFront],
     ],
   }, {
     name: `answers${version}`,
     rules: [
       [{ fields: [saddr, l4proto, thSport], in: ports }, ...toBack],
-      ...[fragment, error].map((
-        match,
-      ): NftRule => [...match, { fields: [saddr], in: replicas }, ...toBack]),
+      ...ranges.map(({ name, matches }): NftRule => [
+        ...matches("thSport"),
+        { fields: [saddr], in: `${replicas}_${name}` },
+        ...toBack,
+      ]),
+      [...fragment, fromReplica, ...toBack],
+      [...error, ...hasRouted ? [] : [fromReplica], ...toBack],
     ],
   }];
 }
@@ -125,12 +144,19 @@ function steer(
 function setsOf({ version, addressType, services, addressOf }: BalancerFamily): readonly NftSet[] {
   const served = services.flatMap(({ replicas, ports }) =>
     replicas.flatMap(({ ip }) =>
-      ports.map(({ protocol, port }) => [addressOf(ip), IPPROTO[protocol], port])
+      singlePorts(ports).map((
+        { protocol, port, targetPort = port },
+      ) => [addressOf(ip), IPPROTO[protocol], targetPort])
     )
   );
+  const replicasOf = (some: typeof services): readonly NftKey[] =>
+    some.flatMap(({ replicas }) => replicas.map(({ ip }) => [addressOf(ip)]));
   return [
     setOf(`virtual${version}`, [addressType], services.map(({ ip }) => [addressOf(ip)])),
-    setOf(`replicas${version}`, [addressType], served.map((key) => key.slice(0, 1))),
+    setOf(`replicas${version}`, [addressType], replicasOf(services)),
     setOf(`ports${version}`, [addressType, "inet_proto", "inet_service"], served),
+    ...rangesOf(services).map((range) =>
+      setOf(`replicas${version}_${range.name}`, [addressType], replicasOf(range.services))
+    ),
   ];
 }

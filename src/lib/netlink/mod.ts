@@ -130,6 +130,12 @@ export {
   type RouteLookup,
 } from "./rtnl/route.ts";
 export { addMarkRule, deleteMarkRule, dumpMarkRules, type MarkRule } from "./rtnl/mark_rule.ts";
+export {
+  addServerRule,
+  deleteServerRule,
+  dumpServerRules,
+  type ServerRule,
+} from "./rtnl/server_rule.ts";
 export type { NextHop, Route, RouteType } from "./rtnl/route_message.ts";
 export type { SourcePorts, Vxlan, VxlanChanges, VxlanInfo } from "./rtnl/vxlan.ts";
 export { NFNLGRP_NFTABLES, NFNLGRP_NFTRACE } from "./nft/constants.ts";

@@ -16,8 +16,10 @@ export interface UntrustedFile {
   readonly text: string;
   /** Whether this process has the very same file at that path. */
   readonly isShared: boolean;
-  /** Its owner, if neither its group nor others may read it. */
+  /** Its owner, if others may not read it. */
   readonly onlyForUid?: number;
+  /** Its group, if that may read it, too. */
+  readonly orForGid?: number;
 }
 
 /** Maximum size of a file. */
@@ -53,7 +55,7 @@ async function read(root: string, path: string): Promise<UntrustedFile | null> {
   const handle = await findBelow(opened.adopt(openDescriptor(root, O_PATH), closeDescriptor), path);
   if (handle === -1) return null;
   const found = `/proc/self/fd/${opened.adopt(handle, closeDescriptor)}`;
-  const { isFile, size, dev, ino, mode, uid } = await Deno.stat(found);
+  const { isFile, size, dev, ino, mode, uid, gid } = await Deno.stat(found);
   if (!isFile) throw new Error(`${path} is no regular file`);
   if (size > MAX_BYTES) throw new Error(`${path} has more than ${MAX_BYTES} bytes`);
   // Closing a file of FUSE waits for its server, on this thread.
@@ -61,7 +63,8 @@ async function read(root: string, path: string): Promise<UntrustedFile | null> {
   if (type === FUSE_SUPER_MAGIC) throw new Error(`${path} is on a file system of FUSE`);
   const own = await Deno.stat(path).catch(() => null);
   const isShared = own?.dev === dev && own.ino === ino;
-  const access = uid !== null && ((mode ?? 0) & 0o044) === 0 && { onlyForUid: uid };
+  const access = uid !== null && ((mode ?? 0) & 0o004) === 0 &&
+    { onlyForUid: uid, ...(gid !== null && ((mode ?? 0) & 0o040) !== 0 && { orForGid: gid }) };
   // Files such as /proc/kmsg are regular and have no size. A read of them waits, and takes their content away.
   if (size === 0) return { text: "", isShared };
   const bytes = new Uint8Array(size);

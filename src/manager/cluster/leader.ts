@@ -42,7 +42,7 @@ import type {
 } from "../../model/mod.ts";
 import { faultIf, type HostUse, Level, sameAddresses, spreadMsOf } from "../../protocol/mod.ts";
 import type { LeaderControl, View } from "../api/mod.ts";
-import { type Applied, type ClusterState, ingressEndpoints } from "../state/mod.ts";
+import type { Applied, ClusterState } from "../state/mod.ts";
 import type { Leadership, Store } from "../store/mod.ts";
 import { Renewals } from "./authority/renewals.ts";
 import { RootRotation } from "./authority/root_rotation.ts";
@@ -71,11 +71,10 @@ import { NodeStreams } from "./nodes/node_streams.ts";
 import { Paces } from "./nodes/paces.ts";
 import { Presence } from "./nodes/presence.ts";
 import { checkNewPublicAddresses } from "./nodes/public_addresses.ts";
-import { AbsentEndpoints } from "./nodes/absent_endpoints.ts";
 import { surveyPrefixes } from "./nodes/prefix_survey.ts";
+import { Readiness } from "./nodes/readiness/readiness.ts";
 import { findUsers } from "./nodes/replica_users.ts";
 import { RuleCounter } from "./nodes/rule_counter.ts";
-import { ServingEndpoints } from "./nodes/serving_endpoints.ts";
 import { SiteProofs } from "./nodes/site_proofs.ts";
 import { TrafficWatch } from "./nodes/traffic_watch.ts";
 import { makeBackup } from "./recovery/backup.ts";
@@ -112,8 +111,7 @@ export class Leader implements LeaderControl {
   readonly #presence: Presence;
   readonly #traffic: TrafficWatch;
   readonly #timekeeper: Timekeeper;
-  readonly #serving: ServingEndpoints;
-  readonly #absent: AbsentEndpoints;
+  readonly #readiness: Readiness;
   readonly #streams: NodeStreams;
   readonly #questions: HostQuestions;
   readonly #proofs: SiteProofs;
@@ -151,25 +149,13 @@ export class Leader implements LeaderControl {
         skewOf: (id) => this.#presence.skewOf(id),
       }),
     );
-    this.#serving = this.#add(
-      new ServingEndpoints({
-        clock,
-        presence: this.#presence,
-        endpoints: () => ingressEndpoints(state()),
-        isDrained: (endpointId) => state().isDrained(endpointId),
-        lastResortsOn: (networkId) => this.#absent.lastResortsOn(networkId),
-        onChange: () => void this.#streams.refresh(state().hubHosts),
-      }),
-    );
-    this.#absent = this.#add(
-      new AbsentEndpoints({
+    this.#readiness = this.#add(
+      new Readiness({
         clock,
         presence: this.#presence,
         state,
-        onChange: (nodeIds) => {
-          this.#serving.look();
-          void this.#streams.refresh(nodeIds);
-        },
+        store: (verdicts) => log.commit("leader", { kind: "verdicts.set", body: { verdicts } }),
+        onChange: (nodeIds) => void this.#streams.refresh(nodeIds),
       }),
     );
     this.#streams = this.#add(
@@ -179,8 +165,8 @@ export class Leader implements LeaderControl {
         paceOf,
         stateTimeMs: () => log.stateTimeMs(),
         installed: (form) => this.#keys.installed(form),
-        serving: () => this.#serving.ids,
-        absent: (networkId, spoke) => this.#absent.piecesFor(networkId, spoke),
+        serving: () => this.#readiness.serving,
+        absent: (networkId, spoke) => this.#readiness.piecesFor(networkId, spoke),
         onSent: (nodeId, { digest, goneUpTo }) => this.#keys.sent(nodeId, digest, goneUpTo),
       }),
     );
@@ -299,7 +285,7 @@ export class Leader implements LeaderControl {
           ],
         };
       },
-      unready: (networkId) => this.#absent.on(networkId).items,
+      unready: (networkId) => this.#readiness.on(networkId).items,
       contact: (nodeId) => this.#presence.contactOf(nodeId),
       pace: (nodeId) => this.#paces.of(nodeId),
       members: (networkId) =>
@@ -399,7 +385,7 @@ export class Leader implements LeaderControl {
     await this.#log.read();
     return await traceByHosts(request, {
       hostFaults: (nodeId) => this.#presence.of(nodeId, true).hostFaults,
-      absentOn: (networkId) => this.#absent.on(networkId).items,
+      absentOn: (networkId) => this.#readiness.on(networkId).items,
       random: this.#options.random,
       state: this.#log.state,
       isReachable: (nodeId) => this.#isReachable(nodeId),
@@ -425,12 +411,13 @@ export class Leader implements LeaderControl {
   findUsers(replica: Endpoint): ReturnType<typeof findUsers> {
     const { state } = this.#log;
     // The ingress ports lose a drained replica before its drain is called complete.
-    this.#serving.look();
+    this.#readiness.lookAtPorts();
     return findUsers({
       random: this.#options.random,
       nodes: state.nodesOfNetwork(replica.networkId).flatMap((id) => state.nodes.get(id) ?? []),
       isReachable: (nodeId) => this.#isReachable(nodeId),
       questions: this.#questions,
+      isDead: (node) => this.#presence.isDead(node),
     }, replica);
   }
 
@@ -475,7 +462,7 @@ export class Leader implements LeaderControl {
     const nextReportMs = this.#paces.name(node, report.facts);
     const spreadMs = spreadMsOf(this.#paces.of(nodeId), this.#log.state.nodes.size);
     void this.#timekeeper.look();
-    this.#absent.heard(nodeId, report);
+    this.#readiness.heard(nodeId, report);
     this.#streams.heard(nodeId, report.received);
     await this.#reports.take(node, report);
     if (node.role === "manager") void this.#levelRaise.heard(nodeId, report.facts.featureLevel);
@@ -499,8 +486,7 @@ export class Leader implements LeaderControl {
 
   /** Entries were applied: sends nodes what concerns them. */
   onApplied(results: readonly Applied[]): void {
-    this.#serving.begin();
-    this.#absent.begin();
+    this.#readiness.begin();
     this.#rotation.look();
     for (const applied of results) {
       const { changed } = applied;

@@ -34,7 +34,7 @@ import { reject, Rejected } from "./rejected.ts";
 import type { AnsweredRequests } from "./requests.ts";
 import { addRoute, deleteRoute } from "./routes/routes.ts";
 import { changeRules } from "./rules/rules.ts";
-import { deleteService, drainEndpoint, setService } from "./services/services.ts";
+import { deleteService, drainEndpoint, setService, setVerdicts } from "./services/services.ts";
 import { putNetwork } from "./spec/put.ts";
 import { conditional } from "./spec/tags.ts";
 import { confine } from "./spokes/confine.ts";
@@ -82,6 +82,7 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "service.set": conditional("services", setService),
   "service.delete": conditional("services", deleteService),
   "endpoint.drain": drainEndpoint,
+  "verdicts.set": setVerdicts,
   "endpoints.create": createEndpoints,
   "endpoint.rename": renameEndpoint,
   "endpoints.delete": deleteEndpoints,

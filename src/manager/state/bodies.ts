@@ -6,7 +6,7 @@ import { optionChangeChecks, optionChecks } from "./networks/options.ts";
 import { subnet } from "./networks/subnet.ts";
 import { kubernetesRanges, newRoute, routePrefix } from "./routes/checks.ts";
 import { ruleChange } from "./rules/checks.ts";
-import { namedService, newService } from "./services/checks.ts";
+import { namedService, newService, verdict } from "./services/checks.ts";
 import { partialSettings, rotationIntervalMs, settings } from "./settings.ts";
 import { networkPut } from "./spec/checks.ts";
 import { withTag } from "./spec/tags.ts";
@@ -194,6 +194,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
     ifRevision: revision,
     silentNodes: nodeIds,
   }),
+  "verdicts.set": object({ verdicts: array(verdict, 1, MAX_DELETED) }, {}),
   "places.report": object({
     nodeId: id,
     stopped: array(id, 0, MAX_DELETED),

@@ -23,6 +23,7 @@ import type {
   Token,
   Transit,
   WaitingNumber,
+  WorkloadVerdict,
 } from "../../model/mod.ts";
 import { ruleNamesOf } from "../../protocol/mod.ts";
 import { hostsOn } from "./nodes/sites.ts";
@@ -395,6 +396,11 @@ export class ClusterState {
   /** Whether a person has taken an endpoint out of its aliases and services. */
   isDrained(endpointId: Id): boolean {
     return this.#tables.services.drained.has(endpointId);
+  }
+
+  /** What a leader has last stored of an endpoint's workload. */
+  verdictOf(endpointId: Id): WorkloadVerdict | undefined {
+    return this.#tables.services.verdicts.get(endpointId);
   }
 
   /** The rules of a network, ordered by id. */

@@ -17,6 +17,7 @@ import type {
 } from "../../model/mod.ts";
 import {
   directionOf,
+  hasLaterOptions,
   isForIpv6,
   isMapped,
   Level,
@@ -160,6 +161,13 @@ export const SPARE: Feature = NETWORK_OPTIONS.spare;
 
 const SERVICE = [{ level: Level.services, what: "A service", isIn: () => true }];
 
+/** An older host would send clients to the wrong port or replica, or run a different check. */
+export const SERVICE_OPTION: Feature = {
+  level: Level.spokes,
+  what:
+    "A service with a range, a target port, affinity, its clients' addresses or an option of its check",
+};
+
 const KEPT_PLACE: Feature = { level: Level.services, what: "A kept endpoint" };
 
 const TRANSIT = [{ level: Level.sites, what: "A transit key", isIn: () => true }];
@@ -233,6 +241,7 @@ const COMMAND_FEATURES: {
     { ...MAPPED_ROUTE, isIn: ({ routes = [] }) => routes.some(isMapped) },
     { ...MANY_ROUTES, isIn: ({ routes = [] }) => routes.length > FORMER_MAX_ROUTES },
     { ...SPOKE_RULE, isIn: ({ rules = [] }) => rules.some(namesSpoke) },
+    { ...SERVICE_OPTION, isIn: ({ services = [] }) => services.some(hasLaterOptions) },
   ],
   "route.add": [TAG, { ...STANDBY_ROUTER, isIn: ({ standby }) => standby !== undefined }, {
     ...ROUTES,
@@ -248,9 +257,10 @@ const COMMAND_FEATURES: {
     isIn: ({ add, egress, ingress }) =>
       (egress ?? ingress) !== undefined || add.some((rule) => directionOf(rule) !== null),
   }, { ...SPOKE_RULE, isIn: ({ add }) => add.some(namesSpoke) }],
-  "service.set": SERVICE,
+  "service.set": [...SERVICE, { ...SERVICE_OPTION, isIn: hasLaterOptions }],
   "service.delete": SERVICE,
   "endpoint.drain": SERVICE,
+  "verdicts.set": [{ level: Level.spokes, what: "A verdict", isIn: () => true }],
   "places.report": [{ ...KEPT_PLACE, isIn: () => true }],
   "endpoints.delete": [{ ...KEPT_PLACE, isIn: ({ silentNodes }) => silentNodes !== undefined }],
   "endpoints.create": [

@@ -33,7 +33,8 @@ export { operatorRemainingMs } from "./authority/operators.ts";
 export { type CommandValues, valueOf } from "./outcome.ts";
 export { endpointsOn, hasAliases, type PiecedProjection, project } from "./projection/project.ts";
 export type { UnservedPorts } from "./networks/unserved_ports.ts";
-export { ingressEndpoints } from "./projection/project_ingress.ts";
+export { servedPorts } from "./projection/project_ingress.ts";
+export type { ServedPort } from "./services/ingress.ts";
 export {
   cutInstalled,
   type InstalledForm,

@@ -118,6 +118,8 @@ export interface CommandValues {
   readonly "service.delete": NetworkService;
   /** As it is from now on. */
   readonly "endpoint.drain": { readonly id: Id; readonly isDrained: boolean };
+  /** The endpoints that exist. */
+  readonly "verdicts.set": { readonly ids: readonly Id[] };
   /** In the order of the command. */
   readonly "endpoints.create": { readonly endpoints: readonly Endpoint[] };
   /** With its new names. */

@@ -518,6 +518,7 @@ export class Tables {
     node.endpoints.delete(endpoint);
     if (endpoint.aliases.length > 0) this.aliasedEndpoints--;
     this.services.drained.delete(endpoint.id);
+    this.services.verdicts.delete(endpoint.id);
     count(node.networks, endpoint.networkId, -1);
     if (spoke !== undefined) {
       network.spokeEndpoints--;

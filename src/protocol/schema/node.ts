@@ -44,6 +44,7 @@ import {
   wholeNumber,
 } from "./parts.ts";
 import { peerPath } from "./path.ts";
+import { workloadVerdict } from "./service.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
 const shortText = lineOfText(0, 256);
@@ -406,6 +407,7 @@ export const nodeReport: z.ZodType<NodeReport> = named(
       0,
       MAX_IDS,
     ).optional(),
+    verdicts: listOf(workloadVerdict, 0, MAX_IDS).optional(),
     gone: ids,
     stopped: ids.optional(),
     lastError: longText.nullable(),

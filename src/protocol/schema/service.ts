@@ -1,6 +1,14 @@
 import * as z from "zod";
 import type { DrainReport } from "../../model/mod.ts";
-import { CHECK_PATH, MAX_SERVICE_ITEMS, WORKLOAD_TROUBLES } from "../mod.ts";
+import {
+  CHECK_HOST,
+  CHECK_MS,
+  CHECK_PATH,
+  CHECK_STATES,
+  MAX_CHECKS,
+  MAX_SERVICE_ITEMS,
+  WORKLOAD_TROUBLES,
+} from "../mod.ts";
 import {
   addressText,
   alias,
@@ -9,6 +17,7 @@ import {
   inQuery,
   lineOfText,
   listLimit,
+  listOf,
   wholeNumber,
 } from "./parts.ts";
 import { named, shape } from "./shape.ts";
@@ -22,8 +31,37 @@ const path = [
   "The check sends a GET for it, and expects a status of 200 to 399. Absent: a connection is enough.",
 ] as const;
 
+const checkMs = z.int().min(CHECK_MS.least, {
+  error: "A check takes 250 ms to 10 minutes for that",
+})
+  .max(CHECK_MS.most, { error: "A check takes 250 ms to 10 minutes for that" }).optional();
+const checkOptions = {
+  path,
+  isHttps: [
+    z.boolean().optional(),
+    "True: the request goes in TLS. The certificate is not checked.",
+  ],
+  host: [
+    z.string().regex(CHECK_HOST, {
+      error: "Write a host name, as shop.example.com or shop.example.com:8443",
+    }).optional(),
+    "The name in the request, and in the handshake of TLS. Absent: the replica's address.",
+  ],
+  intervalMs: [checkMs, "How often it runs. Absent: every 2 s."],
+  timeoutMs: [checkMs, "How long it waits for the answer. Absent: 2 s."],
+} as const;
+const affinity = z.literal("client-ip").nullable();
+
 const ports = z.array(
-  shape({ protocol, port: [port, "The same at the virtual IP and at the replicas."] }),
+  shape({
+    protocol,
+    port: [port, "At the virtual IP."],
+    lastPort: [
+      port.optional(),
+      "The end of a range that begins at `port`. Absent: it is one port.",
+    ],
+    targetPort: [port.optional(), "Where the replicas listen. Absent: on the same port."],
+  }),
 ).min(1).max(MAX_SERVICE_ITEMS);
 const published = z.array(shape({
   protocol,
@@ -40,9 +78,10 @@ export const serviceFields = {
   ports: [ports, "Clients are refused at all others."],
   published: [published.optional(), "Ingress ports that forward to the service."],
   check: [
-    shape({ port: [port.optional(), "By default the service's first TCP port."], path }).nullable()
+    shape({ port: [port.optional(), "By default the replicas' first TCP port."], ...checkOptions })
+      .nullable()
       .optional(),
-    "What each replica's own host tries every 2 s. Null: nothing.",
+    "What each replica's own host tries again and again. Null: nothing.",
   ],
   prefer: [
     prefer.optional(),
@@ -50,7 +89,15 @@ export const serviceFields = {
   ],
   failsClosed: [
     z.boolean().optional(),
-    "Whether clients are refused when all replicas fail their checks.",
+    "Whether only replicas that pass their checks get connections, and keep them.",
+  ],
+  affinity: [
+    affinity.optional(),
+    "`client-ip`: the connections of one address go to one replica. Null: each is balanced by itself.",
+  ],
+  keepsSource: [
+    z.boolean().optional(),
+    "Whether replicas see the client's address at a published TCP port, and not the virtual IP.",
   ],
   addresses: [
     addresses.optional(),
@@ -73,8 +120,8 @@ const replicaView = named(
     nodeId: [id, "Its host."],
     ip: [addressText, "Its own address."],
     state: [
-      z.enum(["ready", ...WORKLOAD_TROUBLES, "drained", "silent", "unreachable"]),
-      "The replica's state, as the leader knows it. `unhealthy`: its runtime says so. `silent`: its host does not report.",
+      z.enum(["ready", ...WORKLOAD_TROUBLES, "unchecked", "drained", "silent", "unreachable"]),
+      "The replica's state in this service, as the leader knows it. `unhealthy`: its runtime says so. `unchecked`: the check has no result yet. `silent`: its host does not report.",
     ],
     isBackend: [
       z.boolean(),
@@ -94,16 +141,18 @@ export const serviceView = named(
     ports: serviceFields.ports,
     published: [published, serviceFields.published[1]],
     check: [
-      shape({ port: [port, "The TCP port of the check."], path }).nullable(),
+      shape({ port: [port, "The TCP port of the check."], ...checkOptions }).nullable(),
       serviceFields.check[1],
     ],
     prefer: [prefer, serviceFields.prefer[1]],
     failsClosed: [z.boolean(), serviceFields.failsClosed[1]],
+    affinity: [affinity, serviceFields.affinity[1]],
+    keepsSource: [z.boolean(), serviceFields.keepsSource[1]],
     addresses: [addresses, serviceFields.addresses[1]],
     replicas: [z.array(replicaView), "Ordered by id."],
     outdatedNodes: [
       z.array(id),
-      "Hosts of its network whose agents know no services. Their workloads get the replicas' addresses.",
+      "Hosts of its network whose agents know no services, or not all options of this one.",
     ],
   }),
 );
@@ -123,6 +172,26 @@ export const servicePage = shape({
 });
 
 export const serviceQuery = shape({ name: [alias, "That of the service."] });
+
+/** A part of a node's report. */
+export const workloadVerdict = shape({
+  id: [id, "An endpoint of the node."],
+  reason: [
+    z.enum(WORKLOAD_TROUBLES).optional(),
+    "What keeps it out of all services. Absent: nothing.",
+  ],
+  checks: [
+    listOf(
+      shape({
+        check: [lineOfText(1, MAX_CHECKS.keyLength), "What the check asks, as `http:80/healthz`."],
+        state: [z.enum(CHECK_STATES), "Its result."],
+      }),
+      0,
+      MAX_CHECKS.count,
+    ).optional(),
+    "The checks that have a result. Absent: none.",
+  ],
+});
 
 export const drainRequest = named(
   "DrainRequest",
@@ -148,6 +217,10 @@ export const drainView = named(
         }),
       ),
       "The hosts that still use it, or may. A drain is complete when there is none.",
+    ],
+    silentNodes: [
+      z.array(id).optional(),
+      "Hosts that were not asked, because the leader has not heard them for long. Absent: none.",
     ],
   }),
 );

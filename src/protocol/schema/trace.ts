@@ -133,6 +133,11 @@ const detail = modelShape("SightDetail", {
   queued: wholeNumber.nullable(),
   underlay: modelShape("UnderlayLink", { interfaceName, address: addressText, mac: mac.nullable() })
     .nullable(),
+  client: modelShape("ClientSigns", {
+    proxyVariable: z.string().regex(/^(https?|all)_proxy$/i).nullable(),
+    unanswered: addresses,
+    isTurnedAway: z.boolean(),
+  }).optional(),
 });
 
 const placeSight = modelShape("PlaceSight", {

@@ -1,44 +1,8 @@
 /** The one choice of backends, for names, virtual IPs and ingress ports. Pure. */
 import type { Id } from "../../base/mod.ts";
-import type { EndpointNames, Projection, ServiceTerms, UnreadyReason } from "../../model/mod.ts";
+import type { EndpointNames, ServiceTerms } from "../../model/mod.ts";
+import { rankOf, type ReadinessOf } from "./readiness.ts";
 import { holdersOf } from "./terms.ts";
-
-/** Why an endpoint is not ready; undefined: it is. */
-export type ReadinessOf = (endpointId: Id) => UnreadyReason | undefined;
-
-/** The reasons that a host can give for a workload of its own. */
-export const WORKLOAD_TROUBLES = [
-  "starting",
-  "unhealthy",
-  "check-failed",
-  "paused",
-  "stopping",
-] as const;
-
-/** Lower is better, and a ready endpoint has 0. */
-const RANKS: Readonly<Record<UnreadyReason, number>> = {
-  // The workloads of a silent host may well run: its agent can be stopped, or cut off from the managers only.
-  "silent": 1,
-  // A check that all replicas fail is often wrong itself, or asks for something that they share.
-  "unhealthy": 2,
-  "check-failed": 2,
-  "stopping": 3,
-  "unreachable": 4,
-  "starting": 5,
-  "paused": 5,
-  "drained": 6,
-};
-
-/** The readiness of the endpoints in a projection. */
-export function readinessIn({ absent = [] }: Pick<Projection, "absent">): ReadinessOf {
-  // A later release may have further reasons.
-  const reasons = new Map<Id, UnreadyReason>(
-    absent.map((
-      { id, reason = "silent" },
-    ) => [id, Object.hasOwn(RANKS, reason) ? reason : "unhealthy"]),
-  );
-  return (endpointId) => reasons.get(endpointId);
-}
 
 /**
  * The replicas that get new connections: the ready ones, or else those with the least trouble.
@@ -48,15 +12,12 @@ export function readinessIn({ absent = [] }: Pick<Projection, "absent">): Readin
 export function chooseBackends<Replica extends { readonly id: Id }>(
   replicas: readonly Replica[],
   readinessOf: ReadinessOf,
-  service?: Pick<ServiceTerms, "failsClosed">,
+  service?: Pick<ServiceTerms, "failsClosed" | "check">,
 ): readonly Replica[] {
-  const ranks = replicas.map(({ id }) => {
-    const reason = readinessOf(id);
-    return reason === undefined ? 0 : RANKS[reason];
-  });
+  const ranks = replicas.map(({ id }) => rankOf(readinessOf(id, service)));
   const worst = service === undefined
     ? Infinity
-    : RANKS[service.failsClosed ? "silent" : "unreachable"];
+    : rankOf(service.failsClosed ? "silent" : "unreachable");
   const best = ranks.reduce((least, rank) => Math.min(least, rank), worst);
   return replicas.filter((_, at) => ranks[at] === best);
 }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { chooseBackends, readinessIn } from "./backends.ts";
+import { chooseBackends } from "./backends.ts";
+import { readinessIn } from "./readiness.ts";
 
 /** The replicas, and the backends of a name, of a service, and of one that fails closed. */
 const CASES = [

@@ -13,6 +13,15 @@ export const MAX_SERVICES = 2048;
 /** Maximum number of ports, of published ports and of fixed addresses of one service. */
 export const MAX_SERVICE_ITEMS = 32;
 
+/** Maximum number of different ranges of ports in the services of one network. Each is a rule that all its packets pass. */
+export const MAX_SERVICE_RANGES = 32;
+
+/** How often a check runs, and how long its answer may take: by default, at least and at most. */
+export const CHECK_MS = { usual: 2_000, least: 250, most: 600_000 } as const;
+
+/** The host name of a check, with or without a port. It goes into a header. */
+export const CHECK_HOST: RegExp = /^[\w-][\w.-]{0,252}(:\d{1,5})?$/;
+
 /** The path of a check. It goes into a request line, so it has only visible ASCII. */
 export const CHECK_PATH: RegExp = /^\/[!-~]{0,255}$/;
 
@@ -49,9 +58,21 @@ export function replicasIn<Named extends EndpointNames>(
   return (service) => holders.get(service.name)?.filter((one) => isReplicaOf(service, one)) ?? [];
 }
 
-/** `80/tcp`. */
-export function formatServicePort({ protocol, port }: ServicePort): string {
-  return `${port}/${protocol}`;
+/** As `--port` takes it: `80/tcp`, `80:8080/tcp`, `10000-10100/udp`. */
+export function formatServicePort({ protocol, port, lastPort, targetPort }: ServicePort): string {
+  return `${port}${lastPort ? `-${lastPort}` : ""}${
+    targetPort ? `:${targetPort}` : ""
+  }/${protocol}`;
+}
+
+/** The one of a service's ports or ranges that has this port of the virtual IP. */
+export function findServicePort(
+  ports: readonly ServicePort[],
+  asked: { readonly protocol: string; readonly port: number },
+): ServicePort | undefined {
+  return ports.find(({ protocol, port, lastPort = port }) =>
+    protocol === asked.protocol && port <= asked.port && asked.port <= lastPort
+  );
 }
 
 /** As `--publish` takes it: `8080:80/tcp`, `[::]:8080:80/tcp`. */
@@ -61,9 +82,20 @@ export function formatServiceIngress(one: ServiceIngress): string {
   }`;
 }
 
-/** As `--check` takes it: `tcp:5432`, `http:80/healthz`. */
-export function formatServiceCheck(
-  { port, path }: Pick<ServiceCheck, "port"> & { readonly path?: string | undefined },
-): string {
-  return path === undefined ? `tcp:${port}` : `http:${port}${path}`;
+/** As `--check` takes it: `tcp:5432`, `http:80/healthz`, `https:443/`. */
+export function formatServiceCheck({ port, path, isHttps }: ServiceCheck): string {
+  return path === undefined ? `tcp:${port}` : `${isHttps ? "https" : "http"}:${port}${path}`;
+}
+
+/** Equal for checks that ask the same. A new pace keeps the results. */
+export function checkKey(check: ServiceCheck): string {
+  return formatServiceCheck(check) + (check.host === undefined ? "" : ` of ${check.host}`);
+}
+
+/** Whether a service has an option that release 0.4.0 would ignore. */
+export function hasLaterOptions({ ports, check, affinity, keepsSource }: ServiceTerms): boolean {
+  const { port: _, path: __, ...ofCheck } = check ?? {};
+  return (affinity ?? keepsSource) !== undefined ||
+    Object.values(ofCheck).some((one) => one !== undefined) ||
+    ports.some(({ lastPort, targetPort }) => (lastPort ?? targetPort) !== undefined);
 }

@@ -1,5 +1,6 @@
 /** One result from the traces to all addresses of a name. */
 import type { Trace, TraceStep } from "../../model/mod.ts";
+import { judgeClient } from "./client.ts";
 import { endedBy, ok, unknown, warn } from "./finding.ts";
 import { judgeLookup } from "./lookup.ts";
 import { serviceWords, type TracePlan } from "./plan.ts";
@@ -43,6 +44,7 @@ export function joinAddresses(
       plan.steps.length,
       0,
       ...lines,
+      ...judgeClient(first.plan, first.sights),
       ...all.filter((one) => one !== main).map((one) => lineOf(one, used)),
       ...untriedLines(untried),
     );

@@ -37,6 +37,12 @@ export function judgeConnection(
   }
   if (!isConnected(seen)) return broken(plan, seen, connection);
   const whole = `a whole handshake from a port of ${from.label}`;
+  if (seen.sender.detail?.client?.isTurnedAway) {
+    return warn(
+      "connect",
+      `${whole}, and the server has closed it at once: it may refuse this client, so read its log`,
+    );
+  }
   if (connection.stage === "served") {
     return ok(connection, "connect", `${whole}, and the server has taken the connection`);
   }

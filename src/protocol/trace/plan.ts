@@ -1,7 +1,13 @@
 /** From a request to the two ends of a probe, and what is known before it is sent. */
 import { Cidr, IpAddress, type IpFamily, present } from "../../base/mod.ts";
 import type { Trace, TraceProbe, TraceRequest, TraceStep } from "../../model/mod.ts";
-import { formatTraceCommand, ipv6AddressOf, knowEachOther, mapAddress } from "../mod.ts";
+import {
+  findServicePort,
+  formatTraceCommand,
+  ipv6AddressOf,
+  knowEachOther,
+  mapAddress,
+} from "../mod.ts";
 import { addressIn, asReplica, type End, findEnds, unattached } from "./ends.ts";
 import { bad, endedBy, ok, onHost, onManager, type TraceFinding, unknown } from "./finding.ts";
 import { TRACE_LIMITS } from "./limits.ts";
@@ -102,7 +108,9 @@ function planAddress(
     ),
     ...serviceSteps(pair.asked, world),
   ];
-  const service = serviceOf(request);
+  const asked = serviceOf(request);
+  const ofReplica = to.kind === "virtual" ? [] : pair.asked.virtual?.terms.ports ?? [];
+  const service = { ...asked, port: findServicePort(ofReplica, asked)?.targetPort ?? asked.port };
   const obstacle = obstacleOf({ world, from, to, service });
   if (obstacle !== null) return endedBy(steps, obstacle);
   return {
@@ -139,7 +147,9 @@ function serviceSteps({ network, virtual }: End, world: TraceWorld): readonly Tr
     ...idle.slice(0, TRACE_LIMITS.replicas).map(({ label, endpoint }) =>
       unknown(
         "address",
-        `not tried: ${label}, which gets no connections (${endpoint && readinessOf(endpoint.id)})`,
+        `not tried: ${label}, which gets no connections (${
+          endpoint && readinessOf(endpoint.id, virtual.terms)
+        })`,
       )
     ),
   ];

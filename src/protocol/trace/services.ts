@@ -2,6 +2,7 @@
  * A trace to a service goes to each replica that gets connections, and then to the virtual IP. The kernel chooses where the
  * packets for that address go, so only the source's host watches them.
  */
+import { findServicePort, formatServicePort } from "../mod.ts";
 import { bad, onManager, type TraceFinding, unknown } from "./finding.ts";
 import { serviceWords } from "./plan.ts";
 import type { TraceLeg } from "./way.ts";
@@ -22,11 +23,11 @@ export function judgeVirtual(
       remedy: undefined,
     };
   }
-  const ports = virtual?.terms.ports.map((one) => `${one.port}/${one.protocol}`) ?? [];
-  if (protocol !== "icmp" && !ports.includes(`${port}/${protocol}`)) {
+  const ports = virtual?.terms.ports ?? [];
+  if (protocol !== "icmp" && findServicePort(ports, { protocol, port }) === undefined) {
     return failure(
       "listener",
-      `the service has no ${serviceWords(plan)}, only ${ports.join(", ")}`,
+      `the service has no ${serviceWords(plan)}, only ${ports.map(formatServicePort).join(", ")}`,
     );
   }
   if (virtual?.backends.length === 0) return failure("listener", "no replica is ready");

@@ -6,7 +6,7 @@ import type { ReadinessOf } from "../mod.ts";
 export type TraceEndpoint =
   & Pick<
     ProjectedEndpoint,
-    "id" | "name" | "aliases" | "spoke" | "givenNames" | "ip" | "nodeId" | "isHost"
+    "id" | "name" | "aliases" | "spoke" | "givenNames" | "ip" | "nodeId" | "isHost" | "isKept"
   >
   & Partial<Pick<ProjectedEndpoint, "mac">>;
 

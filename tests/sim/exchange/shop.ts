@@ -7,7 +7,7 @@ import { grantsOf } from "../../../src/host/offline/kept/grants.ts";
 import { merge } from "../../../src/host/offline/merge/merge.ts";
 import { StatementExchange } from "../../../src/host/offline/statement/statement_exchange.ts";
 import { nodeSigner } from "../../../src/lib/ca/mod.ts";
-import type { AbsentEndpoint, ProjectedEndpoint, Projection } from "../../../src/model/mod.ts";
+import type { ProjectedEndpoint, Projection, WorkloadVerdict } from "../../../src/model/mod.ts";
 import { Prng } from "../esp/prng.ts";
 import { newNodeKey } from "./host.ts";
 import { NETWORK } from "./leader.ts";
@@ -27,7 +27,7 @@ export class ShopHost {
   address: string;
   starts = 0;
   uses = new Map();
-  unready: readonly AbsentEndpoint[] = [];
+  verdicts: readonly WorkloadVerdict[] = [];
   isLinked = true;
   isOn = true;
   isFull = false;
@@ -55,9 +55,9 @@ export class ShopHost {
   }
 
   get merged(): Projection | null {
-    const { exchange, projection, uses, unready } = this;
+    const { exchange, projection, uses, verdicts } = this;
     if (exchange === null) return null;
-    const own = { bootKey: null, move: exchange.move, uses, unready };
+    const own = { bootKey: null, move: exchange.move, uses, verdicts };
     return merge(projection, own, {
       statements: exchange.statements,
       keys: NONE,
@@ -101,7 +101,7 @@ export class ShopHost {
   }
 
   work(): void {
-    const { shop, projection, address, uses, unready } = this;
+    const { shop, projection, address, uses, verdicts } = this;
     if (!this.isLinked) this.lostAtMs ??= shop.monotonicMs();
     const isLed = this.lostAtMs === null;
     const isOffline = !isLed && shop.monotonicMs() - this.lostAtMs >= PATIENCE_MS;
@@ -111,7 +111,7 @@ export class ShopHost {
       revision: this.revisions.run,
       address,
       uses,
-      unready,
+      verdicts,
       spares: [],
       isOffline,
       isLed,

@@ -106,12 +106,14 @@ Deno.test("statements: a new endpoint counts at the address of its predecessor, 
       Object.assign(projection.networks[0].endpoints.find((one) => one.ip === ip), successor);
       return projection;
     };
-    back.unready = [{ id: successor.id }];
+    back.verdicts = [{ id: successor.id, reason: "starting" }];
     shop.run(5_000);
     const { networks: [{ endpoints }], absent = [] } = till.merged;
     assert.deepEqual(
       [endpoints.find((one) => one.ip === ip)?.name, absent],
-      informed === "its host" ? ["successor", [{ id: back.nodeId }]] : [undefined, []],
+      informed === "its host"
+        ? ["successor", [{ id: back.nodeId, reason: "starting" }]]
+        : [undefined, []],
     );
   }
 });
@@ -244,13 +246,13 @@ Deno.test("statements: a silent peer keeps its names until the leader has news o
 
 Deno.test("statements: readiness travels, and does not undo a drain", () => {
   const [shop, a, b] = offline();
-  a.unready = [{ id: a.nodeId, reason: "unhealthy" }, { id: b.nodeId, reason: "unhealthy" }];
+  a.verdicts = [{ id: a.nodeId, reason: "unhealthy" }, { id: b.nodeId, reason: "unhealthy" }];
   shop.run(500);
-  assert.deepEqual(b.merged.absent, [a.unready[0]]);
+  assert.deepEqual(b.merged.absent, [a.verdicts[0]]);
   const absent = [{ id: a.nodeId, reason: "drained" }];
   shop.amend = (projection) => ({ ...projection, absent });
   shop.link(b);
-  a.unready = [];
+  a.verdicts = [];
   shop.run(1_000);
   assert.deepEqual(b.merged.absent, absent);
 });
@@ -312,4 +314,23 @@ Deno.test("statements: a cluster that changes without a pause does not drown a h
   assert(got.length <= busy.length * 22, `${got.length} datagrams in 20 s`);
   shop.run(5_000);
   shop.assertAgreement();
+});
+
+Deno.test("statements: the result of a check travels, and outlasts the silence of its host", () => {
+  const shop = new Shop(1, 2);
+  const [replica, client] = shop.hosts;
+  const [check, service] = ["tcp:8008", { name: replica.name, ports: [], check: { port: 8008 } }];
+  shop.amend = (projection) => ({
+    ...projection,
+    networks: projection.networks.map((one) => ({ ...one, services: [service] })),
+  });
+  shop.run(500);
+  shop.link(client);
+  replica.verdicts = [{ id: replica.nodeId, checks: [{ check, state: "check-failed" }] }];
+  shop.run(5_000);
+  const failed = [{ ...replica.verdicts[0], reason: "check-failed" }];
+  assert.deepEqual(client.merged.absent, failed);
+  replica.isOn = false;
+  shop.run(60_000);
+  assert.deepEqual(client.merged.absent, failed);
 });

@@ -242,10 +242,12 @@ export class NamedNetwork {
    * Address records, of both families, of a name, an alias or a service; none when it is unknown.
    *
    * @param asking the endpoints of the client. A replica gets its peers, because a cluster has to form before it is healthy.
+   * But where a check finds the primary, a standby has to find that, too.
    */
   addressesOf(name: string, asking: readonly Id[] = []): readonly AnswerRecord[] {
     if (!this.has(name)) return [];
-    if (this.holders.get(name)?.some(({ id }) => asking.includes(id))) return this.#allOf(name);
+    const isReplica = this.holders.get(name)?.some(({ id }) => asking.includes(id));
+    if (isReplica && this.#serviceOf(name)?.failsClosed !== true) return this.#allOf(name);
     const records = this.#addresses.get(name) ?? this.#choose(name);
     this.#addresses.set(name, records);
     return records;
@@ -328,7 +330,9 @@ export class NamedNetwork {
   #allOf(name: string): readonly AnswerRecord[] {
     const ofHost: ReadinessOf = (id) => {
       const reason = this.#choice.readinessOf(id);
-      return reason === "silent" || reason === "unreachable" ? reason : undefined;
+      return reason === "silent" || reason === "unreachable" || reason === "lost"
+        ? reason
+        : undefined;
     };
     return this.#serviceOf(name)?.addresses?.map(addressRecord) ??
       chooseBackends(this.#nearestOf(name), ofHost).flatMap(({ ip }) => this.recordsOf(ip));

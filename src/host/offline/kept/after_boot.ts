@@ -1,15 +1,20 @@
 /** What a projection still means after a boot. */
 import { encodeBase64url, encodeUtf8, type Id, sha256 } from "../../../base/mod.ts";
 import type { ProjectedEncryption, Projection } from "../../../model/mod.ts";
+import { absenceOf, generalReasonOf } from "../../../protocol/mod.ts";
 import { exchangedKeysOf } from "../keys/peers.ts";
 
 /**
  * The projection without boot keys and reports: peers tell theirs anew. It has the secrets only of networks on which a peer can
- * do that. A peer that boots or falls silent leaves the result as it is, and so costs no write. Pure.
+ * do that. Drains and verdicts stay. A peer that boots or falls silent leaves the result as it is, and so costs no write. Pure.
  */
 export function afterBoot(projection: Projection): Projection {
   const { node, networks, transit, sites } = projection;
-  const { absent: _, ...rest } = projection;
+  const { absent: all = [], ...rest } = projection;
+  const absent = all.flatMap((one) => {
+    const general = generalReasonOf(one);
+    return absenceOf(one.id, general === "silent" ? undefined : general, one.checks) ?? [];
+  });
   const exchanged = new Set(exchangedKeysOf(projection).map(({ id }) => id));
   // The holders stay: a network is blocked on the far side only if it has peers there.
   const kept = (id: Id, { slot, epochs, holders }: ProjectedEncryption): ProjectedEncryption => ({
@@ -28,6 +33,7 @@ export function afterBoot(projection: Projection): Projection {
     ...(transit && { transit: { ...transit, encryption: kept(transit.id, transit.encryption) } }),
     ...(sites &&
       { sites: { ...sites, hosts: sites.hosts.map((host) => ({ ...host, bootKey: null })) } }),
+    ...(absent.length > 0 && { absent }),
     retained: [],
     installed: [],
     goneUpTo: 0,

@@ -10,7 +10,9 @@ export function withIngressBackends(
   if (projection.absent === leader.absent || projection.ingress.length === 0) return projection;
   const [known, told] = [readinessIn(projection), readinessIn(leader)];
   const groups = projection.networks.flatMap(ingressGroupsOf)
-    .filter(({ replicas }) => replicas.some(({ id }) => known(id) !== told(id)));
+    .filter(({ replicas, service }) =>
+      replicas.some(({ id }) => known(id, service) !== told(id, service))
+    );
   if (groups.length === 0) return projection;
   const ingress = projection.ingress.map((port) => {
     const group = groups.find(({ ports }) => ports.some((one) => isSamePort(one, port)));

@@ -1,10 +1,16 @@
 /** Puts into a projection what this host has found out about its peers by packets. Pure. */
 import type { PeerLiveness, ProjectedNetwork, Projection } from "../../../model/mod.ts";
-import { activeRouterOf, livenessKey, workingRoutersOf } from "../../../protocol/mod.ts";
+import {
+  absenceOf,
+  activeRouterOf,
+  generalReasonOf,
+  livenessKey,
+  workingRoutersOf,
+} from "../../../protocol/mod.ts";
 
 /** Its digest stays. Without a standby route or a failed peer, it is the same object. */
 export function withLiveness(projection: Projection, liveness: PeerLiveness): Projection {
-  const { unreachable, unheard } = liveness;
+  const { unreachable, lost, unheard } = liveness;
   if (unreachable.size + unheard.size === 0 && !projection.networks.some(hasStandbys)) {
     return projection;
   }
@@ -12,9 +18,13 @@ export function withLiveness(projection: Projection, liveness: PeerLiveness): Pr
   for (const network of projection.networks) {
     for (const { id, nodeId } of network.endpoints) {
       const key = livenessKey(network.id, nodeId);
-      if (unreachable.has(key) && absent.get(id)?.reason !== "drained") {
-        absent.set(id, { id, reason: "unreachable" });
-      } else if (unheard.has(key) && !absent.has(id)) absent.set(id, { id, reason: "silent" });
+      if (!unreachable.has(key) && !unheard.has(key)) continue;
+      const told = absent.get(id);
+      const before = generalReasonOf(told);
+      const general = unreachable.has(key) && before !== "drained"
+        ? lost?.has(key) ? "lost" : "unreachable"
+        : before ?? "silent";
+      absent.set(id, { id, reason: general, ...absenceOf(id, general, told?.checks) });
     }
   }
   return {

@@ -1,6 +1,6 @@
 /** The leader grants, and each host says what it does with its grants. Pure. */
 import type { Id } from "../../../base/mod.ts";
-import type { AbsentEndpoint, PeerLiveness } from "../../../model/mod.ts";
+import type { PeerLiveness, WorkloadVerdict } from "../../../model/mod.ts";
 import type { LeaderProjection, MergedProjection, PlaceUses } from "../../ports.ts";
 import type { SpareNames } from "../../spares/spare.ts";
 import { type Statements, withStatements } from "../keys/statements.ts";
@@ -21,7 +21,7 @@ export interface OwnWord {
   readonly bootKey: string | null;
   readonly move: OwnMove | null;
   readonly uses: PlaceUses;
-  readonly unready: readonly AbsentEndpoint[];
+  readonly verdicts: readonly WorkloadVerdict[];
   /** Absent: it watches no peers. */
   readonly liveness?: PeerLiveness | undefined;
 }
@@ -37,7 +37,7 @@ export interface PeersWord {
 export function merge(leader: LeaderProjection, own: OwnWord, peers: PeersWord): MergedProjection {
   const named = withPlaces(leader, own.uses, peers.spareNames, peers.statements);
   const routed = withSpokeNames(withRoutes(named, leader));
-  const ready = withReadiness(routed, own.unready, peers.statements);
+  const ready = withReadiness(routed, leader, own.verdicts, peers.statements);
   const watched = own.liveness ? withLiveness(ready, own.liveness) : ready;
   const located = withAddresses(withIngressBackends(watched, leader), own.move, peers.statements);
   const running = withRunningPlaces(

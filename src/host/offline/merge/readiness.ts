@@ -1,23 +1,48 @@
 /** Puts into a projection what hosts say of the readiness of their own endpoints. Pure. */
-import { type Id, isSameJson } from "../../../base/mod.ts";
-import type { AbsentEndpoint, Projection } from "../../../model/mod.ts";
-import type { HostStatements } from "../statement/statement.ts";
+import { findOrdered, type Id, isSameJson } from "../../../base/mod.ts";
+import type { AbsentEndpoint, Projection, WorkloadVerdict } from "../../../model/mod.ts";
+import { absenceOf, checkKeysIn, checkTroublesOf, generalReasonOf } from "../../../protocol/mod.ts";
+import type { HostStatements, StatedPlaces } from "../statement/statement.ts";
 
-/** A host's word replaces the leader's, but it cannot undo a drain. Where they agree, it is the same object. */
+/**
+ * A host's word replaces the leader's, but it cannot undo a drain. Of a check that the host does not mention, the leader's word
+ * holds. Where they agree, it is the same object.
+ *
+ * @param leader the projection before hosts have named their endpoints
+ */
 export function withReadiness(
   projection: Projection,
-  own: readonly AbsentEndpoint[],
+  leader: Pick<Projection, "networks">,
+  own: readonly WorkloadVerdict[],
   statements: HostStatements,
 ): Projection {
   const { absent = [], networks, node } = projection;
   if (absent.length + own.length + statements.size === 0) return projection;
   const byId = new Map<Id, AbsentEndpoint>(absent.map((one) => [one.id, one]));
-  for (const { id, nodeId } of networks.flatMap(({ endpoints }) => endpoints)) {
-    const unready = nodeId === node.id ? own : statements.get(nodeId)?.places?.unready;
-    if (!unready || byId.get(id)?.reason === "drained") continue;
-    const said = unready.find((one) => one.id === id);
-    if (said === undefined) byId.delete(id);
-    else byId.set(id, { id, ...(said.reason && { reason: said.reason }) });
+  const ownWord: Pick<StatedPlaces, "unready" | "verdicts"> = { unready: [], verdicts: own };
+  for (const network of networks) {
+    const keysOf = checkKeysIn(network.services);
+    const granted = leader.networks.find(({ id }) => id === network.id)?.endpoints ?? [];
+    for (const endpoint of network.endpoints) {
+      const { id, nodeId } = endpoint;
+      const word = nodeId === node.id ? ownWord : statements.get(nodeId)?.places;
+      if (!word) continue;
+      const [told, isAbout] = [byId.get(id), (one: { readonly id: Id }): boolean => one.id === id];
+      const verdict = word.verdicts?.find(isAbout);
+      const checks = checkTroublesOf(keysOf(endpoint), verdict, (key) => {
+        const known = findOrdered(granted, (one) => one.id, id);
+        if (word.verdicts && !(known && keysOf(known).includes(key))) return "unchecked";
+        return told?.checks?.find(({ check }) => check === key)?.state ?? "ready";
+      });
+      const general = word.unready === null || generalReasonOf(told) === "drained"
+        ? generalReasonOf(told)
+        : word.verdicts
+        ? verdict?.reason
+        : generalReasonOf(word.unready.find(isAbout));
+      const entry = absenceOf(id, general, checks);
+      if (entry === undefined) byId.delete(id);
+      else byId.set(id, entry);
+    }
   }
   const merged = [...byId.values()];
   return isSameJson(merged, absent) ? projection : { ...projection, absent: merged };

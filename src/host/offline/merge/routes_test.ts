@@ -44,7 +44,7 @@ function routeOn(leader, names: Record<string, string>) {
   }));
   const { networks: [{ routes: [route] }] } = merge(
     leader,
-    { bootKey: null, move: null, uses, unready: [], liveness: ALL_ANSWER },
+    { bootKey: null, move: null, uses, verdicts: [], liveness: ALL_ANSWER },
     { statements, keys: new Map(), spareNames: new Map() },
   );
   const nameOf = ({ endpointId }) => ids.find((id) => idOf(id) === endpointId) ?? null;

@@ -1,6 +1,12 @@
 /** What a host says of itself, and how long a peer goes by it. All pure. */
 import { encodeBase64url, encodeUtf8, type Id, isId, isObject, sha256 } from "../../../base/mod.ts";
-import type { AbsentEndpoint, EndpointNames, ProjectedEndpoint } from "../../../model/mod.ts";
+import type {
+  AbsentEndpoint,
+  EndpointNames,
+  ProjectedEndpoint,
+  WorkloadVerdict,
+} from "../../../model/mod.ts";
+import { CHECK_STATES, MAX_CHECKS, unreadyOf } from "../../../protocol/mod.ts";
 import type { PlaceUses } from "../../ports.ts";
 import { isSpareNames } from "../names/name_message.ts";
 import type { StatementPeer } from "./peers.ts";
@@ -22,8 +28,10 @@ export interface StatedPlaces {
   readonly running: Readonly<Record<Id, RunningPlace>>;
   /** Whether all other endpoints of the host have stopped. */
   readonly isWhole: boolean;
-  /** Null: the leader's word holds. */
+  /** The verdicts as release 0.4.0 has them. Null: the leader's word holds, but for the checks in `verdicts`. */
   readonly unready: readonly AbsentEndpoint[] | null;
+  /** Absent: the host is of release 0.4.0. */
+  readonly verdicts?: readonly WorkloadVerdict[];
 }
 
 /** What a host has taken from a peer. It overrides the projection. */
@@ -43,7 +51,7 @@ export type HostStatements = ReadonlyMap<Id, HostStatement>;
 export function statePlaces(
   endpoints: readonly ProjectedEndpoint[],
   uses: PlaceUses,
-  unready: readonly AbsentEndpoint[],
+  all: readonly WorkloadVerdict[],
 ): StatedPlaces {
   const entries = endpoints.flatMap((granted): [Id, RunningPlace][] => {
     const said = uses.get(granted.id);
@@ -53,11 +61,14 @@ export function statePlaces(
     return [[granted.id, { name, aliases, ip: granted.ip, ...(isNewer && { isNewer }) }]];
   });
   const ids = new Set(entries.map(([id]) => id));
-  const isWhole = JSON.stringify(entries).length <= MAX_PLACES_BYTES;
+  const verdicts = all.filter(({ id }) => ids.has(id));
+  const verdictBytes = JSON.stringify(verdicts).length;
+  const isWhole = JSON.stringify(entries).length + verdictBytes <= MAX_PLACES_BYTES;
   return {
     running: Object.fromEntries(entries.filter(([, one]) => isWhole || one.isNewer)),
     isWhole,
-    unready: unready.filter(({ id }) => ids.has(id)),
+    unready: unreadyOf(verdicts),
+    ...(verdictBytes <= MAX_PLACES_BYTES / 2 && { verdicts }),
   };
 }
 
@@ -67,7 +78,7 @@ export function statePlaces(
  */
 export function asNewer(places: StatedPlaces, { endpoints }: StatementPeer): StatedPlaces {
   const running = { ...places.running };
-  const unready = places.unready && [...places.unready];
+  const successors = new Map<Id, Id>();
   const idAt = new Map(Object.entries(running).map(([id, { ip }]) => [ip, id]));
   for (const granted of endpoints) {
     // Rules give the host's own interface rights that do not go by its names.
@@ -75,10 +86,20 @@ export function asNewer(places: StatedPlaces, { endpoints }: StatementPeer): Sta
     const said = places.running[id];
     if (said === undefined) continue;
     running[granted.id] = runsAs(granted, said) ? said : { ...said, isNewer: true };
-    const absence = id === granted.id ? undefined : unready?.find((one) => one.id === id);
-    if (absence !== undefined) unready?.push({ ...absence, id: granted.id });
+    if (id !== granted.id) successors.set(id, granted.id);
   }
-  return { ...places, running, unready };
+  const forBoth = <Said extends { readonly id: Id }>(all: readonly Said[]): Said[] =>
+    all.flatMap((one) => {
+      const id = successors.get(one.id);
+      return id === undefined ? [one] : [one, { ...one, id }];
+    });
+  const { unready, verdicts } = places;
+  return {
+    ...places,
+    running,
+    unready: unready && forBoth(unready),
+    ...(verdicts && { verdicts: forBoth(verdicts) }),
+  };
 }
 
 /** What a statement changes of an endpoint of its host. Null: it has stopped. Undefined: nothing. */
@@ -97,8 +118,14 @@ export function isKnownToLeader(
   { endpoints }: StatementPeer,
   absent: readonly AbsentEndpoint[],
 ): boolean {
+  const entryOf = (id: Id): AbsentEndpoint | undefined => absent.find((one) => one.id === id);
   return endpoints.every((one) => statedUse(one, places) === undefined) &&
-    (places.unready ?? []).every(({ id }) => absent.some((one) => one.id === id));
+    (places.unready ?? []).every(({ id }) => entryOf(id) !== undefined) &&
+    (places.verdicts ?? []).every(({ id, checks = [] }) =>
+      checks.every(({ check, state }) =>
+        (state === "ready") !== (entryOf(id)?.checks?.some((one) => one.check === check) ?? false)
+      )
+    );
 }
 
 /** A digest of the leader's word about a peer. When it changes, only the peer knows whose word is the newer. */
@@ -110,6 +137,7 @@ export function basisOf({ address, endpoints }: StatementPeer): string {
 /**
  * What a host with a leader keeps of a peer that has fallen silent. The peer's workloads may run on without its agent, so they
  * keep their names until the leader has news of the peer. Those on spares keep them until the leader has news of the spare.
+ * The results of checks stay as long as the names: the leader has only older ones.
  */
 export function afterSilence(before: HostStatement, peer: StatementPeer): HostStatement {
   const basis = basisOf(peer);
@@ -118,10 +146,16 @@ export function afterSilence(before: HostStatement, peer: StatementPeer): HostSt
     const use = before.places && statedUse(granted, before.places);
     return use && (!hasNews || granted.isSpare === true) ? [[granted.id, use]] : [];
   });
-  const places = { running: Object.fromEntries(left), isWhole: false, unready: null };
+  const verdicts = hasNews ? [] : before.places?.verdicts?.filter(({ checks }) => checks) ?? [];
+  const places = {
+    running: Object.fromEntries(left),
+    isWhole: false,
+    unready: null,
+    ...(verdicts.length > 0 && { verdicts }),
+  };
   return {
     address: hasNews ? null : before.address,
-    places: left.length > 0 ? places : null,
+    places: left.length + verdicts.length > 0 ? places : null,
     basis,
   };
 }
@@ -129,9 +163,10 @@ export function afterSilence(before: HostStatement, peer: StatementPeer): HostSt
 /** Whether a value from outside has only what the leader would accept. */
 export function isStatedPlaces(value: unknown): value is StatedPlaces {
   if (!isObject(value)) return false;
-  const { running, isWhole, unready } = value;
+  const { running, isWhole, unready, verdicts = [] } = value;
   return isSpareNames(running) && typeof isWhole === "boolean" &&
-    (unready === null || Array.isArray(unready) && unready.every(isAbsentEndpoint));
+    (unready === null || Array.isArray(unready) && unready.every(isAbsentEndpoint)) &&
+    Array.isArray(verdicts) && verdicts.every(isVerdict);
 }
 
 /** Whether a value from a file is one. */
@@ -146,6 +181,15 @@ function isAbsentEndpoint(value: unknown): boolean {
   const { id, reason = "silent" } = value;
   return typeof id === "string" && isId(id) && typeof reason === "string" &&
     /^[a-z-]{1,32}$/.test(reason);
+}
+
+function isVerdict(value: unknown): boolean {
+  if (!isObject(value) || !isAbsentEndpoint(value)) return false;
+  const { checks = [] } = value;
+  return Array.isArray(checks) && checks.length <= MAX_CHECKS.count &&
+    checks.every((one) =>
+      isObject(one) && typeof one.check === "string" && CHECK_STATES.some((is) => is === one.state)
+    );
 }
 
 /** Whether the leader knows of no workload on it. */

@@ -37,7 +37,7 @@ import {
   isWeakKey,
   PUBLIC_KEY_BYTES,
 } from "../../../lib/esp/mod.ts";
-import type { AbsentEndpoint, Projection } from "../../../model/mod.ts";
+import type { Projection, WorkloadVerdict } from "../../../model/mod.ts";
 import type { DatagramSource, PlaceUses } from "../../ports.ts";
 import type { Spare } from "../../spares/spare.ts";
 import type { OwnMove } from "../merge/addresses.ts";
@@ -102,7 +102,7 @@ export interface StatementSituation {
   /** The VTEP address that this machine has. */
   readonly address: string;
   readonly uses: PlaceUses;
-  readonly unready: readonly AbsentEndpoint[];
+  readonly verdicts: readonly WorkloadVerdict[];
   readonly spares: readonly Spare[];
   readonly isOffline: boolean;
   /** Whether the projection is the leader's present word. During an election, a host is neither led nor offline. */
@@ -219,7 +219,7 @@ export class StatementExchange {
       this.#peers = null;
       this.#dropFormerPeers();
     }
-    if (!differs("projection", "uses", "unready", "isOffline", "isLed")) return;
+    if (!differs("projection", "uses", "verdicts", "isOffline", "isLed")) return;
     for (const [nodeId, talk] of this.#talks) {
       const peer = this.#allPeers.get(nodeId);
       if (peer === undefined) this.#talks.delete(nodeId);
@@ -297,7 +297,7 @@ export class StatementExchange {
   }
 
   #placesFor({ ownEndpoints }: StatementPeer): StatedPlaces {
-    return statePlaces(ownEndpoints.flat(), this.#situation.uses, this.#situation.unready);
+    return statePlaces(ownEndpoints.flat(), this.#situation.uses, this.#situation.verdicts);
   }
 
   #repeatMs({ isFar }: StatementPeer): number {

@@ -28,18 +28,11 @@ import {
   PROTOCOLS,
   type TunnelGroup,
 } from "../port_maps.ts";
+import { type GatewayRules, hostChoice } from "./host_choice.ts";
 
 const { ctMark, ctStatus, iifname, l4proto, metaMark, oifname, thDport } = packetField;
 
-/** Parts of the gateway's table. The rules come first in the chains of their names. */
-export interface TunnelRules {
-  readonly sets: readonly NftSet[];
-  readonly chains: readonly NftChain[];
-  readonly prerouting: readonly NftRule[];
-  readonly forward: readonly NftRule[];
-}
-
-const NONE: TunnelRules = { sets: [], chains: [], prerouting: [], forward: [] };
+const NONE: GatewayRules = { sets: [], chains: [], prerouting: [], forward: [] };
 
 /** The connection's mark is that of the border, and so it uses no tunnel. */
 export const HAS_VERDICT: NftStatement = {
@@ -52,7 +45,7 @@ const FROM_PLAIN = { field: iifname, is: TUNNELS.plain.name };
 const TO_PLAIN = { field: oifname, is: TUNNELS.plain.name };
 
 /** All parts are empty without a tunnel, unless a port is encrypted: a plain device may still be there. */
-export function tunnelRules(desired: DesiredGateway): TunnelRules {
+export function tunnelRules(desired: DesiredGateway): GatewayRules {
   const { tunnels, workloads, encrypted } = desired;
   const family = familyOf(desired);
   const closed = encrypted === undefined ? NONE : closePlain(family, encrypted);
@@ -60,10 +53,17 @@ export function tunnelRules(desired: DesiredGateway): TunnelRules {
   const groups = groupTunnels(tunnels, family);
   const own = addressSet(family, "workloads", workloads.flatMap(({ addresses }) => addresses));
   const inEsp = tunnels.find(({ way }) => way !== "plain")?.local.identity;
+  const choice = hostChoice(desired, groups);
   return {
-    sets: [...groups.flatMap((group) => mapsOf(desired, group)), own, ...closed.sets],
-    chains: [beforeRouting(family, tunnels, own)],
+    sets: [
+      ...groups.flatMap((group) => mapsOf(desired, group)),
+      own,
+      ...closed.sets,
+      ...choice.sets,
+    ],
+    chains: [beforeRouting(family, tunnels, own), ...choice.chains],
     prerouting: [
+      ...choice.prerouting,
       ...enteringRules(groups),
       ...groups.flatMap((group) => arrivingRules(family, group)),
     ],
@@ -74,6 +74,7 @@ export function tunnelRules(desired: DesiredGateway): TunnelRules {
         : [[FROM_PLAIN, { field: family.saddr, is: identityIn(family, inEsp) }, "drop"] as const]),
       // Without the route to its peer, the packet would leave by the uplink.
       [{ field: metaMark, isNot: 0 }, ...isNoTunnel(oifname, tunnels), "drop"],
+      ...choice.forward,
       ...tunnels.flatMap((tunnel) => passingRules(family, tunnel)),
     ],
   };
@@ -109,9 +110,8 @@ function mapsOf(
 /** For connections from the outside. The bucket is drawn once, so that each target has its share, whatever its way. */
 function enteringRules(groups: readonly TunnelGroup[]): readonly NftRule[] {
   return groups.flatMap(({ map, local }) => local === null ? [] : [{ map, local }])
-    .map(({ map, local }, position) => [
+    .map(({ map, local }) => [
       FROM_UPLINK,
-      ...(position === 0 ? [CHOOSE_BUCKET] : []),
       { set: ctMark, to: { fields: PORT_AND_BUCKET, map: map.name } },
       { dnat: { address: local } },
     ]);
@@ -146,7 +146,7 @@ function passingRules(
 }
 
 /** Keeps encrypted ports off the plain device. */
-function closePlain(family: Family, { ports, addresses }: EncryptedIngress): TunnelRules {
+function closePlain(family: Family, { ports, addresses }: EncryptedIngress): GatewayRules {
   const workloads = addressSet(family, "encrypted_workloads", addresses);
   const closed: NftSet = {
     name: "encrypted_ports",

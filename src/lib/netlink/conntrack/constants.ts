@@ -28,6 +28,11 @@ export const CTA_PROTO_DST_PORT = 3;
 
 export const CTA_PROTOINFO_TCP = 1;
 export const CTA_PROTOINFO_TCP_STATE = 1;
+export const CTA_PROTOINFO_TCP_FLAGS_REPLY = 5;
+
+/** The flag of the side that has sent the first FIN, and the state when that is acknowledged. */
+export const IP_CT_TCP_FLAG_CLOSE_INIT = 4;
+export const TCP_CONNTRACK_CLOSE_WAIT = 5;
 
 /** The states after both sides have closed, or one has reset: `LAST_ACK`, `TIME_WAIT`, `CLOSE` (<linux/netfilter/nf_conntrack_tcp.h>). */
 export const TCP_CONNTRACK_ENDED: readonly number[] = [6, 7, 8];

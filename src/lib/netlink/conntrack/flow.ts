@@ -40,17 +40,19 @@ export interface FlowFilter {
   readonly protocol: number;
   /** Only those whose first packet was for this port, before any translation. By default all. */
   readonly destinationPort?: number;
-  /** Only those that have had a packet in the other direction. By default all. */
-  readonly isAnswered?: true;
+  /** Only those that have had a packet in the other direction, or only the others. By default all. */
+  readonly isAnswered?: boolean;
   /** With `isAnswered`: also the unanswered ones whose destination is translated. */
   readonly orTranslated?: true;
   /** Without the connections of TCP that have ended. By default all. */
   readonly isOpen?: true;
+  /** With `isOpen`: also without those that the server has closed, and whose client has all its bytes. */
+  readonly isServed?: true;
 }
 
 /** Asks for the flows that conntrack follows in the namespace. */
 export function dumpFlows(
-  { family, protocol, destinationPort, isAnswered, orTranslated, isOpen }: FlowFilter,
+  { family, protocol, destinationPort, isAnswered, orTranslated, isOpen, isServed }: FlowFilter,
 ): Dump<Flow> {
   const status = c.IPS_SEEN_REPLY | (orTranslated ? c.IPS_DST_NAT : 0);
   return {
@@ -61,11 +63,13 @@ export function dumpFlows(
     payload: encodeNfgenmsg(family === 4 ? "ip" : "ip6"),
     // Kernels before 5.8 cannot filter by port.
     decode(message) {
-      if (isOpen && hasEnded(message)) return null;
+      if (isOpen && hasEnded(message, isServed)) return null;
       const flow = decodeFlow(message);
       const isAskedFor = flow?.protocol === protocol &&
         (destinationPort === undefined || flow.destinationPort === destinationPort);
-      return isAskedFor && (!isAnswered || hasStatus(message, status)) ? flow : null;
+      return isAskedFor && (isAnswered === undefined || hasStatus(message, status) === isAnswered)
+        ? flow
+        : null;
     },
   };
 }
@@ -114,7 +118,7 @@ function decodeFlow({ payload }: Message): Flow | null {
   };
 }
 
-function hasEnded({ payload }: Message): boolean {
+function hasEnded({ payload }: Message, orByServer = false): boolean {
   let reader = new AttributeReader(payload, NFGENMSG_BYTES);
   const finds = (type: number): boolean => {
     while (reader.next()) if (reader.type === type) return true;
@@ -124,7 +128,13 @@ function hasEnded({ payload }: Message): boolean {
     if (!finds(nest)) return false;
     reader = reader.nest();
   }
-  return finds(c.CTA_PROTOINFO_TCP_STATE) && c.TCP_CONNTRACK_ENDED.includes(reader.u8());
+  if (!finds(c.CTA_PROTOINFO_TCP_STATE)) return false;
+  const state = reader.u8();
+  if (c.TCP_CONNTRACK_ENDED.includes(state)) return true;
+  // `struct nf_ct_tcp_flags` has the flags, and then a mask.
+  return orByServer && state === c.TCP_CONNTRACK_CLOSE_WAIT &&
+    finds(c.CTA_PROTOINFO_TCP_FLAGS_REPLY) &&
+    (reader.u16be() >> 8 & c.IP_CT_TCP_FLAG_CLOSE_INIT) !== 0;
 }
 
 function hasStatus({ payload }: Message, anyOf: number): boolean {

@@ -182,10 +182,13 @@ export const NETNSA_NSID_NOT_ASSIGNED = -1;
 
 // <linux/fib_rules.h>
 export const FR_ACT_TO_TBL = 1;
+export const FRA_SRC = 2;
 export const FRA_PRIORITY = 6;
 export const FRA_FWMARK = 10;
 export const FRA_TABLE = 15;
 export const FRA_FWMASK = 16;
+export const FRA_IP_PROTO = 22;
+export const FRA_SPORT_RANGE = 23;
 
 // Traffic control and XDP: linux/rtnetlink.h, linux/pkt_sched.h, linux/if_link.h
 export const RTM_NEWQDISC = 36;

@@ -36,19 +36,21 @@ export interface ClientTarget {
   readonly port: number;
   /** The sequence number of the SYN, not 0. It needs `CAP_NET_ADMIN`. Absent: the kernel chooses it. */
   readonly firstSequence?: number;
+  /** Its own address and port. Absent: the kernel chooses them. */
+  readonly from?: { readonly address: IpAddress; readonly port: number };
 }
 
 /** Maximum number of bytes that one call receives. */
 const RECEIVED_BYTES = 16_384;
 
-/** A socket as a client in a namespace opens it: the kernel chooses its address and its port. No call waits. */
+/** A socket as a client in a namespace opens it. No call waits. */
 export class ClientSocket implements Disposable {
   #fd: number;
 
   /** Begins to connect. @throws {SyscallError} without a free port, `EADDRNOTAVAIL` for TCP and `EAGAIN` for UDP */
   constructor(
     namespace: NetworkNamespace,
-    { protocol, address, port, firstSequence }: ClientTarget,
+    { protocol, address, port, firstSequence, from }: ClientTarget,
   ) {
     const type = (protocol === "tcp" ? SOCK_STREAM : SOCK_DGRAM) | SOCK_CLOEXEC | SOCK_NONBLOCK;
     const { domain } = SOCKADDRS[address.family];
@@ -58,6 +60,8 @@ export class ClientSocket implements Disposable {
     );
     try {
       if (firstSequence !== undefined) this.#beginAt(firstSequence);
+      const own = from && encodeAddress(`${from.address}`, from.port);
+      if (own) check(libc.bind(this.#fd, own, own.length), "bind", `${from.address}`);
       const peer = encodeAddress(`${address}`, port);
       const result = libc.connect(this.#fd, peer, peer.length);
       if (lastErrno() !== EINPROGRESS) check(result, "connect", `${address}`);

@@ -1,14 +1,26 @@
 import { type Id, present } from "../../../base/mod.ts";
-import type { CommandBodies, NetworkService, ServiceCheck } from "../../../model/mod.ts";
-import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
+import type {
+  CommandBodies,
+  NetworkService,
+  ServiceCheck,
+  UnreadyReason,
+} from "../../../model/mod.ts";
+import { ApiProblem, assertOwn, type Route } from "../../../protocol/http/mod.ts";
 import {
+  CHECK_MS,
   chooseBackends,
+  hasLaterOptions,
   ipv6AddressOf,
   Level,
   readinessIn,
   replicasIn,
 } from "../../../protocol/mod.ts";
-import type { Page, ServiceRequest, ServiceView } from "../../../protocol/schema/mod.ts";
+import type {
+  Page,
+  ReplicaView,
+  ServiceRequest,
+  ServiceView,
+} from "../../../protocol/schema/mod.ts";
 import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
 import {
   drainRequest,
@@ -135,8 +147,8 @@ const setDrain = clusterRoute({
   method: "POST",
   path: "/v1/endpoints/{endpoint}/drain",
   operationId: "setDrain",
-  summary: "Give a replica no new connections until it stops, or undo that",
-  access: "operator",
+  summary: "Give a replica no new connections until it stops, or undo that; a worker its own only",
+  access: "operatorOrOwn",
   status: 204,
   conditional: "if-match",
   problems: ["not-found", "revision-mismatch", "upgrade-needed"],
@@ -145,7 +157,8 @@ const setDrain = clusterRoute({
   reply: nothing,
   handle: async (call) => {
     const found = new Found(await call.context.control.leader().read(), call);
-    const { id } = found.byId("endpoint", found.view.state.endpoints, call.param);
+    const { id, object } = found.byId("endpoint", found.view.state.endpoints, call.param);
+    if (object !== undefined) assertOwn(call.context.principal, object.nodeId, "drain a replica");
     const body = { id, ...call.body, ...found.revisionAsked() };
     await submit(call, { kind: "endpoint.drain", body }, { found, fieldOf: idFromPath });
     return { body: undefined };
@@ -156,8 +169,8 @@ const getDrain = clusterRoute({
   method: "GET",
   path: "/v1/endpoints/{endpoint}/drain",
   operationId: "getDrain",
-  summary: "Which hosts still use a replica; the leader asks them",
-  access: "operator",
+  summary: "Which hosts still use a replica; the leader asks them. A worker for its own only",
+  access: "operatorOrOwn",
   status: 200,
   problems: ["not-found"],
   body: nothing,
@@ -168,8 +181,9 @@ const getDrain = clusterRoute({
     const found = new Found(await leader.read(), call);
     const { state } = found.view;
     const endpoint = found.must(found.byId("endpoint", state.endpoints, call.param).object);
+    assertOwn(call.context.principal, endpoint.nodeId, "follow a drain");
     return {
-      body: { isDrained: state.isDrained(endpoint.id), hosts: await leader.findUsers(endpoint) },
+      body: { isDrained: state.isDrained(endpoint.id), ...await leader.findUsers(endpoint) },
     };
   },
 });
@@ -189,7 +203,14 @@ export function termsOf(
   request: ServiceRequest,
   at: string = "",
 ): Omit<CommandBodies["service.set"], "networkId"> {
-  const { name, ports, published = [], check, prefer, failsClosed, addresses = [], ip } = request;
+  const { name, published = [], check, prefer, failsClosed, affinity, addresses = [], ip } =
+    request;
+  const ports = request.ports.map(({ protocol, port, lastPort = port, targetPort = port }) => ({
+    protocol,
+    port,
+    ...(lastPort !== port && { lastPort }),
+    ...(targetPort !== port && { targetPort }),
+  }));
   return {
     name,
     ports,
@@ -197,6 +218,8 @@ export function termsOf(
     ...(check && { check: checkOf(check, ports, at) }),
     ...(prefer && { prefer }),
     ...(failsClosed && { failsClosed }),
+    ...(affinity && { affinity }),
+    ...(request.keepsSource && { keepsSource: true }),
     ...(addresses.length > 0 && { addresses }),
     ...(ip !== undefined && { ip }),
   };
@@ -207,11 +230,22 @@ function checkOf(
   ports: ServiceRequest["ports"],
   at: string,
 ): ServiceCheck {
-  const { path, port = ports.find(({ protocol }) => protocol === "tcp")?.port } = check;
-  if (port !== undefined) return { port, ...(path !== undefined && { path }) };
+  const first = ports.find(({ protocol, lastPort }) => protocol === "tcp" && !lastPort);
+  const { path, port = first?.targetPort ?? first?.port, isHttps, host } = check;
+  const { intervalMs = CHECK_MS.usual, timeoutMs = CHECK_MS.usual } = check;
+  if (port !== undefined) {
+    return {
+      port,
+      ...(path !== undefined && { path }),
+      ...(isHttps && { isHttps }),
+      ...(host !== undefined && { host }),
+      ...(intervalMs !== CHECK_MS.usual && { intervalMs }),
+      ...(timeoutMs !== CHECK_MS.usual && { timeoutMs }),
+    };
+  }
   throw new ApiProblem(
     "invalid-value",
-    "A check connects by TCP, and the service has no TCP port: name one in the check",
+    "A check connects by TCP, and the service has no single TCP port: name one in the check",
     { field: `${at}/check/port` },
   );
 }
@@ -235,8 +269,10 @@ function viewerOf(view: View, networkId: Id): (service: NetworkService) => Servi
   const network = present(state.networks.get(networkId), "The network of a service");
   const replicasOf = replicasIn(state.endpointsOf(networkId));
   const readinessOf = readinessIn({ absent: view.unready(networkId) });
-  const outdatedNodes = state.nodesOfNetwork(networkId)
-    .filter((id) => (state.nodes.get(id)?.facts.featureLevel ?? 0) < Level.services).sort();
+  const nodesBelow = (level: number): Id[] =>
+    state.nodesOfNetwork(networkId)
+      .filter((id) => (state.nodes.get(id)?.facts.featureLevel ?? 0) < level).sort();
+  const [withoutServices, withoutOptions] = [nodesBelow(Level.services), nodesBelow(Level.spokes)];
   return (service) => {
     const {
       name,
@@ -246,6 +282,8 @@ function viewerOf(view: View, networkId: Id): (service: NetworkService) => Servi
       check = null,
       prefer = null,
       failsClosed = false,
+      affinity = null,
+      keepsSource = false,
       addresses = [],
     } = service;
     // The replicas of a spoke serve only there, and replace none of the hubs.
@@ -256,7 +294,7 @@ function viewerOf(view: View, networkId: Id): (service: NetworkService) => Servi
       name: one.name,
       nodeId: one.nodeId,
       ip: one.ip,
-      state: readinessOf(one.id) ?? "ready" as const,
+      state: stateOf(readinessOf(one.id, service)),
       isBackend: backends.has(one),
     }));
     const ip6 = addresses.length > 0 ? null : ipv6AddressOf(network, ip) ?? null;
@@ -270,9 +308,15 @@ function viewerOf(view: View, networkId: Id): (service: NetworkService) => Servi
       check,
       prefer,
       failsClosed,
+      affinity,
+      keepsSource,
       addresses,
       replicas,
-      outdatedNodes,
+      outdatedNodes: hasLaterOptions(service) ? withoutOptions : withoutServices,
     };
   };
+}
+
+function stateOf(reason: UnreadyReason | undefined): ReplicaView["state"] {
+  return reason === "lost" ? "unreachable" : reason ?? "ready";
 }

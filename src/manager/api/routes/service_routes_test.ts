@@ -50,7 +50,7 @@ Deno.test("a bad or clashing option is refused with its cause, and changes nothi
       [at(8080), /forwards to the service api of shop/],
       [at(5432), /forwards to the endpoint db of shop/],
       [at(7443), /The cluster itself needs/],
-      [{ ports: [{ protocol: "udp", port: 53 }], check: {} }, /no TCP port/],
+      [{ ports: [{ protocol: "udp", port: 53 }], check: {} }, /no single TCP port/],
       [{ check: { path: "/ HTTP/1.1\r\nHost: other" } }, /no spaces/],
       [{ addresses: ["192.168.7.20"] }, /No route of shop covers 192.168.7.20/],
       [{ addresses: ["192.168.7.20"], check: {} }, /a fixed address has none/],

@@ -331,8 +331,8 @@ export class TestControl implements Control, LeaderControl {
     return Promise.resolve(this.counts);
   }
 
-  findUsers(): Promise<[]> {
-    return Promise.resolve([]);
+  findUsers(): Promise<{ readonly hosts: [] }> {
+    return Promise.resolve({ hosts: [] });
   }
 
   surveyPrefixes(

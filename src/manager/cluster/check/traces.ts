@@ -92,7 +92,7 @@ function networkOf(
     ...borderActionsOf(network),
     ...(subnet6 !== undefined && { subnet6 }),
     ...(kubernetes !== undefined && { kubernetes }),
-    endpoints: state.endpointsOf(id),
+    endpoints: state.endpointsOf(id).map((one) => one.kept ? { ...one, isKept: true } : one),
     services: state.services(id),
     routes: state.routes(id).map((route) => {
       const standby = route.standbys?.find(({ nodeId }) =>

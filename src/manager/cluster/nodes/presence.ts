@@ -7,7 +7,6 @@ import type {
   NodeContact,
   NodeReport,
   PeerPath,
-  WorkloadTrouble,
 } from "../../../model/mod.ts";
 import { clockSkew, type HostPace, QUICK_PACE, reportedFaults } from "../../../protocol/mod.ts";
 
@@ -15,7 +14,6 @@ interface Sighting {
   readonly report: NodeReport;
   /** From the report, for quick look-ups. */
   readonly attached: ReadonlySet<Id>;
-  readonly troubles: ReadonlyMap<Id, WorkloadTrouble>;
   /** From the newest report that had them. */
   readonly paths: readonly PeerPath[];
   readonly seenAtMs: number;
@@ -64,7 +62,6 @@ export class Presence {
       backAtMonotonicMs: this.#clock.monotonicMs() - heardForMs,
       report,
       attached: new Set(report.attached),
-      troubles: new Map(report.unready?.map(({ id, reason }) => [id, reason])),
       paths: report.paths ?? this.#sightings.get(nodeId)?.paths ?? [],
       seenAtMs: this.#clock.nowMs(),
       seenAtMonotonicMs: this.#clock.monotonicMs(),
@@ -112,11 +109,6 @@ export class Presence {
     if (sighting === undefined) return null;
     if (sighting.attached.has(id)) return true;
     return sighting.report.applied === null ? null : false;
-  }
-
-  /** What its host has last said against an endpoint's workload. */
-  troubleOf({ id, nodeId }: Pick<Endpoint, "id" | "nodeId">): WorkloadTrouble | undefined {
-    return this.#sightings.get(nodeId)?.troubles.get(id);
   }
 
   /** Whether this leader has waited in vain for a report of the node. */

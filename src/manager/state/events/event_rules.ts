@@ -92,6 +92,7 @@ export const EVENT_RULES: {
     show: (tables, { id }) => showEndpoints(tables, [id]),
   },
   "places.report": null,
+  "verdicts.set": null,
   "endpoints.delete": {
     ...ENDPOINTS,
     action: "removed",

@@ -1,9 +1,5 @@
 import type { CommandBodies } from "../../../model/mod.ts";
-import {
-  formatServiceCheck,
-  formatServiceIngress,
-  formatServicePort,
-} from "../../../protocol/mod.ts";
+import { checkKey, formatServiceIngress, formatServicePort } from "../../../protocol/mod.ts";
 import type { Tables } from "../tables.ts";
 import type { Shown } from "./event_rules.ts";
 
@@ -19,9 +15,13 @@ export function showService(
     ip: service.ip,
     ports: service.ports.map(formatServicePort).join(),
     published: service.published?.map(formatServiceIngress).join(),
-    check: service.check && formatServiceCheck(service.check),
+    check: service.check && checkKey(service.check),
+    checkIntervalMs: service.check?.intervalMs,
+    checkTimeoutMs: service.check?.timeoutMs,
     prefer: service.prefer,
     failsClosed: service.failsClosed ? "yes" : "no",
+    affinity: service.affinity,
+    keepsSource: service.keepsSource ? "yes" : undefined,
     addresses: service.addresses?.join(),
   };
   return { kind: "service", id: networkId, name, fields };

@@ -24,7 +24,7 @@ const NO_ENDPOINTS: ReadonlySet<Id> = new Set();
  * All members of a network see the same of it, and most of that does not change. So it is cut into pieces,
  * and each piece is made once for all members: with 1,000 members, a new endpoint changes 1,000 projections.
  *
- * @param serving the endpoints behind ports of every host that are known to serve; pass the same object until they change
+ * @param serving the endpoints behind ports of every host that are known to serve, by `servingKey`; pass the same object until they change
  * @param absentOn the endpoints of a network that are not ready, as far as the hubs or a spoke know them
  */
 export function project(

@@ -6,20 +6,26 @@ import type {
   Node,
   PublishedPort,
 } from "../../../model/mod.ts";
-import { isForIpv6, overlayMtuBytes, type PublishedPorts, siteOf } from "../../../protocol/mod.ts";
+import {
+  isForIpv6,
+  overlayMtuBytes,
+  type PublishedPorts,
+  servingKey,
+  siteOf,
+} from "../../../protocol/mod.ts";
 import { type ClusterState, internalsOf } from "../cluster_state.ts";
 import type { ProjectedIngress } from "../networks/port_index.ts";
 import { hasTunnel, isEncryptedPort } from "../networks/published_ports.ts";
 import { hasIpv6Underlay, lackForSites } from "../nodes/site_index.ts";
 import { commonMtuBytes } from "../nodes/underlay.ts";
-import { ingressPortsOf } from "../services/ingress.ts";
+import { ingressPortsOf, type ServedPort } from "../services/ingress.ts";
 import type { Tables } from "../tables.ts";
 
 const NO_INGRESS: ProjectedIngress = { ports: makePiece([]), ports6: [], hosts: [] };
 
-/** The endpoints behind ports of every host. */
-export function ingressEndpoints(state: ClusterState): readonly Endpoint[] {
-  return [...new Set(ingressPortsOf(internalsOf(state).tables).flatMap(([, sharing]) => sharing))];
+/** The ports of every host, with the endpoints behind them. */
+export function servedPorts(state: ClusterState): readonly ServedPort[] {
+  return ingressPortsOf(internalsOf(state).tables);
 }
 
 /** The ports that lead to a node's own endpoints. */
@@ -76,27 +82,31 @@ function listPorts(
   const hostOf = ({ nodeId }: Endpoint) =>
     present(tables.nodes.get(nodeId), "The node of an endpoint");
   const idsOf = (nodes: readonly Node[]) => nodes.map(({ id }) => id);
-  return ingressPortsOf(tables).flatMap(([{ protocol, hostPort }, endpoints]): IngressPort[] => {
-    const isEncrypted = isEncryptedPort(tables, endpoints);
-    const inClear = (nodes: readonly Node[]) =>
-      nodes.filter((one) => !isEncrypted && siteOf(one) === site).map(({ facts }) =>
-        facts.vtepAddress
-      );
-    const up = endpoints.filter(({ id }) => serving.has(id)).map(hostOf);
-    const down = endpoints.filter(({ id }) => !serving.has(id)).map(hostOf);
-    const clients = clientsOf(tables, { protocol, hostPort }, endpoints);
-    const port = {
-      protocol,
-      hostPort,
-      vtepAddresses: inClear(up),
-      standby: inClear(down),
-      ...clients,
-    };
-    if (!canEncrypt) return port.vtepAddresses.length + port.standby.length > 0 ? [port] : [];
-    if (!isEncrypted && !tables.sites.areSeveral) return [port];
-    const nodeIds = { serving: idsOf(up), standby: idsOf(down) };
-    return [{ ...port, nodeIds, ...(isEncrypted && { isEncrypted }) }];
-  });
+  return ingressPortsOf(tables).flatMap(
+    ([{ protocol, hostPort }, endpoints, service]): IngressPort[] => {
+      const isEncrypted = isEncryptedPort(tables, endpoints);
+      const inClear = (nodes: readonly Node[]) =>
+        nodes.filter((one) => !isEncrypted && siteOf(one) === site).map(({ facts }) =>
+          facts.vtepAddress
+        );
+      const serves = ({ id }: Endpoint): boolean => serving.has(servingKey(id, service));
+      const up = endpoints.filter(serves).map(hostOf);
+      const down = endpoints.filter((one) => !serves(one)).map(hostOf);
+      const clients = clientsOf(tables, { protocol, hostPort }, endpoints);
+      const port = {
+        protocol,
+        hostPort,
+        vtepAddresses: inClear(up),
+        standby: inClear(down),
+        ...clients,
+        ...(service?.affinity && { hasAffinity: true as const }),
+      };
+      if (!canEncrypt) return port.vtepAddresses.length + port.standby.length > 0 ? [port] : [];
+      if (!isEncrypted && !tables.sites.areSeveral) return [port];
+      const nodeIds = { serving: idsOf(up), standby: idsOf(down) };
+      return [{ ...port, nodeIds, ...(isEncrypted && { isEncrypted }) }];
+    },
+  );
 }
 
 /** A port is open for a family if one of the endpoints that share it, or their service, has asked for that. They are on one network. */

@@ -18,8 +18,8 @@ export function projectRoutes(tables: Tables, routes: readonly NetworkRoute[]): 
 
 function projectRoute(tables: Tables, route: NetworkRoute): ProjectedRoute {
   const { prefix, keepsSource, to, isPods } = route;
-  const routers = routersOf(route).map(({ nodeId, via }) => (
-    { nodeId, ...(via !== null && { via }), endpointId: null }
+  const routers = routersOf(route).map(({ nodeId, via, since }) => (
+    { nodeId, ...(via !== null && { via }), endpointId: null, ...(since && { since }) }
   ));
   const unresolved = {
     prefix,

@@ -4,7 +4,7 @@ import { MAX_STANDBYS } from "../../../protocol/mod.ts";
 import { array, type Check, flag, nullable, object } from "../check.ts";
 import { subnet } from "../networks/subnet.ts";
 import { rejectValue } from "../rejected.ts";
-import { endpointName, id } from "../validate.ts";
+import { endpointName, id, revision } from "../validate.ts";
 
 /** The prefix of a route. */
 export const routePrefix: Check<string> = (value, at) => {
@@ -35,7 +35,7 @@ export const savedRoute: Check<NetworkRoute> = object(fields, {
   keepsSource: flag,
   to: routePrefix,
   isPods: flag,
-  standbys: array(object(target, {}), 1, MAX_STANDBYS),
+  standbys: array(object(target, { since: revision }), 1, MAX_STANDBYS),
 });
 
 /** The ranges of a pod network. The smallest pod range has four prefixes of 13 pods each. */

@@ -14,7 +14,7 @@ export function withoutRouter(route: NetworkRoute, nodeId: Id): NetworkRoute | n
   const { standbys: _, ...rest } = route;
   return first === undefined
     ? null
-    : { ...rest, ...first, ...(standbys.length > 0 && { standbys }) };
+    : { ...rest, nodeId: first.nodeId, via: first.via, ...(standbys.length > 0 && { standbys }) };
 }
 
 /** The routes of all networks. No two overlap, so a prefix identifies its route. */

@@ -3,6 +3,7 @@ import { type Id, present } from "../../../base/mod.ts";
 import type { Network, NetworkRoute } from "../../../model/mod.ts";
 import {
   isLan,
+  Level,
   MAX_ROUTES_OF_HOST,
   MAX_STANDBYS,
   routersOf,
@@ -62,7 +63,8 @@ export function withStandby(tables: Tables, network: Network, asked: NetworkRout
       } already: choose a different host`,
     );
   }
-  const next = { ...route, standbys: [...route.standbys ?? [], { nodeId, via }] };
+  const listed = tables.level >= Level.spokes && { since: tables.revision };
+  const next = { ...route, standbys: [...route.standbys ?? [], { nodeId, via, ...listed }] };
   if (next.standbys.length > MAX_STANDBYS) {
     reject("routes-exhausted", `A route has at most ${MAX_STANDBYS} standby routers`);
   }

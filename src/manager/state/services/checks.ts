@@ -1,17 +1,30 @@
 /** The checks of services that need no state. */
-import type { CommandBodies, NetworkService } from "../../../model/mod.ts";
-import { CHECK_PATH, MAX_SERVICE_ITEMS } from "../../../protocol/mod.ts";
+import type { CommandBodies, NetworkService, WorkloadVerdict } from "../../../model/mod.ts";
+import {
+  CHECK_HOST,
+  CHECK_MS,
+  CHECK_PATH,
+  CHECK_STATES,
+  MAX_CHECKS,
+  MAX_SERVICE_ITEMS,
+  WORKLOAD_TROUBLES,
+} from "../../../protocol/mod.ts";
 import { array, type Check, flag, integer, object, oneOf, pattern } from "../check.ts";
 import { alias, id, overlayAddress } from "../validate.ts";
 
 const port = integer(1, 65535);
 const protocol = oneOf("tcp", "udp");
 const path = pattern(CHECK_PATH, "a path that begins with /, without spaces");
+const checkMs = integer(CHECK_MS.least, CHECK_MS.most);
 
 const required = {
   networkId: id,
   name: alias,
-  ports: array(object({ protocol, port }, {}), 1, MAX_SERVICE_ITEMS),
+  ports: array(
+    object({ protocol, port }, { lastPort: port, targetPort: port }),
+    1,
+    MAX_SERVICE_ITEMS,
+  ),
 };
 
 const optional = {
@@ -20,9 +33,17 @@ const optional = {
     1,
     MAX_SERVICE_ITEMS,
   ),
-  check: object({ port }, { path }),
+  check: object({ port }, {
+    path,
+    isHttps: flag,
+    host: pattern(CHECK_HOST, "a host name"),
+    intervalMs: checkMs,
+    timeoutMs: checkMs,
+  }),
   prefer: oneOf("host", "site"),
   failsClosed: flag,
+  keepsSource: flag,
+  affinity: oneOf("client-ip"),
   addresses: array(overlayAddress, 1, MAX_SERVICE_ITEMS),
 };
 
@@ -43,3 +64,16 @@ export const namedService: Check<CommandBodies["service.delete"]> = object({
   networkId: id,
   name: alias,
 }, {});
+
+/** What a host has found of a workload. */
+export const verdict: Check<WorkloadVerdict> = object({ id }, {
+  reason: oneOf(...WORKLOAD_TROUBLES),
+  checks: array(
+    object({
+      check: pattern(new RegExp(`^[ -~]{1,${MAX_CHECKS.keyLength}}$`), "the key of a check"),
+      state: oneOf(...CHECK_STATES),
+    }, {}),
+    1,
+    MAX_CHECKS.count,
+  ),
+});

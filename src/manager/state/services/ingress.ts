@@ -1,13 +1,17 @@
-import type { Endpoint, PublishedPort } from "../../../model/mod.ts";
+import type { Endpoint, NetworkService, PublishedPort } from "../../../model/mod.ts";
 import { isReplicaOf, isSamePort, Level } from "../../../protocol/mod.ts";
 import type { Tables } from "../tables.ts";
 
-/** An ingress port with the endpoints behind it. */
-type Shared = readonly [Pick<PublishedPort, "protocol" | "hostPort">, readonly Endpoint[]];
+/** An ingress port with the endpoints behind it, and the service that has published it. */
+export type ServedPort = readonly [
+  port: Pick<PublishedPort, "protocol" | "hostPort">,
+  endpoints: readonly Endpoint[],
+  service?: NetworkService,
+];
 
 /** All ingress ports that have an endpoint: first those of endpoints, then those of services. */
-export function ingressPortsOf(tables: Tables): readonly Shared[] {
-  const ofServices = tables.services.published().flatMap((service): Shared[] => {
+export function ingressPortsOf(tables: Tables): readonly ServedPort[] {
+  const ofServices = tables.services.published().flatMap((service): ServedPort[] => {
     // An older host would drop the connections for its replicas.
     const replicas = tables.networkIndex(service.networkId).endpoints.ordered().filter((one) =>
       one.spoke === undefined && isReplicaOf(service, one) &&
@@ -19,7 +23,7 @@ export function ingressPortsOf(tables: Tables): readonly Shared[] {
       ? []
       : published.filter((port) => published.find((one) => isSamePort(one, port)) === port).map((
         port,
-      ) => [port, replicas]);
+      ) => [port, replicas, service]);
   });
   return [...tables.ports.ingress(), ...ofServices];
 }

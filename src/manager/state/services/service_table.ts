@@ -1,12 +1,14 @@
 import type { Id, Piece } from "../../../base/mod.ts";
-import type { Endpoint, NetworkService } from "../../../model/mod.ts";
+import type { Endpoint, NetworkService, WorkloadVerdict } from "../../../model/mod.ts";
 import { isReplicaOf } from "../../../protocol/mod.ts";
 
 const NONE: ReadonlyMap<string, NetworkService> = new Map();
 
-/** The services of all networks, and the endpoints that are drained. */
+/** The services of all networks, and what keeps endpoints out of them. */
 export class ServiceTable {
   readonly drained: Set<Id> = new Set();
+  /** By endpoint. A leader that has not heard its host goes by that. */
+  readonly verdicts: Map<Id, WorkloadVerdict> = new Map();
   /** By network, as its members see them. A change deletes the entry. */
   readonly projected: Map<Id, Partial<Record<"hubs" | "spokes", readonly Piece[]>>> = new Map();
   /** Subnets do not overlap, so an address is unique in the cluster. */

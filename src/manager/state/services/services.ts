@@ -1,18 +1,23 @@
 import { Cidr, type Id, IpAddress, isSameJson, quote } from "../../../base/mod.ts";
 import type { CommandBodies, Network, NetworkService } from "../../../model/mod.ts";
 import {
+  findServicePort,
   formatServiceIngress,
   formatServicePort,
+  hasLaterOptions,
   isSamePort,
+  MAX_SERVICE_RANGES,
   MAX_SERVICES,
 } from "../../../protocol/mod.ts";
 import type { Decide, Touched } from "../decision.ts";
+import { requireKnownOn, SERVICE_OPTION } from "../levels.ts";
 import { dropEndpoints } from "../networks/endpoints.ts";
 import { placesInTurn } from "../networks/kept_places.ts";
 import { requireFreeAddress } from "../networks/free_address.ts";
 import { formatIpv4 } from "../networks/ipam.ts";
 import { prefixSize } from "../networks/prefix_index.ts";
 import { requireFreeServicePorts } from "../networks/published_ports.ts";
+import { hostsOn } from "../nodes/sites.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 
@@ -42,7 +47,11 @@ export const planService: Decide<"service.set"> = (tables, body) => {
   if (network.kubernetes !== undefined) {
     rejectValue("", `${network.name} is a pod network: use a Service of Kubernetes`);
   }
+  requireSoundPorts(body);
   requireMatchingPorts(body);
+  requireSoundCheck(body);
+  requireFewRanges(tables, network, body);
+  if (hasLaterOptions(body)) requireKnownOn(hostsOn(tables, network.id), network, SERVICE_OPTION);
   requireRouted(tables, network, body);
   requireFreeServicePorts(tables, body);
   const services = tables.services.of(network.id);
@@ -112,6 +121,21 @@ export const drainEndpoint: Decide<"endpoint.drain"> = (tables, { ifRevision, ..
   };
 };
 
+/** No projection changes: the leader has told the hosts already. */
+export const setVerdicts: Decide<"verdicts.set"> = (tables, body) => {
+  const known = body.verdicts.filter(({ id }) => tables.endpoints.has(id));
+  return {
+    commit: () => {
+      const { verdicts } = tables.services;
+      for (const one of known) {
+        if ((one.reason ?? one.checks) === undefined) verdicts.delete(one.id);
+        else verdicts.set(one.id, one);
+      }
+      return { value: { ids: known.map(({ id }) => id) }, touched: {} };
+    },
+  };
+};
+
 function membersOf(tables: Tables, networkId: Id): Touched {
   return { nodes: [...tables.networkIndex(networkId).nodes.keys()] };
 }
@@ -121,9 +145,48 @@ function networkOf(tables: Tables, { networkId }: Pick<NetworkService, "networkI
     reject("not-found", `There is no network ${networkId}`, { field: "/networkId" });
 }
 
-function requireMatchingPorts({ ports, published = [] }: Asked): void {
-  const own = ports.map(formatServicePort);
-  requireDistinct(own, "/ports");
+function requireSoundPorts({ ports }: Asked): void {
+  requireDistinct(ports.map(formatServicePort), "/ports");
+  ports.forEach((one, at) => {
+    const [text, { port, lastPort, targetPort }] = [formatServicePort(one), one];
+    if (lastPort !== undefined && lastPort <= port) {
+      rejectValue(`/ports/${at}/lastPort`, `The range ${text} must end above its first port`);
+    }
+    if (lastPort !== undefined && targetPort !== undefined) {
+      rejectValue(`/ports/${at}/targetPort`, "The replicas of a range listen on the same ports");
+    }
+    const other = findServicePort(ports.toSpliced(at, 1), one);
+    if (other === undefined) return;
+    rejectValue(`/ports/${at}`, `${text} and ${formatServicePort(other)} have the same port`);
+  });
+}
+
+function requireSoundCheck({ check }: Asked): void {
+  if (check?.path !== undefined || (check?.host ?? check?.isHttps) === undefined) return;
+  rejectValue(
+    "/check/path",
+    "A host name and TLS belong to a request, and this check only connects: give it a path, as http:/healthz",
+  );
+}
+
+function requireFewRanges(tables: Tables, { id, name }: Network, body: Asked): void {
+  if (body.ports.every(({ lastPort }) => lastPort === undefined)) return;
+  const all = new Map<string, Asked>(tables.services.of(id)).set(body.name, body);
+  const ranges = all.values().flatMap(({ ports }) => ports).filter(({ lastPort }) => lastPort);
+  if (new Set(ranges.map(formatServicePort)).size <= MAX_SERVICE_RANGES) return;
+  reject(
+    "quota-exceeded",
+    `The services of ${name} have at most ${MAX_SERVICE_RANGES} different ranges of ports: use the same range for several`,
+  );
+}
+
+function requireMatchingPorts({ ports, published = [], keepsSource }: Asked): void {
+  if (keepsSource && !published.some(({ protocol }) => protocol === "tcp")) {
+    rejectValue(
+      "/keepsSource",
+      "Only a published TCP port hides its clients, and the service has none: add one with --publish",
+    );
+  }
   requireDistinct(published.map(formatServiceIngress), "/published");
   published.forEach((one, at) => {
     const first = published.find((other) => isSamePort(one, other))?.port;
@@ -133,8 +196,9 @@ function requireMatchingPorts({ ports, published = [] }: Asked): void {
       `${one.hostPort}/${one.protocol} is named twice, for the ports ${first} and ${one.port}`,
     );
   });
-  published.map(formatServicePort).forEach((port, at) => {
-    if (own.includes(port)) return;
+  published.forEach((one, at) => {
+    if (findServicePort(ports, one) !== undefined) return;
+    const [port, own] = [formatServicePort(one), ports.map(formatServicePort)];
     rejectValue(
       `/published/${at}/port`,
       `${port} is no port of the service, which has ${own.join(", ")}`,

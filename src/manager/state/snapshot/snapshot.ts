@@ -11,7 +11,7 @@ import { Rejected, UnknownField } from "../rejected.ts";
 import { AnsweredRequests } from "../requests.ts";
 import { savedRoute } from "../routes/checks.ts";
 import { savedRules } from "../rules/checks.ts";
-import { savedService } from "../services/checks.ts";
+import { savedService, verdict } from "../services/checks.ts";
 import { Tables } from "../tables.ts";
 import { id } from "../validate.ts";
 import { endpoint, head, network, node, operator, request, token } from "./snapshot_checks.ts";
@@ -45,7 +45,8 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
   const revoked = tables.revoked.all();
   const services = tables.services.all();
   const drained = [...tables.services.drained];
-  const snapshot: Head & Omit<Lists, "routes" | "rules" | "revoked" | "services" | "drained"> = {
+  const verdicts = [...tables.services.verdicts.values()];
+  const snapshot: Head & Omit<Lists, (typeof LATER_LISTS)[number]> = {
     v: tables.level,
     timeMs: tables.timeMs,
     steadyMs: tables.steadyMs,
@@ -59,6 +60,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     ...(rules.length > 0 && { rules }),
     ...(services.length > 0 && { services }),
     ...(drained.length > 0 && { drained }),
+    ...(verdicts.length > 0 && { verdicts }),
     ...(revoked.length > 0 && { revoked }),
     formerAddresses: tables.former.all(),
     tokens: [...tables.tokens.values()],
@@ -122,8 +124,7 @@ export class SnapshotDecoder {
     this.#reader.finish();
     decoding(() => {
       for (const key of Object.keys(LISTS)) {
-        // A snapshot below their levels must not have these lists, so an empty one is left out.
-        const isOptional = ["routes", "rules", "services", "drained", "revoked"].includes(key);
+        const isOptional = LATER_LISTS.some((one) => one === key);
         assert(this.#members.delete(key) || isOptional, `it has the list ${key}`);
       }
       restoreHead(this.#internals.tables, head(Object.fromEntries(this.#members), ""));
@@ -154,6 +155,9 @@ function decoding(work: () => void): void {
   }
 }
 
+/** A snapshot below their levels must not have these lists, so an empty one is left out. */
+const LATER_LISTS = ["routes", "rules", "services", "drained", "verdicts", "revoked"] as const;
+
 /** How an item of each list is restored. Lists are ordered by age, oldest first. */
 const LISTS = {
   nodes: list(node, ({ tables }, one) => tables.putNode(newIn(tables.nodes, one))),
@@ -163,6 +167,7 @@ const LISTS = {
   rules: list(savedRules, ({ tables }, one) => tables.putRules(one.networkId, one.rules)),
   services: list(savedService, ({ tables }, one) => tables.putService(one)),
   drained: list(id, ({ tables }, one) => tables.services.drained.add(one)),
+  verdicts: list(verdict, ({ tables }, one) => tables.services.verdicts.set(one.id, one)),
   revoked: list(revokedPlace, ({ tables }, one) => tables.revoked.add(one)),
   formerAddresses: list(formerAddress, ({ tables }, one) => tables.former.add(one)),
   tokens: list(token, ({ tables }, one) => tables.putToken(newIn(tables.tokens, one))),

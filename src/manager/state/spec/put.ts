@@ -10,7 +10,13 @@
  * refused are their decisions committed. A route or a service that stays is not checked again, so an export always fits its cluster.
  */
 import { type Id, isSameJson, present } from "../../../base/mod.ts";
-import type { CommandKind, Network, NetworkPut, SpecResult } from "../../../model/mod.ts";
+import type {
+  CommandKind,
+  Network,
+  NetworkPut,
+  NetworkRoute,
+  SpecResult,
+} from "../../../model/mod.ts";
 import { FIXED_SETTINGS, optionsOf, settingsOf, withoutOptions } from "../../../protocol/mod.ts";
 import type { Decide, Decision, Touched } from "../decision.ts";
 import { createNetwork, updateNetwork } from "../networks/networks.ts";
@@ -135,11 +141,11 @@ function* decideRoutes(tables: Tables, networkId: Id, { routes }: NetworkPut): I
   if (routes === undefined) return;
   const wanted = new Map(routes.map((route) => [route.prefix, { ...route, networkId }]));
   for (const route of tables.routes.ofNetwork(networkId)) {
-    if (route.isPods || isSameJson(route, wanted.get(route.prefix))) continue;
+    if (route.isPods || isSameRoute(route, wanted.get(route.prefix))) continue;
     yield deleteRoute(tables, { networkId, prefix: route.prefix });
   }
   for (const [at, route] of [...wanted.values()].entries()) {
-    if (isSameJson(route, tables.routes.get(route.prefix))) continue;
+    if (isSameRoute(tables.routes.get(route.prefix), route)) continue;
     const { standbys = [], ...first } = route;
     yield within(`/routes/${at}`, () => addRoute(tables, first));
     for (const [place, router] of standbys.entries()) {
@@ -147,6 +153,12 @@ function* decideRoutes(tables: Tables, networkId: Id, { routes }: NetworkPut): I
       yield within(`/routes/${at}/standbys/${place}`, () => addRoute(tables, next));
     }
   }
+}
+
+/** A specification does not say when a standby was added. */
+function isSameRoute(stored: NetworkRoute | undefined, wanted: NetworkRoute | undefined): boolean {
+  const standbys = stored?.standbys?.map(({ nodeId, via }) => ({ nodeId, via }));
+  return isSameJson(stored && { ...stored, ...(standbys && { standbys }) }, wanted);
 }
 
 function* decideServices(tables: Tables, networkId: Id, { services }: NetworkPut): Iterable<Step> {

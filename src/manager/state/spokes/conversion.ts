@@ -84,12 +84,14 @@ export function planConversion(
   return (revision) => {
     dropEndpoints(tables, lost);
     const drained = staying.filter(({ id }) => tables.services.drained.has(id));
+    const verdicts = staying.flatMap(({ id }) => tables.services.verdicts.get(id) ?? []);
     for (const endpoint of staying) tables.deleteEndpoint(endpoint);
     for (const node of nodes) tables.putNode({ ...node, underlayRevision: revision, revision });
     for (const { spoke: _, ...endpoint } of staying) {
       tables.addEndpoint({ ...endpoint, ...(spoke && { spoke }), revision });
     }
     for (const { id } of drained) tables.services.drained.add(id);
+    for (const one of verdicts) tables.services.verdicts.set(one.id, one);
     for (const { id } of nodes) makeRotationsDue(tables, id);
   };
 }

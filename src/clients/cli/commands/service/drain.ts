@@ -1,5 +1,7 @@
 import { type Id, quote } from "../../../../base/mod.ts";
+import { listed } from "../../../../health/mod.ts";
 import type { DrainView, ServiceView } from "../../../../protocol/schema/mod.ts";
+import { type AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import { isAway, pause, poll } from "../../api/poll.ts";
 import { argument, command, flag, option } from "../../command.ts";
@@ -20,7 +22,7 @@ export const drain = command("drain", {
   brief: "Take a replica out, and wait until its connections have ended.",
   description:
     "Returns when no host sends the replica new connections, and its open ones have ended. At the deadline the command fails, " +
-    "and names what is left. The replica stays drained until it stops, is renamed, or gets --undo.",
+    "and names what is left. The replica stays drained until it stops, is renamed, or gets --undo. A worker can drain its own replicas.",
   examples: [
     "agent service drain web-1.shop",
     "agent service drain web-1.shop --timeout 5m",
@@ -37,13 +39,9 @@ export const drain = command("drain", {
   },
   run: async (ports, { runDir, format, replica, timeoutMs = TIMEOUT_MS, undo }) => {
     const agent = await clusterClient(ports, runDir);
-    const [services, networks, nodes] = await Promise.all([
-      agent.services(),
-      agent.networks(),
-      agent.nodes(),
-    ]);
-    const names = namesOf(networks, nodes);
-    const id = findReplica(services, names, replica);
+    const known = await readCluster(agent).catch((error) => readOwn(agent, error));
+    const { services, names } = known;
+    const id = findReplica(known, replica);
     await agent.setDrain(id, { isDrained: !undo });
     if (undo) {
       print(
@@ -58,13 +56,13 @@ export const drain = command("drain", {
       note(ports, `No other replica of ${name} is ready, so its clients may be refused.`);
     }
     const deadlineMs = performance.now() + timeoutMs;
+    let silentNodes: readonly Id[] = [];
     const look = async (): Promise<string> => {
-      const { isDrained, hosts } = await agent.drain(id);
-      if (isDrained) return formatUsers(hosts, names);
-      const isReplica = (await agent.services()).some(({ replicas }) =>
-        replicas.some((one) => one.endpointId === id)
-      );
-      if (isReplica) {
+      const view = await agent.drain(id);
+      silentNodes = view.silentNodes ?? [];
+      if (view.isDrained) return formatUsers(view.hosts, names);
+      const { replicas } = await readCluster(agent).catch((error) => readOwn(agent, error));
+      if (replicas.some((one) => one.endpointId === id)) {
         throw new CommandError(
           EXIT_CODES.failed,
           `The drain of ${replica} was undone, or the replica has started again`,
@@ -87,10 +85,17 @@ export const drain = command("drain", {
         }: ${left}. It stays drained: repeat the command to wait longer, or add --undo`,
       );
     }
+    if (silentNodes.length > 0) {
+      const hosts = listed(silentNodes.map((one) => names.get(one) ?? one).sort());
+      note(
+        ports,
+        `Not asked, because unreachable: ${hosts}. A host that runs without its agent still uses the replica.`,
+      );
+    }
     print(
       ports,
       format,
-      { isDrained: true, hosts: [] },
+      { isDrained: true, hosts: [], ...(silentNodes.length > 0 && { silentNodes }) },
       () => `${replica} is drained, and has no open connections.\n`,
     );
     return EXIT_CODES.ok;
@@ -109,21 +114,69 @@ function isLastBackend({ replicas }: ServiceView, id: Id): boolean {
     .join() === id;
 }
 
-function findReplica(services: readonly ServiceView[], names: Names, wanted: string): Id {
+/** What the caller can see of the replicas. */
+interface Known {
+  readonly services: readonly ServiceView[];
+  readonly names: Names;
+  readonly replicas: readonly {
+    readonly endpointId: Id;
+    readonly ip: string;
+    readonly name: string | null;
+    readonly network: string | undefined;
+    readonly host: string | undefined;
+  }[];
+  /** For a replica that is not among them. */
+  readonly lack: (wanted: string) => string;
+}
+
+async function readCluster(agent: AgentClient): Promise<Known> {
+  const [services, networks, nodes] = await Promise.all([
+    agent.services(),
+    agent.networks(),
+    agent.nodes(),
+  ]);
+  const names = namesOf(networks, nodes);
+  const replicas = services.flatMap(({ networkId, replicas }) =>
+    replicas.map((one) => ({ ...one, network: names.get(networkId), host: names.get(one.nodeId) }))
+  );
+  const lack = (wanted: string): string =>
+    `No service has a replica ${wanted}: see \`agent service ls\``;
+  return { services, names, replicas, lack };
+}
+
+/** A worker may not list services. It knows its own workloads. */
+async function readOwn(agent: AgentClient, refusal: unknown): Promise<Known> {
+  if (!(refusal instanceof RefusedError) || refusal.problem.code !== "not-permitted") throw refusal;
+  const [{ nodeId, hostname }, attachments] = await Promise.all([
+    agent.status(),
+    agent.attachments(),
+  ]);
+  const replicas = attachments.flatMap(({ name, interfaces }) =>
+    interfaces.map(({ endpointId, ip, networkName }) => ({
+      endpointId,
+      ip,
+      name,
+      network: networkName,
+      host: hostname,
+    }))
+  );
+  const lack = (wanted: string): string =>
+    `${hostname} has no workload ${wanted}, and a worker drains only its own: run the command on the replica's host, or on a manager`;
+  return { services: [], names: new Map([[nodeId, hostname]]), replicas, lack };
+}
+
+function findReplica({ replicas, lack }: Known, wanted: string): Id {
   const found = new Map(
-    services.flatMap(({ networkId, replicas }) =>
-      replicas.filter(({ endpointId, ip, name }) =>
-        [endpointId, ip, name, name && `${name}.${names.get(networkId)}`].includes(wanted)
-      )
-        .map(({ endpointId, ip, nodeId }) => [endpointId, `${ip} on ${names.get(nodeId)}`] as const)
-    ),
+    replicas.filter(({ endpointId, ip, name, network }) =>
+      [endpointId, ip, name, name && `${name}.${network}`].includes(wanted)
+    ).map(({ endpointId, ip, host }) => [endpointId, `${ip} on ${host}`]),
   );
   const [id] = found.keys();
   if (id !== undefined && found.size === 1) return id;
   throw new CommandError(
     EXIT_CODES.failed,
     id === undefined
-      ? `No service has a replica ${quote(wanted)}: see \`agent service ls\``
+      ? lack(quote(wanted))
       : `Several replicas are called ${wanted}. Name one by its address: ${
         [...found.values()].join(", ")
       }`,

@@ -12,13 +12,13 @@ import {
 } from "../../command.ts";
 import { CommandError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
-import { choice, client, type Format, reference, text } from "../../options.ts";
+import { choice, client, duration, type Format, reference, text } from "../../options.ts";
 import { print } from "../../print.ts";
 import { removeEach } from "../../remove.ts";
 import { type Names, namesOf } from "../network/endpoint_rows.ts";
 import { drain } from "./drain.ts";
 import { formatServices } from "./service_text.ts";
-import { ingressPort, serviceCheck, servicePort } from "./service_values.ts";
+import { ingressPort, serviceCheck, servicePorts } from "./service_values.ts";
 
 const network = argument(reference("NETWORK"), "Id or name.");
 
@@ -30,7 +30,8 @@ const add = command("add", {
     "Repeating the command replaces all options, and keeps the address.",
   examples: [
     "agent service add shop web --port 80 --check http:/healthz --publish 8080:80",
-    "agent service add shop db --port 5432 --check tcp --fail-closed",
+    "agent service add shop db --port 5432 --check http:8008/primary --fail-closed",
+    "agent service add shop site --port 443:8443 --check https:/ --check-host example.com",
     "agent service add shop printer --port 631 --address 192.168.7.20",
   ],
   parameters: {
@@ -39,25 +40,48 @@ const add = command("add", {
     name: argument(text("NAME"), "The alias that its replicas have."),
     ports: repeatedOption(
       "--port",
-      servicePort,
-      "A port on which the replicas listen. Give at least one.",
+      servicePorts,
+      "A port of the service. 80:8080 leads to a different one of the replicas, 10000-10100/udp is a range, and all is every port. Give at least one.",
     ),
     check: option(
       "--check",
       serviceCheck,
-      "What each replica's host tries every 2 s: tcp, tcp:PORT, http:/PATH or http:PORT/PATH.",
+      "What each replica's host tries: tcp, tcp:PORT, http:/PATH or http:PORT/PATH, or the same with https.",
+    ),
+    host: option(
+      "--check-host",
+      text("NAME"),
+      "The host name in the check's request; by default the replica's address.",
+    ),
+    intervalMs: option("--check-interval", duration, "How often the check runs; by default 2s."),
+    timeoutMs: option(
+      "--check-timeout",
+      duration,
+      "How long the check waits for its answer; by default 2s.",
     ),
     published: repeatedOption(
       "--publish",
       ingressPort,
       "Publish the service at an ingress port, which every host serves.",
     ),
+    keepsSource: flag(
+      "--keep-source",
+      "Let replicas see the client's address at a published TCP port.",
+    ),
     prefer: option(
       "--prefer",
       choice("PLACE", ["host", "site"]),
       "Use the replicas of the client's own host or site while one is ready.",
     ),
-    failsClosed: flag("--fail-closed", "Refuse clients when all replicas fail their checks."),
+    failsClosed: flag(
+      "--fail-closed",
+      "Use only replicas that have passed the check, and reset the connections of one that fails it.",
+    ),
+    affinity: option(
+      "--affinity",
+      choice("KEY", ["client-ip"]),
+      "Send all connections of one address to the same replica.",
+    ),
     addresses: repeatedOption(
       "--address",
       text("IP"),
@@ -65,7 +89,13 @@ const add = command("add", {
     ),
     ip: option("--ip", text("IP"), "The virtual IP; by default the highest free address."),
   },
-  run: async (ports, { runDir, format, network, ...request }) => {
+  run: async (
+    ports,
+    { runDir, format, network, check, host, intervalMs, timeoutMs, ...request },
+  ) => {
+    if (check === undefined && (host ?? intervalMs ?? timeoutMs) !== undefined) {
+      throw new CommandError(EXIT_CODES.usage, "Say what to check, as in --check http:/healthz");
+    }
     if (request.ports.length === 0) {
       throw new CommandError(
         EXIT_CODES.usage,
@@ -73,7 +103,11 @@ const add = command("add", {
       );
     }
     const agent = await clusterClient(ports, runDir);
-    const made = await agent.setService(network, request);
+    const made = await agent.setService(network, {
+      ...request,
+      ports: request.ports.flat(),
+      check: check && { ...check, host, intervalMs, timeoutMs },
+    });
     const names = await namesFor(agent, format);
     print(ports, format, made, () => formatServices([made], names));
     return EXIT_CODES.ok;

@@ -4,6 +4,7 @@ import {
   formatServicePort,
 } from "../../../../protocol/mod.ts";
 import type { ReplicaView, ServiceView } from "../../../../protocol/schema/mod.ts";
+import { formatDurationMs } from "../../duration.ts";
 import { formatTable } from "../../table.ts";
 import type { Names } from "../network/endpoint_rows.ts";
 
@@ -12,6 +13,7 @@ const STATES: Readonly<Record<ReplicaView["state"], string>> = {
   "starting": "starting: it has not passed its checks yet",
   "unhealthy": "unhealthy, says Docker",
   "check-failed": "fails the check",
+  "unchecked": "the check has no result yet",
   "paused": "paused",
   "stopping": "stopping",
   "drained": "drained",
@@ -54,12 +56,19 @@ export function formatServices(services: readonly ServiceView[], names: Names): 
 }
 
 /** As `agent service add` takes them. */
-function formatOptions({ published, check, prefer, failsClosed, addresses }: ServiceView): string {
+function formatOptions(
+  { published, check, prefer, failsClosed, affinity, keepsSource, addresses }: ServiceView,
+): string {
   return [
     ...(check === null ? [] : [`--check ${formatServiceCheck(check)}`]),
+    ...(check?.host ? [`--check-host ${check.host}`] : []),
+    ...(check?.intervalMs ? [`--check-interval ${formatDurationMs(check.intervalMs)}`] : []),
+    ...(check?.timeoutMs ? [`--check-timeout ${formatDurationMs(check.timeoutMs)}`] : []),
     ...published.map((one) => `--publish ${formatServiceIngress(one)}`),
+    ...(keepsSource ? ["--keep-source"] : []),
     ...(prefer === null ? [] : [`--prefer ${prefer}`]),
     ...(failsClosed ? ["--fail-closed"] : []),
+    ...(affinity ? [`--affinity ${affinity}`] : []),
     ...addresses.map((one) => `--address ${one}`),
   ].join(" ") || "-";
 }

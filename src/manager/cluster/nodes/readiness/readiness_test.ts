@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
-import type { Id } from "../../../base/mod.ts";
-import { HandClock } from "../../../base/testing/clock.ts";
-import { reportOf, type TestMember, TestPlane } from "../testing/plane.ts";
-import { TestReader } from "../testing/reader.ts";
+import type { Id } from "../../../../base/mod.ts";
+import { HandClock } from "../../../../base/testing/clock.ts";
+import { OWN_LEVEL } from "../../../../protocol/mod.ts";
+import { commit, factsOf, reportOf, type TestMember, TestPlane } from "../../testing/plane.ts";
+import { TestReader } from "../../testing/reader.ts";
 
 Deno.test("members learn which endpoints a silent host has, until it reports their workloads again", async () => {
   const clock = new HandClock();
@@ -50,4 +51,38 @@ Deno.test("members learn at once what a host says of its own replicas, and of no
   const unready = [foreign, own, lone].map((id) => ({ id, reason: "unhealthy" as const }));
   await leader.report(server.id, reportOf(server.facts, { attached: [own, lone], unready }));
   assert.deepEqual((await stream.projection()).absent, [{ id: own, reason: "unhealthy" }]);
+});
+
+Deno.test("each check has its own verdict, which holds until its host gives a newer one", async () => {
+  const newest = { featureLevel: OWN_LEVEL };
+  await using cluster = await TestPlane.found({
+    clock: new HandClock(),
+    facts: factsOf("first", newest),
+  });
+  const server = await cluster.member("server", "worker", newest);
+  const { id: networkId } = await cluster.network("shop");
+  const id = await cluster.endpoint(networkId, server.id, undefined, { aliases: ["db", "db-ro"] });
+  const [primary, replica] = ["http:8008/primary", "http:8008/replica"];
+  for (const [name, path] of [["db", "/primary"], ["db-ro", "/replica"]]) {
+    const terms = { name, ports: [{ protocol: "tcp", port: 5432 }], check: { port: 8008, path } };
+    await commit(cluster.plane, cluster.manager, {
+      kind: "service.set",
+      body: { networkId, ...terms },
+    });
+  }
+  const leader = cluster.plane.leader();
+  const report = (more) =>
+    leader.report(server.id, reportOf(server.facts, { attached: [id], ...more }));
+  const failing = () =>
+    leader.peek().unready(networkId)[0]?.checks.map((one) => `${one.check} ${one.state}`);
+  assert.deepEqual(failing(), [`${primary} unchecked`, `${replica} unchecked`]);
+  const checks = [{ check: primary, state: "check-failed" }, { check: replica, state: "ready" }];
+  await report({ verdicts: [{ id, checks }] });
+  assert.deepEqual(failing(), [`${primary} check-failed`]);
+  // A restarted agent does not know the format level at first, and then has no results.
+  for (const more of [{}, { verdicts: [] }]) {
+    await report(more);
+    assert.deepEqual(failing(), [`${primary} check-failed`]);
+  }
+  assert.deepEqual((await leader.read()).state.verdictOf(id), { id, checks });
 });

@@ -6,30 +6,42 @@ import {
   isSameJson,
   type Piece,
   untilBeatMs,
-} from "../../../base/mod.ts";
-import type { AbsentEndpoint, Endpoint, NodeReport, UnreadyReason } from "../../../model/mod.ts";
+} from "../../../../base/mod.ts";
+import type {
+  AbsentEndpoint,
+  Endpoint,
+  NodeReport,
+  UnreadyReason,
+  WorkloadVerdict,
+} from "../../../../model/mod.ts";
 import {
+  absenceOf,
   balancedAmong,
-  chooseBackends,
-  isReplicaOf,
+  checkKeysIn,
+  checkTroublesOf,
+  generalReasonOf,
   readinessIn,
   type Spoke,
   spokeOf,
-} from "../../../protocol/mod.ts";
-import { type ClusterState, hasAliases } from "../../state/mod.ts";
-import type { Presence } from "./presence.ts";
+} from "../../../../protocol/mod.ts";
+import { type ClusterState, hasAliases, servedPorts } from "../../../state/mod.ts";
+import type { Presence } from "../presence.ts";
+import { findServing } from "./serving_endpoints.ts";
+import { Verdicts } from "./verdicts.ts";
 
 /** How often the hosts are looked at. No event says that one has become silent. */
 const LOOK_MS = 1_000;
 
-/** What {@linkcode AbsentEndpoints} needs. */
-export interface AbsentEndpointsOptions {
+/** What {@linkcode Readiness} needs. */
+export interface ReadinessOptions {
   readonly clock: Clock;
   readonly presence: Presence;
   /** The state as it is now. */
   readonly state: () => ClusterState;
-  /** Called when {@linkcode AbsentEndpoints.on} has changed for a network, although the state has not. It gets the hosts that see that. */
-  readonly onChange: (nodeIds: readonly Id[]) => void;
+  /** Writes verdicts into the log. */
+  readonly store: (verdicts: readonly WorkloadVerdict[]) => Promise<unknown>;
+  /** Called when a list has changed, although the state has not. It gets the hosts that see that. */
+  readonly onChange: (nodeIds: Iterable<Id>) => void;
 }
 
 /** The list of one network, as of a revision of the state. */
@@ -42,28 +54,32 @@ interface Listed {
 }
 
 /**
- * The endpoints that are not ready, as far as the leader knows. It belongs to one leadership.
+ * The one place where the leader judges endpoints: which are not ready, and which serve ingress ports. It belongs to one leadership.
  *
  * A host that comes back may have lost its workloads, so each endpoint stays absent until the host reports its workload.
  * What a host says of a workload is passed on only if clients have a choice, so a lone container's start costs nothing.
  */
-export class AbsentEndpoints {
-  readonly #options: AbsentEndpointsOptions;
+export class Readiness {
+  readonly #options: ReadinessOptions;
   readonly #byNetwork = new Map<Id, Listed>();
   /** What each node has last said of its workloads. */
   readonly #said = new Map<Id, unknown>();
+  readonly #verdicts: Verdicts;
   #silent = new Set<Id>();
+  #serving: ReadonlySet<string>;
   #cancel: Cancel | null = null;
 
-  constructor(options: AbsentEndpointsOptions) {
+  constructor(options: ReadinessOptions) {
     this.#options = options;
+    this.#verdicts = new Verdicts(options.state, options.store);
+    this.#serving = this.#findServing(null);
     this.begin();
   }
 
-  /** Call it when endpoints may have been added. Without aliases and services, no timer runs. */
+  /** Call it when endpoints may have been added. Without aliases, services and ingress ports, no timer runs. */
   begin(): void {
     const { clock, state } = this.#options;
-    if (this.#cancel !== null || !hasAliases(state())) return;
+    if (this.#cancel !== null || !(hasAliases(state()) || servedPorts(state()).length > 0)) return;
     this.#cancel = clock.schedule(untilBeatMs(clock, LOOK_MS), () => this.#look());
   }
 
@@ -82,29 +98,34 @@ export class AbsentEndpoints {
     return [undefined, spoke].flatMap((one) => cutList(bySpoke.get(one) ?? [], ({ id }) => id));
   }
 
-  /** The backends of a network's published services that are not ready. A service has such ones only if it has no better. */
-  lastResortsOn(networkId: Id): readonly Id[] {
-    const [state, absent] = [this.#options.state(), this.on(networkId).items];
-    if (absent.length === 0) return [];
-    const readinessOf = readinessIn({ absent });
-    return state.services(networkId).filter(({ published }) => published).flatMap((service) => {
-      const replicas = state.endpointsOf(networkId).filter((one) =>
-        one.spoke === undefined && isReplicaOf(service, one)
-      );
-      return chooseBackends(replicas, readinessOf, service).map(({ id }) => id);
-    }).filter((id) => readinessOf(id) !== undefined);
+  /** The endpoints that get new connections to ingress ports, by `servingKey`. The same object until it changes. */
+  get serving(): ReadonlySet<string> {
+    return this.#serving;
+  }
+
+  /** Brings {@linkcode serving} up to date. */
+  lookAtPorts(): void {
+    const [before, after] = [this.#serving, this.#findServing(this.#serving)];
+    if (before.size === after.size && before.isSubsetOf(after)) return;
+    this.#serving = after;
+    this.#options.onChange(this.#options.state().hubHosts);
   }
 
   /** Call it when the presence has a node's report. */
-  heard(nodeId: Id, { attached, unready, applied }: NodeReport): void {
-    const said = [attached, unready, applied === null];
+  heard(nodeId: Id, report: NodeReport): void {
+    const { attached, unready, verdicts, applied } = report;
+    // A host of release 0.4.0 says nothing new when it passes a new check.
+    const said = [attached, verdicts ?? [unready ?? null, applied], applied === null];
     if (!this.#silent.delete(nodeId) && isSameJson(said, this.#said.get(nodeId))) return;
     this.#said.set(nodeId, said);
-    this.#listAgain([nodeId]);
+    this.#verdicts.take(nodeId, report);
+    if (this.#listAgain([nodeId])) this.lookAtPorts();
+    this.#verdicts.store();
   }
 
   forget(nodeId: Id): void {
     this.#said.delete(nodeId);
+    this.#verdicts.forget(nodeId);
   }
 
   close(): void {
@@ -119,11 +140,24 @@ export class AbsentEndpoints {
     const before = this.#silent;
     this.#silent = new Set(nodes.keys().filter((id) => this.#options.presence.isSilent(id)));
     this.#listAgain([...this.#silent.symmetricDifference(before)]);
+    this.lookAtPorts();
+    this.#verdicts.store();
   }
 
-  #listAgain(nodeIds: readonly Id[]): void {
+  #findServing(before: ReadonlySet<string> | null): ReadonlySet<string> {
     const state = this.#options.state();
-    if (!hasAliases(state)) return;
+    return findServing(servedPorts(state), {
+      presence: this.#options.presence,
+      readinessOn: (networkId) => readinessIn({ absent: this.on(networkId).items }),
+      isOut: (one) => state.isDrained(one.id) || this.#verdicts.of(one)?.reason !== undefined,
+    }, before);
+  }
+
+  /** @returns whether a list has changed */
+  #listAgain(nodeIds: readonly Id[]): boolean {
+    const state = this.#options.state();
+    if (!hasAliases(state)) return false;
+    let hasChanged = false;
     for (const networkId of new Set(nodeIds.flatMap((id) => state.networksOfNode(id)))) {
       const before: Listed["bySpoke"] = this.#byNetwork.get(networkId)?.bySpoke ?? new Map();
       const after = this.#list(networkId).bySpoke;
@@ -133,35 +167,42 @@ export class AbsentEndpoints {
         ),
       );
       if (changed.size === 0) continue;
+      hasChanged = true;
       const sees = (spoke: Spoke): boolean =>
         spoke === undefined || changed.has(undefined) || changed.has(spoke);
       this.#options.onChange(
         state.nodesOfNetwork(networkId).filter((id) => sees(spokeOf(state.nodes.get(id)))),
       );
     }
+    return hasChanged;
   }
 
   #list(networkId: Id): Listed {
     const { presence } = this.#options;
     const state = this.#options.state();
     const endpoints = state.endpointsOf(networkId);
-    const balanced = balancedAmong(endpoints, state.services(networkId));
-    const before = readinessIn({ absent: this.#byNetwork.get(networkId)?.items ?? [] });
+    const services = state.services(networkId);
+    const [balanced, keysOf] = [balancedAmong(endpoints, services), checkKeysIn(services)];
+    const before = new Map(this.#byNetwork.get(networkId)?.items.map((one) => [one.id, one]));
     const reasonOf = (endpoint: Endpoint): UnreadyReason | undefined => {
       const { id, nodeId, aliases } = endpoint;
       if (aliases.length === 0 && !balanced.has(endpoint)) return undefined;
       if (state.isDrained(id)) return "drained";
-      const trouble = balanced.has(endpoint) ? presence.troubleOf(endpoint) : undefined;
+      const trouble = balanced.has(endpoint) ? this.#verdicts.of(endpoint)?.reason : undefined;
       if (trouble !== undefined) return trouble;
       if (this.#silent.has(nodeId)) return "silent";
-      if (before(id) === "silent" && presence.serves(endpoint) !== true) return "silent";
+      if (generalReasonOf(before.get(id)) === "silent" && presence.serves(endpoint) !== true) {
+        return "silent";
+      }
       return balanced.has(endpoint) && presence.serves(endpoint) === false ? "starting" : undefined;
     };
-    const items = endpoints.flatMap((endpoint): AbsentEndpoint[] => {
-      const reason = reasonOf(endpoint);
-      return reason === undefined
-        ? []
-        : [{ id: endpoint.id, ...(reason !== "silent" && { reason }) }];
+    const items = endpoints.flatMap((endpoint) => {
+      const isBalanced = balanced.has(endpoint);
+      this.#verdicts.keep(endpoint, { isBalanced });
+      const checks = isBalanced
+        ? checkTroublesOf(keysOf(endpoint), this.#verdicts.of(endpoint))
+        : [];
+      return absenceOf(endpoint.id, reasonOf(endpoint), checks) ?? [];
     });
     const listed = {
       revision: state.revision,

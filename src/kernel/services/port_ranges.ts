@@ -1,0 +1,40 @@
+/** A port of a service is an element of a set. A range is a rule, which all services with that range share. Pure. */
+import { IPPROTO, type NftRule, packetField } from "../../lib/netlink/mod.ts";
+import type { ServicePort } from "../../model/mod.ts";
+
+/** A range of ports, and the services that have it. */
+export interface SharedRange<Service> {
+  /** For the name of a set. */
+  readonly name: string;
+  readonly services: readonly Service[];
+  /** The packet has such a port at this end. */
+  matches(end: "thSport" | "thDport"): NftRule;
+}
+
+/** The ports that are no ranges. */
+export function singlePorts(ports: readonly ServicePort[]): readonly ServicePort[] {
+  return ports.filter(({ lastPort }) => lastPort === undefined);
+}
+
+/** The different ranges of these services, ordered by name. */
+export function rangesOf<Service extends { readonly ports: readonly ServicePort[] }>(
+  services: readonly Service[],
+): readonly SharedRange<Service>[] {
+  const ranges = new Map<string, SharedRange<Service>>();
+  for (const service of services) {
+    for (const { protocol, port, lastPort } of service.ports) {
+      if (lastPort === undefined) continue;
+      const name = `${protocol}_${port}_${lastPort}`;
+      const range: SharedRange<Service> = ranges.get(name) ?? {
+        name,
+        services: [],
+        matches: (end) => [
+          { field: packetField.l4proto, is: IPPROTO[protocol] },
+          { field: packetField[end], within: [port, lastPort] },
+        ],
+      };
+      ranges.set(name, { ...range, services: [...range.services, service] });
+    }
+  }
+  return [...ranges.values()].sort((one, other) => one.name < other.name ? -1 : 1);
+}
