@@ -1,5 +1,5 @@
 import { plainDuration, plainTime, present } from "../base/mod.ts";
-import { reportedFaults } from "../protocol/mod.ts";
+import { reportedFaults, siteOf } from "../protocol/mod.ts";
 import type { NodeView } from "../protocol/schema/mod.ts";
 import { faultNotices } from "./fault_notices.ts";
 import { packetNotices } from "./host_notices.ts";
@@ -18,6 +18,8 @@ export const CERTIFICATE_WARNING_MS = 7 * 86_400_000;
 const CERTIFICATE_WARNING_SHARE = 0.1;
 /** How long a host may take to connect again. */
 const RECONNECT_MS = 5_000;
+/** Maximum number of unreachable hosts of spokes that have notices of their own. In a fleet, some are always off. */
+const MAX_SILENT_BOXES = 5;
 /** How long a new key may take to reach all hosts that are alive. */
 const KEY_DELAY_MS = 60_000;
 /** How long a root rotation may wait for a host that is alive. 1,000 hosts need about a minute. */
@@ -29,19 +31,23 @@ const ROOT_WARNING_MS = 60 * 86_400_000;
 export function* clusterNotices(observation: Observation): Iterable<Notice> {
   const { failure, nodes = [] } = observation;
   if (failure !== undefined) yield say.clusterUnread(failure);
-  for (const node of nodes) yield* nodeNotices(node, observation);
+  const off = nodes.filter(({ isSpoke, alive }) => isSpoke && !alive);
+  const folded = new Set(off.length > MAX_SILENT_BOXES ? off : []);
+  const rest = folded.size === 0 ? nodes : nodes.filter((node) => !folded.has(node));
+  for (const node of rest) yield* nodeNotices(node, observation);
   yield* managerNotices(observation);
   yield* siteNotices(observation);
   yield* quicNotices(observation);
   yield* abilityNotices(observation);
   yield* portNotices(nodes);
-  yield* routeNotices(observation);
+  yield* routeNotices({ ...observation, nodes: rest });
   yield* serviceNotices(observation);
   yield* observation.nodes?.flatMap(contestedNotices) ?? [];
   yield* ruleNotices(observation);
   yield* keyNotices(observation);
   yield* authorityNotices(observation);
   yield* upgradeNotices(nodes);
+  if (folded.size > 0) yield say.silentSpokes(off.length, [...new Set(off.map(siteOf))].sort());
 }
 
 function* nodeNotices(node: NodeView, { nowMs, cluster, host }: Observation): Iterable<Notice> {

@@ -274,3 +274,18 @@ Deno.test("a host that has just lost its connection may only be restarting", () 
   assert.match(textAfter(500) ?? "", /has just ended/);
   assert.match(textAfter(24_000) ?? "", /not heard for 24 seconds/);
 });
+
+Deno.test("of 1,000 spokes, 100 that are off make one notice, with their routes", () => {
+  const boxes = Array.from({ length: 2000 }, (_, at) => ({
+    ...WELL.nodes[1],
+    ...{ id: `box${at}`, hostname: `box${at}`, role: "worker", site: `shop${at >> 1}` },
+    ...{ isSpoke: true, alive: at >= 200 },
+  }));
+  const routes = boxes.map(({ id: nodeId }, at) => (
+    { networkId: vault().id, nodeId, via: null, prefix: `10.200.${at}.0/24`, state: "open" }
+  ));
+  const seen = { ...WELL, nodes: [...WELL.nodes, ...boxes], networks: [vault()], routes };
+  assert.deepEqual(noticesOf(seen).map(({ title }) => title), [
+    "200 hosts of spokes are unreachable",
+  ]);
+});
