@@ -71,7 +71,9 @@ function dueNotices(model: Model): string[] {
     ...model.routes.filter((route) => !model.routerOf(route))
       .map(({ network, to }) => `${network.name} does not reach ${to.prefix}`),
     ...model.networks.flatMap((network) => {
-      const down = network.services.filter(({ name }) => model.named(network, name).length === 0)
+      const down = network.services.filter((one) =>
+        model.passing(one, model.named(network, one.name)).length === 0
+      )
         .map(({ name }) => `${name}.${network.name}`).sort();
       return down.length > 0 ? `No replica of ${down.join(" and ")} is ready` : [];
     }),

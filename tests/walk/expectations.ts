@@ -98,7 +98,9 @@ function* services(model: Model, from: Party): Generator<Probe> {
     const { network, name } = service;
     const spoke = model.spokes.get(from.host);
     const own = spoke !== undefined && service.prefersHost ? model.named(network, name, spoke) : [];
-    const ready = [...model.named(network, name), ...own].filter(({ isDrained }) => !isDrained);
+    const ready = model.passing(service, [...model.named(network, name), ...own]).filter((
+      { isDrained },
+    ) => !isDrained);
     if (service.isPublished && model.crosses(network, "ingress", name, ROUTER, "80/tcp")) {
       published.push(...ready.map(({ party }) => party.id));
     }
@@ -232,7 +234,8 @@ function resolve(
   const spoke = model.spokes.get(from.host);
   const own = spoke === undefined ? [] : model.named(network, name, spoke);
   const all = own.length > 0 ? own : model.named(network, name);
-  if (all.some((one) => one.party === from || one.name === name)) return all;
+  const failsClosed = network.services.some((one) => one.name === name && one.role !== undefined);
+  if (!failsClosed && all.some((one) => one.party === from || one.name === name)) return all;
   // docs/network/spokes.md: without `--prefer`, a spoke's workload hides the service.
   const service = network.services.find((one) =>
     one.name === name && (own.length === 0 || one.prefersHost)

@@ -11,6 +11,8 @@ export const NAMES = ["web", "db", "app", "vpn", "job"];
 export const ALIASES = ["api", "pool"];
 /** Every party listens on these ports. */
 export const LISTENERS = ["80/tcp", "81/tcp", "80/udp"];
+/** Each party also listens on the TCP port of its role, as a primary and a standby answer different checks. */
+export const ROLES = [82, 83];
 /** The ports that workloads may publish. Each leads to port 80. */
 export const PORTS = [
   { number: 8080, protocol: "tcp", isIngress: false },
@@ -64,6 +66,8 @@ export interface Service {
   readonly ports: readonly string[];
   readonly isPublished: boolean;
   readonly prefersHost: boolean;
+  /** The port that it checks, with `--fail-closed`. Absent: all replicas pass. */
+  readonly role?: number;
 }
 
 export type Port = (typeof PORTS)[number] & { readonly hasIpv6: boolean };
@@ -203,6 +207,12 @@ export class Model {
     return this.endpointsOn(network).filter((one) =>
       [one.name, ...one.aliases].includes(name) && this.spokes.get(one.party.host) === spoke
     );
+  }
+
+  /** Those of these endpoints that pass a service's check. */
+  passing({ role }: Service, replicas: readonly Endpoint[]): Endpoint[] {
+    const roleOf = ({ party: { id } }: Endpoint) => ROLES[id.charCodeAt(id.length - 1) % 2];
+    return replicas.filter((one) => (role ?? roleOf(one)) === roleOf(one));
   }
 
   /** Whether no workload on the side of this host has this name, or would ask for it at its next start. */

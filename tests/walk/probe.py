@@ -1,6 +1,6 @@
 """The walk's server and client. One small process serves a party, and one asks all probes of a machine.
 
-serve ID [PIDFILE]   answers with ID on TCP 80, TCP 81 and UDP 80
+serve ID [PIDFILE]   answers with ID on TCP 80, TCP 81 and UDP 80, and on the port of its role
 names ADDRESS        a name server that knows no name
 ask FILE             sends the probes of a JSON file at once, and prints their answers
 """
@@ -27,7 +27,7 @@ def serve(name, pid_file=None):
     udp.setsockopt(IPPROTO_IPV6, socket.IPV6_RECVPKTINFO, 1)
     udp.bind(("", 80))
     servers = [udp]
-    for port in (80, 81):
+    for port in (80, 81, 82 + ord(name[-1]) % 2):
         servers.append(open_socket(AF_INET6, SOCK_STREAM))
         servers[-1].bind(("", port))
         servers[-1].listen(512)

@@ -101,7 +101,9 @@ async function watchEncryption(walk: Walk, play: () => Promise<void>): Promise<v
   } finally {
     await keys.close();
   }
-  assert((await wire.stop("esp")).length > 0, "the capture has no ESP, so it proves nothing");
+  // Between sites, it travels in UDP.
+  const esp = await wire.stop(walk.model.spokes.size > 0 ? "udp port 19998" : "esp");
+  assert(esp.length > 0, "the capture has no ESP, so it proves nothing");
   assert(!await wire.contains(SECRET), "a packet of an encrypted network was sent in the clear");
 }
 
