@@ -1,6 +1,7 @@
 /**
  * The data plane with the module `esp4_offload`, which any program may load. All hosts of the guest have one kernel, and
- * so the same modules. These checks come last, because the module stays as long as an SA has it.
+ * so the same modules. These checks come last, and so does their file in the guest: the module stays as long as the kernel has
+ * not freed each SA, which it does at a time of its own.
  *
  * @module
  */
@@ -146,17 +147,6 @@ export function offloadChecks(scene: Scene): Readonly<Record<string, () => Promi
       assert.deepEqual(await limitedDevices(manager), [...SEALED, "agent-young vxlan0"].sort());
       assert.deepEqual(await manager.plan(), []);
       await waitFor("the doctor", () => isWell(manager, /have refused connections/));
-    },
-
-    // The tests after this one run in the same guest.
-    async "the module can be unloaded when the last SA has gone"() {
-      for (const host of world.hosts) {
-        await host.killAgent();
-        await host.sh(`set -e; for at in "" "-n ${FAR}"; do
-          ip $at xfrm policy flush; ip $at xfrm state flush
-        done`);
-      }
-      await waitFor(`${MODULE} to be unused`, () => modprobe("--remove"));
     },
   };
 }

@@ -38,3 +38,41 @@ export async function leavesDeadReplica(manager: ClusterHost, client: Workload):
   await manager.socket.delete(`${path}?name=web`);
   for (const replica of [living, dead]) await replica.detach();
 }
+
+/** Asserts that the kernel takes the rules for all options of a service, and that connections pass them. */
+export async function takesOptions(manager: ClusterHost, client: Workload): Promise<void> {
+  const path = "/v1/networks/vault/services";
+  const { ip, ip6 } = await manager.socket.post(path, {
+    name: "shop",
+    ports: [{ port: 80, targetPort: 8080 }, { port: 6000, lastPort: 6100 }],
+    published: [{ hostPort: 18080, port: 80 }],
+    affinity: "client-ip",
+    keepsSource: true,
+  });
+  const replica = await manager.addWorkload("shop", ["vault"], { aliases: ["shop"] });
+  await waitFor(
+    "the routing rules",
+    () => replica.sh("ip rule | grep 'sport 8080' && ip -6 rule | grep 'sport 8080'"),
+  );
+  await waitFor(
+    "the replica to be a backend",
+    () =>
+      client.host.sh(
+        `ip netns exec agent_lb_vault nft list map ip6 agent_services network0 | grep -F ${
+          ip6Of(replica)
+        }`,
+      ),
+  );
+  for (const host of [manager, client.host]) {
+    await waitFor("an empty plan", async () => (await host.plan()).length === 0);
+  }
+  using talks = new Talks();
+  const pass = [[ip, replica.ip], [ip6, ip6Of(replica)]].flatMap(([virtual, own]) =>
+    [[80, 8080], [6050, 6050]].map(([asked, port]) =>
+      talks.open(client, replica, virtual, asked, { server: { ip: own, port } })
+    )
+  );
+  await talks.expect({ pass });
+  await manager.socket.delete(`${path}?name=shop`);
+  await replica.detach();
+}

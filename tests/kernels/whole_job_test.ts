@@ -9,7 +9,7 @@ import { BEHAVIOURS } from "./behaviours.ts";
 import { carriesEveryFlow, carriesNoFlow } from "./flows.ts";
 import { MAY_LOAD_MODULES, offloadChecks } from "./offload.ts";
 import { ip6Of, LAYOUT, onlyInEsp, populate, PORTS, routesOf, type Scene } from "./scene.ts";
-import { leavesDeadReplica } from "./services.ts";
+import { leavesDeadReplica, takesOptions } from "./services.ts";
 
 const JOB: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
   async "a plain network carries every flow within a site"({ plain }) {
@@ -86,6 +86,12 @@ const JOB: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     { vault, world: { manager } },
   ) {
     await leavesDeadReplica(manager, vault.near);
+  },
+
+  async "a service has a target port, a range and affinity, and its replica routes answers"(
+    { vault, world: { manager } },
+  ) {
+    await takesOptions(manager, vault.near);
   },
 
   async "a published port takes every flow, in both families"({ plain, vault, world }) {
