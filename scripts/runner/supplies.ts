@@ -43,6 +43,11 @@ const recipes = {
   nginx: () => [["--program", "nginx", "usr/sbin/nginx"]],
   orchestrators: () => [["--orchestrators"]],
   packaging: () => [["--for", "package", "--runtime-licence"]],
+  postgres: () => [[
+    "--program",
+    "postgresql-15+postgresql-client-15+libpq5+libxml2+libicu72",
+    "usr/lib/postgresql/15/bin/postgres",
+  ]],
   prometheus: () => [["--program", "prometheus", "usr/bin/promtool"]],
   provisioners: () => [["--provisioners"]],
   qemu: () => [["--for", "kernels"], ["--stock-root", "x86_64"], ["--stock-root", "aarch64"]],
