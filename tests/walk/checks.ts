@@ -47,10 +47,11 @@ export function assertNone(title: string, differences: readonly string[]): void 
   assert(differences.length === 0, lines.join("\n  "));
 }
 
-/** No host of a walk forges a frame. */
-async function refusals({ present }: Model): Promise<string[]> {
+/** No host of a walk forges a frame. But a host that has missed a move cannot know that, until the leader has told it. */
+async function refusals({ present, missedMoves }: Model): Promise<string[]> {
   const ofHosts = present.map(async (host) =>
     Object.entries(await refusedFrames(host))
+      .filter(([sender]) => !missedMoves.has(`${host.name} ${sender.split(" ")[0]}`))
       .map(([sender, count]) => `${host.name} has refused ${count} of ${sender}`)
   );
   return (await Promise.all(ofHosts)).flat();

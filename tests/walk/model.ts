@@ -139,6 +139,8 @@ export class Model {
   offline: readonly ClusterHost[] = [];
   /** The underlay addresses that differ from a host's first one. */
   readonly leases = new Map<ClusterHost, string>();
+  /** `HOST ADDRESS`: an address has moved to the host with that underlay address, while the first could not hear of it. */
+  readonly missedMoves = new Set<string>();
   /** The site of each host that is in a spoke. */
   readonly spokes = new Map<ClusterHost, string>();
 
