@@ -13,7 +13,7 @@ import {
 import { CommandError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { choice, client, duration, type Format, reference, text } from "../../options.ts";
-import { print } from "../../print.ts";
+import { note, print } from "../../print.ts";
 import { removeEach } from "../../remove.ts";
 import { type Names, namesOf } from "../network/endpoint_rows.ts";
 import { drain } from "./drain.ts";
@@ -110,6 +110,15 @@ const add = command("add", {
     });
     const names = await namesFor(agent, format);
     print(ports, format, made, () => formatServices([made], names));
+    if (
+      made.replicas.length > 0 &&
+      !made.ports.some(({ port, lastPort }) => port === 1 && lastPort === 65535)
+    ) {
+      note(
+        ports,
+        `Clients of ${made.name} are refused at all other ports. The name tasks.${made.name} has them all.`,
+      );
+    }
     return EXIT_CODES.ok;
   },
 });
