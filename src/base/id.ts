@@ -70,9 +70,9 @@ export function containerNames(
   const kept = others.filter((alias, at) => alias !== own || shortId < 0 || at < shortId);
   if (own.includes(".") && !kept.includes(own)) kept.push(own);
   const all = kept.filter(isAlias);
-  // Where there are too many, those with dots give way: a cluster of a lower format level cannot have them.
-  const fitting = [...all.filter(isEndpointName), ...all.filter((alias) => !isEndpointName(alias))]
-    .slice(0, MAX_ALIASES);
+  // Where there are too many, the id gives way, and then those with dots: a cluster of a lower format level cannot have them.
+  const rank = (alias: string): number => isContainerId(alias) ? 2 : isEndpointName(alias) ? 0 : 1;
+  const fitting = all.toSorted((one, other) => rank(one) - rank(other)).slice(0, MAX_ALIASES);
   return {
     name: isEndpointName(own) ? own : null,
     aliases: all.filter((alias) => fitting.includes(alias)),

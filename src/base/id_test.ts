@@ -77,3 +77,8 @@ Deno.test("of too many aliases, those with dots give way", () => {
     "api",
   ]);
 });
+
+Deno.test("the id of a container takes the place of no alias", () => {
+  const chosen = Array.from({ length: 8 }, (_, number) => `n${number}.example`);
+  assert.deepEqual(containerNames("web", ["0123456789ab", ...chosen]).aliases, chosen);
+});

@@ -118,6 +118,8 @@ export interface FaultArguments {
   "packets-lost": never;
   /** Docker does not have all that it should. */
   "docker": "reason";
+  /** A container lacks an alias on other hosts, or has data under a name that it shares with one there. */
+  "container-names": "reason";
   /** Pods of Kubernetes do not start on this host, or lack a part of their network. */
   "pods-broken": "reason";
   /** Something on this host may give pods a different network than the agent's, or a worse one. */

@@ -186,6 +186,8 @@ export interface DockerStatus {
   readonly networks: readonly string[];
   /** What is wrong and what to do, one line each. */
   readonly problems: readonly string[];
+  /** The same for names of containers that may surprise. They fail no command. Absent: there are none. */
+  readonly warnings?: readonly string[];
 }
 
 /** What an agent can run out of. */

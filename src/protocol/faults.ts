@@ -134,7 +134,12 @@ export function joiningFaults(attachments: readonly Attachment[]): KnownFault[] 
 
 /** A fault for each problem that Docker has with the cluster's networks. */
 export function dockerFaults(docker: HostStatus["docker"]): KnownFault[] {
-  return docker?.problems.flatMap((problem) => faultIf("docker", problem)) ?? [];
+  const { problems = [], warnings = [] } = docker ?? {};
+  return [
+    ...problems.flatMap((problem) => faultIf("docker", problem)),
+    // A report has room for few faults.
+    ...warnings.slice(0, 4).flatMap((warning) => faultIf("container-names", warning)),
+  ];
 }
 
 /** The reason of a fault with the first of these codes that has one. */

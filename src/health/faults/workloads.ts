@@ -156,6 +156,14 @@ export const WORKLOAD_FAULTS = {
       text: sentence(reason),
     }),
   },
+  "container-names": {
+    notice: ({ host, reason }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `The names of a container on ${host} may mislead its clients`,
+      text: sentence(reason),
+    }),
+  },
   "pods-broken": {
     notice: ({ host, reason }) => ({
       subject: "workloads",

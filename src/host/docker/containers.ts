@@ -3,6 +3,7 @@ import type { AttachmentInterface, EndpointNames } from "../../model/mod.ts";
 import { engine, hasRestartPolicy } from "./engine.ts";
 import { CONTAINER_PREFIX, dockerAttachments, type DockerHost, hasCode } from "./host.ts";
 import { endpointNames } from "./identity.ts";
+import { type NamedContainer, namedContainer, nameWarnings } from "./name_warnings.ts";
 import { leadsTo } from "./networks.ts";
 import type { RestartingContainer } from "./restarting.ts";
 
@@ -17,10 +18,9 @@ interface Member {
 }
 
 /** What dockerd has told about the container of an attachment. */
-interface Inspected {
+interface Inspected extends NamedContainer {
   /** In Docker. It is all that can change while the container has the endpoint. */
   readonly Name: string;
-  readonly names: EndpointNames;
   readonly restarts: boolean;
 }
 
@@ -33,6 +33,7 @@ export interface ContainersReport {
   /** The running containers that have a restart policy. */
   readonly restarting: readonly RestartingContainer[];
   readonly problems: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 /** Compares Docker's attachments with its containers. */
@@ -55,6 +56,7 @@ export class Containers {
     const inspected = new Map<Id, Inspected>();
     const restarting: RestartingContainer[] = [];
     const problems: string[] = [];
+    const warnings: string[] = [];
     let isStarting = false;
     let hasFreed = false;
     await Promise.all(attachments.map(async (attachment) => {
@@ -79,6 +81,8 @@ export class Containers {
         const { Name: name, names, restarts } = found;
         const isShared = names.aliases.some((alias) => alias === names.name);
         if (restarts) restarting.push({ networkId: endpoint.networkId, name, isShared });
+        const network = this.#host.network(endpoint.networkId);
+        if (network) warnings.push(...nameWarnings(name, found, endpoint.endpointId, network));
         await this.#rename(attachment, endpoint.endpointId, names);
       } catch (error) {
         // The container has just ended, or the host's status says already that no leader answers.
@@ -91,7 +95,13 @@ export class Containers {
       }
     }));
     this.#inspected = inspected;
-    return { isStarting, hasFreed, restarting, problems: problems.sort() };
+    return {
+      isStarting,
+      hasFreed,
+      restarting,
+      problems: problems.sort(),
+      warnings: warnings.sort(),
+    };
   }
 
   /**
@@ -129,7 +139,7 @@ async function inspect({ containerId, Name, EndpointID }: Member): Promise<Inspe
   if (container === null || settings === undefined) return null;
   return {
     Name,
-    names: endpointNames(Name, container, settings),
+    ...namedContainer(endpointNames(Name, container, settings), container, settings),
     restarts: hasRestartPolicy(container),
   };
 }

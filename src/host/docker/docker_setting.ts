@@ -139,6 +139,8 @@ function dockerHost(
   overlay: DockerSettingOptions["overlay"],
   closing: AbortSignal,
 ): DockerHost {
+  const networkOf: DockerHost["network"] = (networkId) =>
+    agent.projection()?.networks.find(({ id }) => id === networkId);
   return {
     // Docker's names replace those of the endpoint, and a reserved one would keep them.
     attach: (request, signal, container) =>
@@ -161,16 +163,11 @@ function dockerHost(
     keptContainers: (networkId) => agent.workloads.keptContainers(networkId, closing),
     endPlacesOf: (containers) => agent.workloads.endPlacesOf(containers),
     setOwner: (id, container) => agent.workloads.setOwner(id, container),
-    networkName: (networkId) =>
-      agent.projection()?.networks.find(({ id }) => id === networkId)?.name,
-    hasWayOut: (networkId) =>
-      agent.projection()?.networks.find(({ id }) => id === networkId)?.internal === false,
+    network: networkOf,
     guarded: async (networkId) => {
-      const network = agent.projection()?.networks.find(({ id }) => id === networkId);
+      const network = networkOf(networkId);
       if (network !== undefined && hasBorder(network)) await overlay.settled();
     },
-    hasMulticast: (networkId) =>
-      agent.projection()?.networks.find(({ id }) => id === networkId)?.multicast !== undefined,
     joinableNetworks: () => agent.joinableNetworks(closing, "present"),
     announcedNetworks: () => agent.joinableNetworks(closing, "announced"),
     rename: (endpointId, names) => agent.workloads.rename(endpointId, names, closing),

@@ -241,10 +241,11 @@ async function join(host: DockerHost, call: z.infer<typeof joinCall>): Promise<J
   host.claim(id, { container: CONTAINER_PREFIX + call.EndpointID, netns: call.SandboxKey });
   // Otherwise the container's port on Docker's bridge could be taken for that of a stranger.
   await host.guarded(networkId);
-  const isFirstWithMulticast = host.hasMulticast(networkId) &&
+  const hasMulticast = (id: Id): boolean => host.network(id)?.multicast !== undefined;
+  const isFirstWithMulticast = hasMulticast(networkId) &&
     !host.attachments().some((other) =>
       other.id !== id && other.netns === call.SandboxKey &&
-      other.interfaces.some((one) => host.hasMulticast(one.networkId))
+      other.interfaces.some((one) => hasMulticast(one.networkId))
     );
   return {
     InterfaceName: { SrcName, DstPrefix: "eth" },
@@ -252,7 +253,7 @@ async function join(host: DockerHost, call: z.infer<typeof joinCall>): Promise<J
     // the same route a second time.
     StaticRoutes: (isFirstWithMulticast ? IPV4_GROUPS : [])
       .map((Destination) => ({ Destination, RouteType: CONNECTED })),
-    DisableGatewayService: !host.hasWayOut(networkId),
+    DisableGatewayService: host.network(networkId)?.internal !== false,
   };
 }
 

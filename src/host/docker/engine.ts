@@ -51,6 +51,7 @@ const container = z.object({
     StopSignal: z.string().nullish(),
     StopTimeout: z.number().nullish(),
   }),
+  Mounts: z.array(z.object({ Type: z.string().optional(), RW: z.boolean().optional() })).nullish(),
   HostConfig: z.object({ RestartPolicy: z.object({ Name: z.string() }) }),
   NetworkSettings: z.object({
     SandboxKey: z.string().nullish(),

@@ -5,6 +5,7 @@ import type {
   EndpointNames,
   HandoverClaim,
   JoinableNetwork,
+  ProjectedNetwork,
 } from "../../model/mod.ts";
 import type { ContainerOrigin } from "../mod.ts";
 
@@ -36,14 +37,10 @@ export interface DockerHost {
   endPlacesOf(containers: readonly string[]): void;
   /** Notes the name of the container that has an attachment. */
   setOwner(id: Id, container: string): void;
-  /** The name of a network on which this host has an endpoint. */
-  networkName(networkId: Id): string | undefined;
-  /** Whether workloads of a network may reach the outside; false when this host does not know the network. */
-  hasWayOut(networkId: Id): boolean;
+  /** A network on which this host has an endpoint. */
+  network(networkId: Id): ProjectedNetwork | undefined;
   /** Resolves when the border of a network, if it has one, knows all that was claimed. */
   guarded(networkId: Id): Promise<void>;
-  /** Whether a network carries multicast, as far as this host knows. */
-  hasMulticast(networkId: Id): boolean;
   /** Asks the leader. */
   joinableNetworks(): Promise<readonly JoinableNetwork[]>;
   /** The same list, for which the leader is asked only when it has announced a change. */

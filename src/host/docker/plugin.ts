@@ -60,6 +60,7 @@ export class DockerPlugin {
   /** Tasks of their own, because each may wait: for the leader, or for containers that start. */
   readonly #tasks: Readonly<Record<"networks" | "containers" | "places", RepeatingTask>>;
   readonly #problems = new Map<RepeatingTask, readonly string[]>();
+  #warnings: readonly string[] = [];
   #networks: readonly string[] = [];
   #joinable: readonly JoinableNetwork[] = [];
   /** The Docker networks that the last comparison has set out to delete. */
@@ -113,7 +114,8 @@ export class DockerPlugin {
   /** As of the last comparison. */
   status(): DockerStatus {
     const problems = [...this.#problems.values(), this.#options.resolvers.problems()].flat();
-    return { networks: this.#networks, problems: [...new Set(problems)] };
+    const warnings = this.#warnings.length > 0 && dockerdRuns() && { warnings: this.#warnings };
+    return { networks: this.#networks, problems: [...new Set(problems)], ...warnings };
   }
 
   /** The containers that the driver cannot tell apart when dockerd starts. None while dockerd does not answer. */
@@ -141,7 +143,7 @@ export class DockerPlugin {
 
   #network(id: Id): ClusterNetwork {
     return this.#joinable.find((one) => one.id === id) ??
-      { id, name: this.#options.host.networkName(id) ?? id };
+      { id, name: this.#options.host.network(id)?.name ?? id };
   }
 
   /** Without a leader, starts the stranded containers that need none. With one, ends the places of removed containers. */
@@ -217,7 +219,9 @@ export class DockerPlugin {
   }
 
   async #keepContainers(): Promise<readonly string[]> {
-    const { isStarting, hasFreed, restarting, problems } = await this.#containers.synchronize();
+    const { isStarting, hasFreed, restarting, problems, warnings } = await this.#containers
+      .synchronize();
+    this.#warnings = warnings;
     this.#mayHaveStranded ||= hasFreed;
     if (isStarting) this.#tasks.containers.later(STARTING_MS);
     this.#keepResolvers();

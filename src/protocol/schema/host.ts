@@ -135,7 +135,11 @@ export const dockerRequest = named(
 
 export const dockerStatus: z.ZodType<DockerStatus> = named(
   "DockerStatus",
-  modelShape("DockerStatus", { networks: z.array(name), problems: z.array(z.string()) }),
+  modelShape("DockerStatus", {
+    networks: z.array(name),
+    problems: z.array(z.string()),
+    warnings: z.array(z.string()).exactOptional(),
+  }),
 );
 
 export const offlineOutlook: z.ZodType<OfflineOutlook> = named(

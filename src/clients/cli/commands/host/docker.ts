@@ -46,9 +46,9 @@ export const docker = group("docker", {
 });
 
 /** One line with the networks, and one for each problem. */
-export function formatDocker({ networks, problems }: DockerStatus): string {
+export function formatDocker({ networks, problems, warnings = [] }: DockerStatus): string {
   return `Networks in Docker: ${networks.join(", ") || "none"}\n` +
-    problems.map((line) => `- ${line}\n`).join("");
+    [...problems, ...warnings].map((line) => `- ${line}\n`).join("");
 }
 
 function exitCodeOf({ problems }: DockerStatus): number {

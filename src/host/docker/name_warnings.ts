@@ -1,0 +1,66 @@
+/** Names of a container that do not mean on other hosts what its owner would expect. Pure. */
+import { isAlias, isContainerId, MAX_ALIASES } from "../../base/mod.ts";
+import type { EndpointNames, ProjectedNetwork } from "../../model/mod.ts";
+import type { DockerContainer, DockerEndpoint } from "./engine.ts";
+
+/** `true` says that a container is meant to share its names, although it has volumes. */
+const REPLICA_LABEL = "agent.replica";
+
+/** What is known of a container on one network. It does not change while the container has its endpoint and its name. */
+export interface NamedContainer {
+  readonly names: EndpointNames;
+  /** The aliases for which its endpoint has no room. */
+  readonly dropped: readonly string[];
+  /** Whether it can write to a volume, and does not say that it is a replica. */
+  readonly hasOwnData: boolean;
+}
+
+/** @param names those that its endpoint gets */
+export function namedContainer(
+  names: EndpointNames,
+  { Config, Mounts }: Pick<DockerContainer, "Config" | "Mounts">,
+  { Aliases }: Pick<DockerEndpoint, "Aliases">,
+): NamedContainer {
+  const dropped = (Aliases ?? []).map((alias) => alias.toLowerCase()).filter((alias) =>
+    isAlias(alias) && !isContainerId(alias) && alias !== names.name &&
+    !names.aliases.includes(alias)
+  );
+  const writes = (Mounts ?? []).some(({ Type, RW }) => Type === "volume" && RW === true);
+  return { names, dropped, hasOwnData: writes && Config.Labels?.[REPLICA_LABEL] !== "true" };
+}
+
+/** One line each, with what to do. @param name as in Docker */
+export function nameWarnings(
+  name: string,
+  { names, dropped, hasOwnData }: NamedContainer,
+  endpointId: string,
+  network: Pick<ProjectedNetwork, "name" | "endpoints" | "services">,
+): string[] {
+  const shared = hasOwnData ? sharedElsewhere(names, endpointId, network) : undefined;
+  return [
+    ...dropped.length === 0 ? [] : [
+      `Other hosts do not know ${name} as ${
+        dropped.join(", ")
+      }, and may ask the outside for that. ` +
+      `An endpoint has ${MAX_ALIASES} aliases, of which Compose takes two: remove some`,
+    ],
+    ...shared === undefined ? [] : [
+      `${name} has a volume, and a workload of a different host is also called ${shared} on ${network.name}. Clients use both. ` +
+      `If one is too many, remove it, and start Compose there with --no-deps. If not, give it the label ${REPLICA_LABEL}=true`,
+    ],
+  ];
+}
+
+/** A service says that there are replicas. */
+function sharedElsewhere(
+  { aliases }: EndpointNames,
+  endpointId: string,
+  { endpoints, services = [] }: Pick<ProjectedNetwork, "endpoints" | "services">,
+): string | undefined {
+  const own = endpoints.find(({ id }) => id === endpointId);
+  if (own === undefined || services.some(({ name }) => aliases.includes(name))) return undefined;
+  const others = endpoints.filter(({ nodeId, isKept }) => nodeId !== own.nodeId && isKept !== true);
+  // The shortest is that of the Compose service, which clients use.
+  return own.aliases.toSorted((one, other) => one.length - other.length)
+    .find((alias) => others.some((other) => other.aliases.includes(alias)));
+}
