@@ -156,3 +156,74 @@ Deno.test("1,000 networks show their progress, and take two requests and one ent
   assert.match(stderr, /Checked 500 of 1000[^]*Applied 500 of 1000/);
   assert.deepEqual([scene.requests, scene.control.written.length], [2000, 1000]);
 });
+
+Deno.test("a file takes the spellings of the commands, and makes the same network", async () => {
+  await using byFile = new Scene();
+  await using byCommands = new Scene();
+  await byFile.must(
+    "apply f",
+    `x-closed: &closed { default: deny }
+networks:
+  - name: shop
+    <<: *closed
+    mtu: 1400
+    multicast: true
+    labels: [tier=1.10]
+    allowedNodes: [host2]
+    rules:
+      - { from: web, to: dns, ports: [53/udp, 53/TCP, 8000-8100/tcp], node: host2 }
+      - { from: web, to: db, port: 5432 }
+    services:
+      - { name: git, ports: [22, 80:8080], publish: 2222:22, check: http:/up, failClosed: true }
+      - { name: sip, ports: all, check: { port: 5060, interval: 5s } }
+---
+networks: [{ name: bank, multicast: false }]
+`,
+  );
+  for (
+    const line of [
+      "network create shop --default deny --mtu 1400 --multicast --label tier=1.10 --allow-node host2",
+      "rule add shop --from web --to dns --port 53/udp,53/tcp,8000-8100/tcp --node host2",
+      "rule add shop --from web --to db --port 5432",
+      "service add shop git --port 22 --port 80:8080 --publish 2222:22 --check http:/up --fail-closed",
+      "service add shop sip --port all --check tcp:5060 --check-interval 5s",
+      "network create bank",
+    ]
+  ) await byCommands.must(line);
+  assert.equal(await byFile.must("export"), await byCommands.must("export"));
+});
+
+Deno.test("a wrong spelling is refused with its own line, and changes nothing", async () => {
+  await using scene = new Scene();
+  const both = "rules:\n  - { from: a, to: b, ports: [53/udp, 53/tcp] }\n  - ";
+  for (
+    const [fields, refusal] of [
+      [`${both}{ from: a, to: b, ports: [] }`, /line 5: An empty "ports" would allow all/],
+      [`${both}{ from: a, to: b, ports: [53, 54/udp] }`, /line 5: .* in two ways/],
+      [`${both}{ from: a, to: "host:none" }`, /line 5: .*none/],
+      [`${both}{ from: a, too: b }`, /line 5: /],
+      ["default: deny\n  defaultAction: allow", /line 3: .*give only one/],
+      ["spare: 1\n  mtu: 12", /line 4: /],
+      ["encrypted: true\n  rotationInterval: 86400000", /line 4: .*not a duration/],
+      ["services:\n  - name: a\n    port: http", /line 5: Write a port as 80/],
+    ] as const
+  ) {
+    const { code, stderr } = await scene.run("apply f", `networks:\n- name: shop\n  ${fields}\n`);
+    assert.equal(code, 1);
+    assert.match(stderr, refusal);
+  }
+  assert.equal(scene.names, "");
+});
+
+Deno.test("a file is warned of what would have no effect, by the network that it leaves", async () => {
+  await using scene = new Scene();
+  const warningsOf = async (fields: string) =>
+    (await scene.run("apply f --dry-run", `networks:\n- name: shop\n  ${fields}\n`)).stderr;
+  const rules = "rules:\n  - { from: web, to: 192.168.7.0/24 }\n  - { from: web, to: outside:any }";
+  const said = await warningsOf(rules);
+  assert.match(said, /line 3: shop is open: .* "defaultAction: deny"/);
+  assert.match(said, /line 3: shop allows all egress/);
+  assert.match(said, /line 4: 192.168.7.0.24 is neither in shop nor behind/);
+  const routes = "routes: [{ prefix: 192.168.7.0/24, node: host2 }]";
+  assert.equal(await warningsOf(`${rules}\n  default: deny\n  egress: count\n  ${routes}`), "");
+});

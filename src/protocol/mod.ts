@@ -138,10 +138,12 @@ export {
 } from "./services/liveness.ts";
 export {
   CLIENT_PORTS,
+  formatIdleRules,
   formatRule,
   formatRuleCommand,
   formatRuleEnd,
   formatRulePorts,
+  idleDirections,
   isRuleName,
   MAX_RULES,
   type NamedEnd,

@@ -4,6 +4,8 @@
  */
 import { addressBits, Cidr, type Id, IpAddress, isAlias, quote } from "../base/mod.ts";
 import type {
+  BorderDirection,
+  DefaultAction,
   EndpointNames,
   OutsideEnd,
   PortRange,
@@ -213,4 +215,20 @@ function parsePrefix(text: string): string {
       quote(text)
     } has host bits set: write ${prefix} for the subnet, or ${address} for one address`,
   );
+}
+
+/** Of the directions that rules have, those in which everything passes anyway. Null: within the network. */
+export function idleDirections(
+  directions: readonly (BorderDirection | null)[],
+  actions: { readonly [Name in BorderDirection | "defaultAction"]?: DefaultAction | undefined },
+): (BorderDirection | null)[] {
+  return (["egress", "ingress", null] as const).filter((one) =>
+    directions.includes(one) && (actions[one ?? "defaultAction"] ?? "allow") === "allow"
+  );
+}
+
+/** One sentence that says so. */
+export function formatIdleRules(network: string, direction: BorderDirection | null): string {
+  const state = direction === null ? "is open: everything passes" : `allows all ${direction}`;
+  return `${network} ${state}, whatever its rules say.`;
 }

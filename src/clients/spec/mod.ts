@@ -10,5 +10,11 @@
  *
  * @module
  */
-export { formatSpecFile, type ParsedSpecFile, parseSpecFile, specFileSchema } from "./spec_file.ts";
+export {
+  formatSpecFile,
+  type ParsedSpecFile,
+  parseSpecFile,
+  type Respell,
+  specFileSchema,
+} from "./spec_file.ts";
 export { SpecFileError } from "./yaml_document.ts";

@@ -1,15 +1,26 @@
 import { Document, isScalar, visit } from "yaml";
-import { isObject, type JsonObject, visible } from "../../base/mod.ts";
+import { isObject, type Json, type JsonObject, visible } from "../../base/mod.ts";
 import { ApiProblem, checkBody, jsonSchemaOf } from "../../protocol/http/mod.ts";
-import { type SpecFile, specFile } from "../../protocol/schema/spec.ts";
+import { MAX_FILE_NETWORKS, type SpecFile, specFile } from "../../protocol/schema/spec.ts";
 import { findClash } from "./clashes.ts";
-import { SpecFileError, YamlDocument } from "./yaml_document.ts";
+import { SpecFileError, YamlDocuments } from "./yaml_document.ts";
 
 /** A file that has passed all checks that need no cluster. */
 export interface ParsedSpecFile extends SpecFile {
   /** The line of what a JSON pointer names: `/networks/0/subnet`. */
   lineOf(pointer: string): number | null;
 }
+
+type LineOf = ParsedSpecFile["lineOf"];
+
+/** Brings a document into the form of the API. */
+export type Respell = (document: JsonObject) => {
+  readonly file: Json;
+  /** Where a place of the result is in the document. Both are JSON pointers. */
+  sourceOf(pointer: string): string;
+  /** What cannot be read, and where it is in the document. */
+  readonly fault?: { readonly at: string; readonly message: string };
+};
 
 /** What would otherwise be misread, or get a message that does not name the cause. */
 const DAMAGE: readonly (readonly [RegExp, string])[] = [
@@ -30,32 +41,72 @@ export async function specFileSchema(): Promise<JsonObject> {
 }
 
 /** @throws {SpecFileError} at the first fault */
-export function parseSpecFile(text: string): ParsedSpecFile {
+export function parseSpecFile(
+  text: string,
+  respell: Respell = (file) => ({ file, sourceOf: (pointer) => pointer }),
+): ParsedSpecFile {
   const lines = text.replace(/^\ufeff+/, "").split(/\r\n|[\r\n]/);
   for (const [pattern, message] of DAMAGE) {
     const at = lines.findIndex((line) => pattern.test(line));
     if (at >= 0) throw new SpecFileError(at + 1, message);
   }
-  const document = new YamlDocument(lines.join("\n"));
-  const lineOf = (pointer: string) => document.lineOf(pointer);
-  const json = document.toJson(JSON.parse(JSON.stringify(specFile.toJSONSchema({ io: "input" }))));
-  // An export that has failed leaves such a file.
-  if (json === null) throw new SpecFileError(null, "It is empty");
+  const documents = new YamlDocuments(lines.join("\n"));
+  const schema = JSON.parse(JSON.stringify(specFile.toJSONSchema({ io: "input" })));
+  const parts = documents.toJson(schema).map((json, at) =>
+    checked(json, (pointer) => documents.lineOf(at, pointer), respell)
+  );
+  const file = joined(parts);
+  const clash = findClash(file.networks);
+  if (clash === null) return file;
+  throw new SpecFileError(
+    file.lineOf(clash.at),
+    `${clash.message} in line ${file.lineOf(clash.otherAt)}`,
+  );
+}
+
+function checked(json: Json, lineAsWritten: LineOf, respell: Respell): ParsedSpecFile {
   if (!isObject(json)) {
     throw new SpecFileError(
-      lineOf(""),
+      lineAsWritten(""),
       'A file has the field "networks", as `agent export` writes it',
     );
   }
+  const { file, sourceOf, fault } = respell(json);
+  if (fault !== undefined) throw new SpecFileError(lineAsWritten(fault.at), fault.message);
+  const lineOf: LineOf = (pointer) => lineAsWritten(sourceOf(pointer));
   try {
-    const file = checkBody(specFile, json);
-    const clash = findClash(file.networks);
-    if (clash === null) return { ...file, lineOf };
-    throw new SpecFileError(lineOf(clash.at), `${clash.message} in line ${lineOf(clash.otherAt)}`);
+    return { ...checkBody(specFile, file), lineOf };
   } catch (error) {
     if (!(error instanceof ApiProblem)) throw error;
     throw new SpecFileError(lineOf(error.field ?? ""), error.message);
   }
+}
+
+function joined(parts: readonly ParsedSpecFile[]): ParsedSpecFile {
+  const [first] = parts;
+  // An export that has failed leaves such a file.
+  if (first === undefined) throw new SpecFileError(null, "It is empty");
+  if (parts.length === 1) return first;
+  const other = parts.find(({ set }) => set !== first.set);
+  if (other !== undefined) {
+    throw new SpecFileError(
+      other.lineOf("/set"),
+      'All documents of a file have the same "set", or none has one',
+    );
+  }
+  const places = parts.flatMap((part) => part.networks.map((_, at) => ({ part, at })));
+  if (places.length > MAX_FILE_NETWORKS) {
+    throw new SpecFileError(null, `It has more than ${MAX_FILE_NETWORKS} networks`);
+  }
+  return {
+    ...first,
+    networks: parts.flatMap(({ networks }) => networks),
+    lineOf: (pointer) => {
+      const [, index, rest] = /^\/networks\/(\d+)(.*)/s.exec(pointer) ?? [];
+      const place = places[Number(index)];
+      return place ? place.part.lineOf(`/networks/${place.at}${rest}`) : first.lineOf(pointer);
+    },
+  };
 }
 
 /** YAML that readers of version 1.1 understand alike. A rule, a route or a port that comes or goes changes one line. */

@@ -52,7 +52,10 @@ for (
     [`${SHOP}    labels: {a: !env B}`, 3, /tag/],
     [`${SHOP}    labels: *none`, 3, /No anchor/],
     [`${SHOP}    labels: {a: M\ufffdnchen}`, 3, /not UTF-8/],
-    [`${SHOP}---\n${SHOP}`, 4, /second document/],
+    [`${SHOP}---\n${SHOP}`, 5, /shop is also in line 2/],
+    [`set: a\n${SHOP}---\nnetworks: []`, 5, /the same "set"/],
+    [`${SHOP}    <<: {spare: 1}\n    <<: {spare: 2}`, 4, /<< is given twice/],
+    [`${SHOP}    rules:\n    - from: a\n      ports:\n      # - 1`, 5, /Name a port/],
     [`${SHOP}  - name: shop`, 3, /network shop is also in line 2/],
     [
       `${SHOP}    subnet: 10.1.0.0/16\n    subnet6: fd00::/64\n  - {name: b, routes: [{prefix: 10.1.2.0/24, node: h}]}`,

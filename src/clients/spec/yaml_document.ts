@@ -43,11 +43,11 @@ export interface TypeSchema {
   readonly additionalProperties?: TypeSchema | boolean;
 }
 
-/** The one document of a file. All its methods throw {@linkcode SpecFileError}. */
-export class YamlDocument {
+/** The documents of a file, without the empty ones. All methods throw {@linkcode SpecFileError}. */
+export class YamlDocuments {
   readonly #lines = new LineCounter();
   readonly #targets = new Map<Alias, Node | undefined>();
-  readonly #root: Node | null;
+  readonly #roots: readonly (Node | null)[];
   #values = 0;
 
   constructor(text: string) {
@@ -61,33 +61,27 @@ export class YamlDocument {
         `This is not valid YAML or JSON: ${fault.message}`,
       );
     }
-    const [root = null, second] = documents.map(({ contents }) => contents).filter((node) =>
-      !isEmpty(node)
-    );
-    if (second) {
-      throw this.#error(
-        second,
-        'A second document begins here: put all networks into one list, "networks"',
-      );
+    this.#roots = documents.map(({ contents }) => contents).filter((node) => !isEmpty(node));
+    for (const root of this.#roots) {
+      const anchors = new Map<string, Node>();
+      visit(root, {
+        Node: (_, node) => {
+          if (isAlias(node)) this.#targets.set(node, anchors.get(node.source));
+          else if (node.anchor) anchors.set(node.anchor, node);
+        },
+      });
     }
-    this.#root = root;
-    const anchors = new Map<string, Node>();
-    visit(root, {
-      Node: (_, node) => {
-        if (isAlias(node)) this.#targets.set(node, anchors.get(node.source));
-        else if (node.anchor) anchors.set(node.anchor, node);
-      },
-    });
   }
 
-  /** Its value; null if it has none. */
-  toJson(schema: TypeSchema): Json {
-    return this.#root === null ? null : this.#valueOf(this.#root, [schema], 0);
+  /** The value of each. */
+  toJson(schema: TypeSchema): Json[] {
+    return this.#roots.map((root) => this.#valueOf(root, [schema], 0));
   }
 
-  /** The line of what a JSON pointer names, or else of the nearest thing around it. */
-  lineOf(pointer: string): number | null {
-    let [node, place]: unknown[] = [this.#root, this.#root];
+  /** The line of what a JSON pointer names in a document, or else of the nearest thing around it. */
+  lineOf(document: number, pointer: string): number | null {
+    let node: unknown = this.#roots[document];
+    let place = node;
     for (const part of pointer.split("/").slice(1)) {
       const name = part.replaceAll("~1", "/").replaceAll("~0", "~");
       const pair = isMap(node)
@@ -136,7 +130,7 @@ export class YamlDocument {
 
   #objectOf(map: YAMLMap, forms: readonly TypeSchema[], depth: number): Json {
     const fields = new Map<string, Json>();
-    let merged = {};
+    let merged: object | undefined;
     for (const { key, value } of map.items) {
       const name = isScalar(key) ? key.source : undefined;
       if (name === undefined || name === "__proto__") {
@@ -145,12 +139,18 @@ export class YamlDocument {
       if (fields.has(name)) throw this.#error(key, `The field ${quote(name)} is given twice`);
       // It may mean "none" or "as it is", and a file that was cut off ends like this.
       if (isEmpty(value)) {
-        throw this.#error(key, `${quote(name)} has no value. For none, write [], {}, "" or null`);
+        const advice = name === "ports" ? "Name a port" : 'For none, write [], {}, "" or null';
+        throw this.#error(key, `${quote(name)} has no value. ${advice}`);
       }
       if (name !== "<<" || !isScalar(key) || key.type !== "PLAIN") {
         fields.set(name, this.#valueOf(value, forms.flatMap((form) => fieldOf(form, name)), depth));
         continue;
       }
+      // Readers of YAML disagree on which of two wins.
+      if (merged !== undefined) {
+        throw this.#error(key, "<< is given twice. Write <<: [*a, *b], where the first wins");
+      }
+      merged = {};
       for (const source of isSeq(value) ? value.items : [value]) {
         const shared = this.#valueOf(source, forms, depth);
         if (!isObject(shared)) throw this.#error(key, "<< merges only maps");

@@ -423,14 +423,15 @@ export class ClusterState {
     return tryRuleChange(this.#tables, body);
   }
 
-  /** The same for `network.put`, with all its changes. */
-  tryPut(body: CommandBodies["network.put"]): Outcome {
-    return tryCommand(
-      this.#tables,
-      "network.put",
-      body,
-      (checked) => planPut(this.#tables, checked).result,
-    );
+  /** The same for `network.put`, with all its changes, and the network as it would be. */
+  tryPut(body: CommandBodies["network.put"]): Outcome & { readonly network?: Network } {
+    let network: Network | undefined;
+    const outcome = tryCommand(this.#tables, "network.put", body, (checked) => {
+      const plan = planPut(this.#tables, checked);
+      network = plan.network;
+      return plan.result;
+    });
+    return { ...outcome, ...(network && { network }) };
   }
 
   /** Whether a command would be accepted now, and would change something. It changes nothing. */

@@ -14,14 +14,14 @@ const protocol = z.enum(["tcp", "udp", "icmp", "any"]);
 const defaultAction = z.enum(["allow", "count", "deny"]);
 const direction = z.enum(["egress", "ingress"]);
 const PORT_RANGE = { error: "A port is a whole number from 1 to 65535" };
-export const rulePort = z.int(PORT_RANGE).min(1, PORT_RANGE).max(65535, PORT_RANGE);
-export const portRange = modelShape("PortRange", { first: rulePort, last: rulePort });
-const ports = listOf(
-  portRange,
-  0,
-  MAX_RULES.portRanges,
-  `A rule has at most ${MAX_RULES.portRanges} ports or ranges of ports: make two rules`,
-);
+const rulePort = z.int(PORT_RANGE).min(1, PORT_RANGE).max(65535, PORT_RANGE);
+const portRange = modelShape("PortRange", { first: rulePort, last: rulePort });
+const portText = z.string().regex(/^[0-9]{1,5}(-[0-9]{1,5})?$/, {
+  error: 'A port is written like 5432 or 8000-8100. "protocol" says whether it is of TCP or UDP',
+});
+const TOO_MANY_PORTS =
+  `A rule has at most ${MAX_RULES.portRanges} ports or ranges of ports: make two rules`;
+const ports = listOf(portRange, 0, MAX_RULES.portRanges, TOO_MANY_PORTS);
 
 const FROM =
   "Who begins the connection: a workload's name or alias, `host:HOSTNAME`, a subnet, an address, or `any`. Beyond the border: `outside:` and an address, a prefix or `any`.";
@@ -48,7 +48,11 @@ export const ruleFields = {
   from: [end, FROM],
   to: [end, TO],
   protocol: [protocol.optional(), "By default `tcp` with ports, and `any` without."],
-  ports: [ports.optional(), "Of the destination. By default all."],
+  ports: [
+    listOf(z.union([rulePort, portText, portRange]), 0, MAX_RULES.portRanges, TOO_MANY_PORTS)
+      .optional(),
+    'Of the destination: `5432`, `"8000-8100"`, `{"first": 8000, "last": 8100}`. Absent or empty: all.',
+  ],
   nodes: [
     listOf(
       reference,

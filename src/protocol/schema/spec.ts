@@ -3,21 +3,11 @@ import type { SettingName, SpecLists } from "../../model/mod.ts";
 import { MAX_ROUTES, MAX_RULES, MAX_SERVICES, MAX_STANDBYS } from "../mod.ts";
 import { networkFields } from "./network.ts";
 import { addressText, endpointName, listOf, name, reference, wholeNumber } from "./parts.ts";
-import { portRange, ruleFields, rulePort } from "./rule.ts";
+import { ruleFields } from "./rule.ts";
 import { serviceFields } from "./service.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
-const portText = z.string().regex(/^[0-9]{1,5}(-[0-9]{1,5})?$/, {
-  error: 'A port is written like 5432 or 8000-8100. "protocol" says whether it is of TCP or UDP',
-});
-
-const rule = shape({
-  ...ruleFields,
-  ports: [
-    listOf(z.union([rulePort, portText, portRange]), 0, MAX_RULES.portRanges).optional(),
-    'Of the destination: `5432`, `"8000-8100"`. By default all.',
-  ],
-});
+const rule = shape(ruleFields);
 export type RuleSpec = z.output<typeof rule>;
 
 const routerFields = {
@@ -97,6 +87,13 @@ export const specChange = named(
     changes: z.array(change),
     omittedChanges: wholeNumber,
     kept: z.array(z.string()),
+    warnings: [
+      z.array(shape({
+        field: [z.string(), "A JSON pointer into the request."],
+        message: [z.string(), "For people."],
+      })).optional(),
+      "Of a dry run: what of the request would have no effect at present. Absent: nothing.",
+    ],
     tag: [
       wholeNumber.optional(),
       "Of a dry run: send it as `If-Match`, in quotes, to get these changes or none. 0: there is no such network.",
@@ -105,12 +102,15 @@ export const specChange = named(
 );
 export type SpecChange = z.output<typeof specChange>;
 
+/** Maximum number of networks in a file. */
+export const MAX_FILE_NETWORKS = 10_000;
+
 /** What `agent export` writes, and `agent apply` reads. */
 export const specFile = shape({
   $schema: [z.string().optional(), "For editors. It has no effect."],
   set: [name.optional(), SET],
   networks: [
-    listOf(networkSpec, 0, 10_000),
+    listOf(networkSpec, 0, MAX_FILE_NETWORKS),
     "A field that is left out stays as it is. A new network gets its default.",
   ],
 });

@@ -1,5 +1,5 @@
 import { type Id, present } from "../../../base/mod.ts";
-import type { CommandBodies, RuleEnd, RuleTerms } from "../../../model/mod.ts";
+import type { CommandBodies, PortRange, RuleEnd, RuleTerms } from "../../../model/mod.ts";
 import { ApiProblem, MAX_RULES_BODY_BYTES, type Route } from "../../../protocol/http/mod.ts";
 import { borderActionsOf, type NamedEnd, parseRuleEnd } from "../../../protocol/mod.ts";
 import type { RuleChangeView, RuleReplacement, RuleRequest } from "../../../protocol/schema/mod.ts";
@@ -202,9 +202,15 @@ export function termsOf(rule: RuleRequest, found: Found, at: string): RuleTerms 
     from: endOf("from"),
     to: endOf("to"),
     protocol: rule.protocol ?? (ports.length > 0 ? "tcp" : "any"),
-    ports,
+    ports: ports.map(portRangeOf),
     ...(isLimited && { trusted: { ids, labels: nodeLabels ?? {} } }),
   };
+}
+
+function portRangeOf(ports: number | string | PortRange): PortRange {
+  if (typeof ports === "object") return ports;
+  const [first = 0, last = first] = `${ports}`.split("-").map(Number);
+  return { first, last };
 }
 
 function namedEnd(text: string, field: string): NamedEnd {

@@ -39,11 +39,17 @@ export class RuleSubjects {
   readonly #ruleKeys: ReadonlySet<string>;
   #guessesLeft = MAX_GUESSES;
 
-  /** @param rules all that the network has, or will have after a change */
-  constructor(state: View["state"], networkId: Id, rules: readonly RuleTerms[]) {
+  /** The rules, the routes and the network are those of now, or those after a change. */
+  constructor(
+    state: View["state"],
+    networkId: Id,
+    rules: readonly RuleTerms[],
+    routes: readonly { readonly prefix: string }[] = state.routes(networkId),
+    network: Network | undefined = state.networks.get(networkId),
+  ) {
     this.#ruleKeys = new Set(rules.map(keyOf));
     this.#state = state;
-    this.#network = state.networks.get(networkId);
+    this.#network = network;
     for (const endpoint of state.endpointsOf(networkId)) {
       if (endpoint.isHost === true) this.#attachedHosts.add(endpoint.nodeId);
       for (const name of namesOf(endpoint)) {
@@ -53,7 +59,7 @@ export class RuleSubjects {
       }
     }
     const { subnet, subnet6 } = this.#network ?? {};
-    this.#prefixes = [subnet, subnet6, ...state.routes(networkId).map(({ prefix }) => prefix)]
+    this.#prefixes = [subnet, subnet6, ...routes.map(({ prefix }) => prefix)]
       .flatMap((prefix) => prefix === undefined ? [] : [Cidr.parse(prefix)]);
   }
 
@@ -62,13 +68,14 @@ export class RuleSubjects {
     this.#state.nodes.get(nodeId)?.facts.hostname ?? nodeId;
 
   viewOf(rule: Rule): RuleView {
-    const warnings = [
-      this.#warningOf(rule, "from"),
-      this.#warningOf(rule, "to"),
-      this.#familyWarning(rule),
-    ]
-      .flatMap((warning) => warning ?? []);
-    return { id: rule.id, ...spellRule(rule, this.hostnameOf), warnings: [...new Set(warnings)] };
+    return { id: rule.id, ...spellRule(rule, this.hostnameOf), warnings: this.warningsOf(rule) };
+  }
+
+  /** Why a rule allows nothing at present. @param isJudged whether to look at an end */
+  warningsOf(rule: RuleTerms, isJudged: (end: RuleEnd) => boolean = () => true): string[] {
+    const warnings = (["from", "to"] as const).filter((side) => isJudged(rule[side]))
+      .map((side) => this.#warningOf(rule, side));
+    return [...new Set([...warnings, this.#familyWarning(rule)].flatMap((one) => one ?? []))];
   }
 
   /** Number of workloads that have a name now. */
@@ -77,12 +84,12 @@ export class RuleSubjects {
   }
 
   /** Whether the names of a rule count on a node. */
-  isTrusted({ trusted }: Rule, nodeId: Id | undefined): boolean {
+  isTrusted({ trusted }: RuleTerms, nodeId: Id | undefined): boolean {
     const node = this.#state.nodes.get(nodeId ?? "");
     return trusted === undefined || (node !== undefined && isAllowed(trusted, node));
   }
 
-  #warningOf(rule: Rule, side: "from" | "to"): string | null {
+  #warningOf(rule: RuleTerms, side: "from" | "to"): string | null {
     const end: RuleEnd = rule[side];
     const network = this.#network?.name;
     if (network === undefined || end.kind === "any") return null;
@@ -133,7 +140,7 @@ export class RuleSubjects {
   }
 
   /** Clients try IPv6 first, and many wait for their whole timeout before they try IPv4. */
-  #familyWarning(rule: Rule): string | null {
+  #familyWarning(rule: RuleTerms): string | null {
     // At the border, a part of the subnet stands for its workloads in both families.
     if (directionOf(rule) !== null) return null;
     const [from, to] = [this.#inIpv6(rule.from), this.#inIpv6(rule.to)];

@@ -3,7 +3,6 @@ import { Cidr, type Id } from "../../../base/mod.ts";
 import type {
   Network,
   NetworkPut,
-  PortRange,
   RouteTarget,
   SpecLists,
   SpelledRule,
@@ -75,9 +74,7 @@ export function putOf(spec: NetworkSpec, found: Found): Omit<NetworkPut, "newId"
       kubernetes: kubernetes && kubernetesOf({ name, kubernetes }).kubernetes,
       multicast: multicast && multicastOf(multicast),
       allowedNodes: allowedNodes && allowedNodesOf(allowedNodes),
-      rules: rules?.map((rule, at) =>
-        ruleTermsOf({ ...rule, ports: rule.ports?.map(portRangeOf) }, found, `/rules/${at}`)
-      ),
+      rules: rules?.map((rule, at) => ruleTermsOf(rule, found, `/rules/${at}`)),
       routes: routes?.map((route, at) => ({
         prefix: route.prefix,
         ...routerOf(route, `/routes/${at}`),
@@ -103,12 +100,6 @@ function ruleSpecOf({ ports, nodes, nodeLabels, ...rest }: SpelledRule): RuleSpe
     ...(nodes.length > 0 && { nodes: [...nodes] }),
     ...(Object.keys(nodeLabels).length > 0 && { nodeLabels }),
   };
-}
-
-function portRangeOf(ports: number | string | PortRange): PortRange {
-  if (typeof ports === "object") return ports;
-  const [first = 0, last = first] = `${ports}`.split("-").map(Number);
-  return { first, last };
 }
 
 type Given<Fields> = { readonly [Name in keyof Fields]?: Exclude<Fields[Name], undefined> };

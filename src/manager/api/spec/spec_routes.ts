@@ -20,6 +20,7 @@ import {
   requireUnused,
 } from "../routes/closing.ts";
 import { putOf, specOf } from "./spec_form.ts";
+import { warningsOf } from "./spec_warnings.ts";
 
 const PATH = "/v1/networks/{network}/spec";
 
@@ -107,7 +108,9 @@ const putSpec = clusterRoute({
       "network.put",
       doneOf(outcome, { found, fieldOf }),
     );
-    return { body: { ...result, changes, kept, ...(isDryRun && { tag }) } };
+    const warnings = isDryRun && tried.network ? warningsOf(state, tried.network, put) : [];
+    const ofTrial = isDryRun && { tag, ...(warnings.length > 0 && { warnings }) };
+    return { body: { ...result, changes, kept, ...ofTrial } };
   },
 });
 

@@ -112,7 +112,7 @@ Deno.test("A and then B exports B, or B is refused and A is untouched; a dry run
           encodeSnapshot(state),
           state,
         ];
-        const { tag: _, ...tried } = await ask("PUT", `${SPEC}?dryRun=true`, spec);
+        const { tag: _, warnings: __, ...tried } = await ask("PUT", `${SPEC}?dryRun=true`, spec);
         assert.deepEqual(encodeSnapshot(state), bytes);
         const { action = "refused", status } = tried;
         assert.notEqual(status, 500);

@@ -57,7 +57,7 @@ export const putNetwork: Decide<"network.put"> = (tables, body) => {
 export function planPut(
   tables: Tables,
   body: NetworkPut,
-): { readonly steps: readonly Step[]; readonly result: SpecResult } {
+): { readonly steps: readonly Step[]; readonly result: SpecResult; readonly network: Network } {
   const before = tables.networkByName.get(body.name);
   if (body.ifTag !== undefined && body.ifTag !== (before ? tagOf(tables, before, "spec") : 0)) {
     reject(
@@ -86,7 +86,7 @@ export function planPut(
       }
     }
     const fields = fieldsOf(tables, network, planRules(tables, change).rules);
-    return { steps, result: resultOf(body, fieldsBefore, fields) };
+    return { steps, network, result: resultOf(body, fieldsBefore, fields) };
   });
 }
 

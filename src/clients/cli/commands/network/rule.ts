@@ -1,6 +1,6 @@
 import { messageOf } from "../../../../base/mod.ts";
 import { listed } from "../../../../health/mod.ts";
-import { formatRule, OUTSIDE } from "../../../../protocol/mod.ts";
+import { formatIdleRules, formatRule, idleDirections, OUTSIDE } from "../../../../protocol/mod.ts";
 import type { RuleRequest, RulesView, RuleView } from "../../../../protocol/schema/mod.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import {
@@ -236,28 +236,16 @@ export function warnOfRules(ports: Ports, warnings: readonly string[]): void {
   if (more > 0) note(ports, `--json shows ${more} more of these.`);
 }
 
-function warnIfOpen(
-  ports: Ports,
-  network: string,
-  rules: RulesView,
-): void {
-  const directions = new Set(
-    rules.items.map(({ from, to }) =>
-      to.startsWith(OUTSIDE) ? "egress" : from.startsWith(OUTSIDE) ? "ingress" : null
-    ),
+function warnIfOpen(ports: Ports, network: string, rules: RulesView): void {
+  const directions = rules.items.map(({ from, to }) =>
+    to.startsWith(OUTSIDE) ? "egress" : from.startsWith(OUTSIDE) ? "ingress" : null
   );
-  for (const direction of directions) {
-    if (direction === null || rules[direction] !== undefined) continue;
+  for (const direction of idleDirections(directions, rules)) {
+    const option = `--${direction ?? "default"}`;
     note(
       ports,
-      `${network} allows all ${direction}, whatever its rules say. ` +
-        `\`agent network update ${network} --${direction} count\` shows what they would refuse, and \`--${direction} deny\` refuses it.`,
+      `${formatIdleRules(network, direction)} ` +
+        `\`agent network update ${network} ${option} count\` shows what they would refuse, and \`${option} deny\` refuses it.`,
     );
   }
-  if (rules.defaultAction !== "allow" || !directions.has(null)) return;
-  note(
-    ports,
-    `${network} is open: everything passes, whatever its rules say. ` +
-      `\`agent network update ${network} --default count\` shows what they would refuse, and \`--default deny\` refuses it.`,
-  );
 }

@@ -17,8 +17,9 @@ import { EXIT_CODES } from "../../exit.ts";
 import { client, text } from "../../options.ts";
 import type { Ports } from "../../ports.ts";
 import { note, print } from "../../print.ts";
-import { placeOf } from "../network/rule.ts";
+import { placeOf, warnOfRules } from "../network/rule.ts";
 import { formatDifference, formatSummary, type NetworkDifference } from "./difference_text.ts";
+import { respell } from "./spellings.ts";
 
 /** Maximum size of a file. */
 const MAX_FILE_BYTES = 4_000_000;
@@ -91,6 +92,7 @@ export const apply = command("apply", {
     for (const { name, kept } of items.filter(({ kept }) => kept.length > 0)) {
       note(ports, `${name} keeps what the file leaves out: ${kept.join(", ")}.`);
     }
+    warnOfRules(ports, items.flatMap(({ warnings }) => warnings));
     return check && due.length > 0 ? EXIT_CODES.notAsWanted : EXIT_CODES.ok;
   },
 });
@@ -108,7 +110,7 @@ async function readFile(ports: Ports, path: string): Promise<ParsedSpecFile> {
   }
   const { parseSpecFile, SpecFileError } = await import("../../../spec/mod.ts");
   try {
-    return parseSpecFile(content);
+    return parseSpecFile(content, respell);
   } catch (error) {
     if (!(error instanceof SpecFileError)) throw error;
     throw new CommandError(EXIT_CODES.failed, `${placeOf(path, error.line)}: ${error.message}`);
@@ -137,13 +139,21 @@ async function planPuts({ ports, agent, path, file, force }: Job): Promise<Step[
         { cause: error },
       );
     };
-    const { action, changes, kept, tag = 0 } = await agent.putNetworkSpec(spec, {
+    const { action, changes, kept, warnings = [], tag = 0 } = await agent.putNetworkSpec(spec, {
       set,
       force,
       dryRun: true,
     }).catch(withLine);
     steps.push({
-      difference: { name: spec.name, action, changes, kept },
+      difference: {
+        name: spec.name,
+        action,
+        changes,
+        kept,
+        warnings: warnings.map(({ field, message }) =>
+          `${placeOf(path, file.lineOf(`/networks/${at}${field}`))}: ${message}`
+        ),
+      },
       run: () => agent.putNetworkSpec(spec, { set, force }, { ifRevision: tag }).catch(withLine),
     });
     noteProgress(ports, "Checked", steps.length, networks.length);
@@ -175,7 +185,7 @@ async function planDeletions({ agent, path, file: { set, networks } }: Job): Pro
       );
     }
     steps.push({
-      difference: { name, action: "deleted", changes: [], kept: [] },
+      difference: { name, action: "deleted", changes: [], kept: [], warnings: [] },
       run: () => agent.deleteNetwork(id, { ifRevision: revision }),
     });
   }

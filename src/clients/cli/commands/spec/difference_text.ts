@@ -4,6 +4,8 @@ import type { FieldChange, SpecResult } from "../../../../model/mod.ts";
 export interface NetworkDifference extends Pick<SpecResult, "changes" | "kept"> {
   readonly name: string;
   readonly action: SpecResult["action"] | "deleted";
+  /** What of the file would have no effect, with its line. */
+  readonly warnings: readonly string[];
 }
 
 const SIGNS = { created: "+", changed: "~", deleted: "-", unchanged: " " } as const;
