@@ -47,14 +47,21 @@ export function assertNone(title: string, differences: readonly string[]): void 
   assert(differences.length === 0, lines.join("\n  "));
 }
 
-/** No host of a walk forges a frame. But a host that has missed a move cannot know that, until the leader has told it. */
-async function refusals({ present, missedMoves }: Model): Promise<string[]> {
-  const ofHosts = present.map(async (host) =>
-    Object.entries(await refusedFrames(host))
-      .filter(([sender]) => !missedMoves.has(`${host.name} ${sender.split(" ")[0]}`))
-      .map(([sender, count]) => `${host.name} has refused ${count} of ${sender}`)
-  );
-  return (await Promise.all(ofHosts)).flat();
+/** No host of a walk forges a frame. But hosts hear of a move one after the other, and until then they disagree on its owner. */
+async function refusals(model: Model): Promise<string[]> {
+  model.noteMoves();
+  const movers = [...model.movers].map((host) => model.addressOf(host));
+  const unexplained: string[] = [];
+  await Promise.all(model.present.map(async (host) => {
+    for (const [sender, count] of Object.entries(await refusedFrames(host))) {
+      const pair = `${host.name} ${sender}`;
+      if (movers.includes(sender.split(" ")[0]) || count <= (model.explained.get(pair) ?? 0)) {
+        model.explained.set(pair, count);
+      } else unexplained.push(`${host.name} has refused ${count} of ${sender}`);
+    }
+  }));
+  if (model.isWhole) model.movers.clear();
+  return unexplained;
 }
 
 /** What the program says about itself, where that is not what the model says. */

@@ -139,14 +139,25 @@ export class Model {
   offline: readonly ClusterHost[] = [];
   /** The underlay addresses that differ from a host's first one. */
   readonly leases = new Map<ClusterHost, string>();
-  /** `HOST ADDRESS`: an address has moved to the host with that underlay address, while the first could not hear of it. */
-  readonly missedMoves = new Set<string>();
+  /** The hosts from or to which an address has moved since the last check of a whole cluster. */
+  readonly movers = new Set<ClusterHost>();
+  /** The refused frames that such moves explain, by receiver and sender. */
+  readonly explained = new Map<string, number>();
+  readonly #lastHolders = new Map<string, ClusterHost>();
   /** The site of each host that is in a spoke. */
   readonly spokes = new Map<ClusterHost, string>();
 
   constructor(hosts: readonly ClusterHost[], managers: number) {
     this.hosts = hosts;
     this.managers = hosts.slice(0, managers);
+  }
+
+  noteMoves(): void {
+    for (const { ip, party: { host } } of this.endpoints) {
+      const last = this.#lastHolders.get(ip) ?? host;
+      if (last !== host) this.movers.add(last).add(host);
+      this.#lastHolders.set(ip, host);
+    }
   }
 
   /** The hosts that are not away. */

@@ -92,6 +92,7 @@ export class Walk {
   async attempt(step: Step, host: ClusterHost): Promise<boolean> {
     try {
       await this.unlessRefused(step.run(this, host));
+      this.model.noteMoves();
     } catch (error) {
       if (error instanceof Unfit) return false;
       throw error;

@@ -111,15 +111,8 @@ async function workThrough(walk: Walk, repair: Repair): Promise<void> {
     for (let left = 3; left > 0; left--) await walk.take(offlineSteps, offline);
     if (model.away.length === 0) await check(walk);
   }
-  const holders = new Map(model.endpoints.map(({ ip, party }) => [ip, party.host]));
   if (model.online.length > 0) {
     for (let left = walk.pick([2, 6]); left > 0; left--) await walk.take(commands);
-  }
-  for (const { ip, party: { host } } of model.endpoints) {
-    if ((holders.get(ip) ?? host) === host) continue;
-    for (const deaf of without(model.hosts, ...model.online)) {
-      model.missedMoves.add(`${deaf.name} ${model.addressOf(host)}`);
-    }
   }
   model.away = model.offline = [];
   await repair();
