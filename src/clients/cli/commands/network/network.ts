@@ -63,7 +63,7 @@ const create = command("create", {
     unguardedNodes: allowUnguarded,
     internal: flag(
       "--internal",
-      "Block all egress of the network's workloads: they reach each other, and nothing else.",
+      "Block all egress of the network's workloads: they reach only each other, and what is behind its routes.",
     ),
     encrypted: flag("--encrypted", "Encrypt all its packets between hosts."),
     rotationIntervalMs: option(

@@ -183,7 +183,7 @@ const apply = command("apply", {
 
 /** `agent rule …` */
 export const rule = group("rule", {
-  brief: "Say who may reach whom within a network.",
+  brief: "Say who may reach whom, in a network and across its border.",
   examples: ["agent rule add shop --from web --to db --port 5432", "agent rule ls shop"],
   commands: [add, ls, rm, exportRules, apply],
 });
