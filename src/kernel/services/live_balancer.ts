@@ -260,17 +260,29 @@ export class LiveBalancer {
       for (const protocol of ["udp", "tcp"] as const) {
         const [key, answerers] = [`${protocol}${family.version}`, answerersOf(family, protocol)];
         if (mayHaveStale(this.#answerers.get(key) ?? new Map(), answerers)) {
-          const flows = await connection.dumpInParts(
-            dumpFlows({ family: family.version, protocol: IPPROTO[protocol], isOpen: true }),
-            () => slicer.pause(),
-          );
-          const stale = flows.filter((flow) => isStale(flow, answerers));
+          const findStale = async (filter?: { readonly isAnswered: true }): Promise<Flow[]> => {
+            const flows = await connection.dumpInParts(
+              dumpFlows({
+                family: family.version,
+                protocol: IPPROTO[protocol],
+                isOpen: true,
+                ...filter,
+              }),
+              () => slicer.pause(),
+            );
+            return flows.filter((flow) => isStale(flow, answerers));
+          };
+          const stale = await findStale();
+          // A client that still connects would take the SYN of a reset for its answer. It gets a different replica.
+          const toReset = protocol === "tcp" && stale.length > 0
+            ? await findStale({ isAnswered: true })
+            : [];
           const deletions = stale.map(deleteFlow);
           // A flow that has ended meanwhile is no failure.
           if (deletions.length > 0) {
             await slicer.offThread(() => connection.batchOffThread(deletions));
           }
-          if (protocol === "tcp") await this.#reset(stale);
+          await this.#reset(toReset);
         }
         this.#answerers.set(key, answerers);
       }

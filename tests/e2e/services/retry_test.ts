@@ -2,7 +2,13 @@
 import assert from "node:assert/strict";
 import { withCluster, type Workload } from "../../lab/cluster/cluster.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
-import { addReplica, addService, answerers, leadsTo } from "../../lab/services/replicas.ts";
+import {
+  addReplica,
+  addService,
+  answerers,
+  leadsTo,
+  request,
+} from "../../lab/services/replicas.ts";
 import { Capture } from "../../lab/traffic/capture.ts";
 
 /** Gives a workload a firewall with this rule. */
@@ -39,6 +45,26 @@ Deno.test("a connection that meets a dead replica gets a different one, without 
       assert.equal(await pending, "web2");
       assert.match(stderr, /host1 has 1 open connection/);
     });
+
+    await t.step(
+      "a client that waits for a replica which is removed gets a different one",
+      async () => {
+        const web4 = await addReplica(two, "web4");
+        await filter(web4, "input", "tcp dport 80 counter drop");
+        const asking = request(client, ip, { count: 3000, pauseMs: 20 });
+        await waitFor("SYNs", () => web4.sh("nft list ruleset | grep 'packets [1-9]'"));
+        await web4.detach();
+        await waitFor("its end", () =>
+          one.sh(
+            `! ip netns exec agent_lb_shop nft list ruleset | grep -w ${
+              web4.attachment.interfaces[0].ip
+            }`,
+          ));
+        await one.sh("touch /run/enough");
+        const asked = await asking.finally(() => one.sh("rm /run/enough"));
+        assert.deepEqual(asked.filter(({ answer }) => answer.startsWith("!")), []);
+      },
+    );
 
     await leadsTo("web1 web2 web3", client, ip);
     await one.killAgent();
