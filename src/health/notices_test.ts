@@ -288,4 +288,5 @@ Deno.test("of 1,000 spokes, 100 that are off make one notice, with their routes"
   assert.deepEqual(noticesOf(seen).map(({ title }) => title), [
     "200 hosts of spokes are unreachable",
   ]);
+  assert.equal(noticesOf(seen)[0].command, "agent node ls");
 });

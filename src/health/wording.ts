@@ -125,7 +125,7 @@ export const silentSpokes = (hosts: number, sites: readonly string[]): Notice =>
   text: `They are in ${
     listed(sites)
   }. If they run, their packets go on, but changes do not reach them.`,
-  command: "agent site ls",
+  command: "agent node ls",
 });
 
 export const justSilent = (host: string): Notice => ({
