@@ -27,6 +27,7 @@ Deno.test("a rule is read as people write it, and refused or warned of with the 
     const [asked, expected] of [
       [{ from: "WEB" }, /^from web to db$/],
       [{ ports: [port(443), port(81, 90), port(80)] }, /db port 80-90\/tcp,443\/tcp$/],
+      [{ ports: [443, "80-90"] }, /db port 80-90\/tcp,443\/tcp$/],
       [{ from: "host:HOST1", protocol: "icmp" }, /^from host:host1 to db protocol icmp$/],
       [{ from: "10.64.0.9" }, /^from 10.64.0.9\/32 to db$/],
       [{ nodes: ["host3", "host2"] }, /^from web to db node host2,host3$/],
