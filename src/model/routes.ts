@@ -90,7 +90,7 @@ export interface RouteTakeover {
 export interface PeerLiveness {
   /** Hosts that answer no echoes, by network and node. */
   readonly unreachable: ReadonlySet<string>;
-  /** Those of them that have been silent for so long that their connections are reset. Absent: none. */
+  /** The unreachable hosts whose connections are reset, after about 7 s of silence. Absent: none. */
   readonly lost?: ReadonlySet<string>;
   /** Hosts that have never answered, and may only be too old for that. Empty while a leader judges them. */
   readonly unheard: ReadonlySet<string>;

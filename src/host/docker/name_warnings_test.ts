@@ -16,7 +16,7 @@ function warningsOf(
   return nameWarnings("app-db-1", container, "own", { name: "shop", endpoints, services }).join();
 }
 
-Deno.test("only data under a name of several hosts is warned of, and only if nobody has meant that", () => {
+Deno.test("a container with a volume gets a warning if a different host has its alias, unless it is a replica", () => {
   assert.match(warningsOf({}), /app-db-1 has a volume.* also called db on shop/);
   for (
     const harmless of [

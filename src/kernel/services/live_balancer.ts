@@ -9,6 +9,7 @@ import {
   dumpNeighbours,
   dumpRoutes,
   type Flow,
+  type FlowFilter,
   IPPROTO,
   type NftTable,
   RTNLGRP_IPV4_IFADDR,
@@ -255,37 +256,32 @@ export class LiveBalancer {
   }
 
   async #forgetStaleFlows(wanted: DesiredBalancer): Promise<void> {
-    const [{ slicer }, { connection }] = [this.#options, this.#tables];
     for (const family of familiesOf(wanted)) {
       for (const protocol of ["udp", "tcp"] as const) {
         const [key, answerers] = [`${protocol}${family.version}`, answerersOf(family, protocol)];
         if (mayHaveStale(this.#answerers.get(key) ?? new Map(), answerers)) {
-          const findStale = async (filter?: { readonly isAnswered: true }): Promise<Flow[]> => {
-            const flows = await connection.dumpInParts(
-              dumpFlows({
-                family: family.version,
-                protocol: IPPROTO[protocol],
-                isOpen: true,
-                ...filter,
-              }),
-              () => slicer.pause(),
-            );
-            return flows.filter((flow) => isStale(flow, answerers));
-          };
-          const stale = await findStale();
-          // A client that still connects would take the SYN of a reset for its answer. It gets a different replica.
-          const toReset = protocol === "tcp" && stale.length > 0
-            ? await findStale({ isAnswered: true })
-            : [];
-          const deletions = stale.map(deleteFlow);
-          // A flow that has ended meanwhile is no failure.
-          if (deletions.length > 0) {
-            await slicer.offThread(() => connection.batchOffThread(deletions));
-          }
-          await this.#reset(toReset);
+          await this.#forget({ family: family.version, protocol: IPPROTO[protocol] }, answerers);
         }
         this.#answerers.set(key, answerers);
       }
     }
+  }
+
+  async #forget(kind: FlowFilter, answerers: Answerers): Promise<void> {
+    const [{ slicer }, { connection }] = [this.#options, this.#tables];
+    const findStale = async (filter: FlowFilter): Promise<Flow[]> => {
+      const asked = dumpFlows({ ...filter, isOpen: true });
+      const flows = await connection.dumpInParts(asked, () => slicer.pause());
+      return flows.filter((flow) => isStale(flow, answerers));
+    };
+    const stale = await findStale(kind);
+    if (stale.length === 0) return;
+    // A client that still connects would take the SYN of a reset for its answer. It gets a different replica.
+    const toReset = kind.protocol === IPPROTO.tcp
+      ? await findStale({ ...kind, isAnswered: true })
+      : [];
+    // A flow that has ended meanwhile is no failure.
+    await slicer.offThread(() => connection.batchOffThread(stale.map(deleteFlow)));
+    await this.#reset(toReset);
   }
 }

@@ -20,20 +20,27 @@ export function singlePorts(ports: readonly ServicePort[]): readonly ServicePort
 export function rangesOf<Service extends { readonly ports: readonly ServicePort[] }>(
   services: readonly Service[],
 ): readonly SharedRange<Service>[] {
-  const ranges = new Map<string, SharedRange<Service>>();
+  const ranges = new Map<
+    string,
+    Omit<SharedRange<Service>, "services"> & { readonly services: Service[] }
+  >();
   for (const service of services) {
     for (const { protocol, port, lastPort } of service.ports) {
       if (lastPort === undefined) continue;
       const name = `${protocol}_${port}_${lastPort}`;
-      const range: SharedRange<Service> = ranges.get(name) ?? {
+      const known = ranges.get(name);
+      if (known !== undefined) {
+        known.services.push(service);
+        continue;
+      }
+      ranges.set(name, {
         name,
-        services: [],
+        services: [service],
         matches: (end) => [
           { field: packetField.l4proto, is: IPPROTO[protocol] },
           { field: packetField[end], within: [port, lastPort] },
         ],
-      };
-      ranges.set(name, { ...range, services: [...range.services, service] });
+      });
     }
   }
   return [...ranges.values()].sort((one, other) => one.name < other.name ? -1 : 1);

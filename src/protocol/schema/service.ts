@@ -31,10 +31,8 @@ const path = [
   "The check sends a GET for it, and expects a status of 200 to 399. Absent: a connection is enough.",
 ] as const;
 
-const checkMs = z.int().min(CHECK_MS.least, {
-  error: "A check takes 250 ms to 10 minutes for that",
-})
-  .max(CHECK_MS.most, { error: "A check takes 250 ms to 10 minutes for that" }).optional();
+const CHECK_RANGE = { error: "A check takes 250 ms to 10 minutes for that" };
+const checkMs = z.int().min(CHECK_MS.least, CHECK_RANGE).max(CHECK_MS.most, CHECK_RANGE).optional();
 const checkOptions = {
   path,
   isHttps: [

@@ -12,6 +12,7 @@ export function warningsOf(
   put: NetworkPut,
 ): NonNullable<SpecChange["warnings"]> {
   const rules = (put.rules ?? []).map(canonicalTerms);
+  if (rules.length === 0) return [];
   const ofPods = state.routes(network.id).filter(({ isPods }) => isPods);
   const routes = put.routes && [...put.routes, ...ofPods];
   const subjects = new RuleSubjects(state, network.id, rules, routes, network);

@@ -1,7 +1,7 @@
 import { type Id, quote } from "../../../../base/mod.ts";
 import { listed } from "../../../../health/mod.ts";
 import type { DrainView, ServiceView } from "../../../../protocol/schema/mod.ts";
-import { type AgentClient } from "../../api/client.ts";
+import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import { isAway, pause, poll } from "../../api/poll.ts";
 import { argument, command, flag, option } from "../../command.ts";
@@ -39,7 +39,7 @@ export const drain = command("drain", {
   },
   run: async (ports, { runDir, format, replica, timeoutMs = TIMEOUT_MS, undo }) => {
     const agent = await clusterClient(ports, runDir);
-    const known = await readCluster(agent).catch((error) => readOwn(agent, error));
+    const known = await readKnown(agent);
     const { services, names } = known;
     const id = findReplica(known, replica);
     await agent.setDrain(id, { isDrained: !undo });
@@ -61,7 +61,7 @@ export const drain = command("drain", {
       const view = await agent.drain(id);
       silentNodes = view.silentNodes ?? [];
       if (view.isDrained) return formatUsers(view.hosts, names);
-      const { replicas } = await readCluster(agent).catch((error) => readOwn(agent, error));
+      const { replicas } = await readKnown(agent);
       if (replicas.some((one) => one.endpointId === id)) {
         throw new CommandError(
           EXIT_CODES.failed,
@@ -129,6 +129,16 @@ interface Known {
   readonly lack: (wanted: string) => string;
 }
 
+/** A worker may not list services. It knows its own workloads. */
+async function readKnown(agent: AgentClient): Promise<Known> {
+  try {
+    return await readCluster(agent);
+  } catch (error) {
+    if (!(error instanceof RefusedError) || error.problem.code !== "not-permitted") throw error;
+    return await readOwn(agent);
+  }
+}
+
 async function readCluster(agent: AgentClient): Promise<Known> {
   const [services, networks, nodes] = await Promise.all([
     agent.services(),
@@ -144,9 +154,7 @@ async function readCluster(agent: AgentClient): Promise<Known> {
   return { services, names, replicas, lack };
 }
 
-/** A worker may not list services. It knows its own workloads. */
-async function readOwn(agent: AgentClient, refusal: unknown): Promise<Known> {
-  if (!(refusal instanceof RefusedError) || refusal.problem.code !== "not-permitted") throw refusal;
+async function readOwn(agent: AgentClient): Promise<Known> {
   const [{ nodeId, hostname }, attachments] = await Promise.all([
     agent.status(),
     agent.attachments(),

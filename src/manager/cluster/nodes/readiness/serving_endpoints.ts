@@ -1,5 +1,5 @@
 /** Which endpoints get new connections to ports of every host. Pure. */
-import type { Id } from "../../../../base/mod.ts";
+import { type Id, present } from "../../../../base/mod.ts";
 import type { Endpoint } from "../../../../model/mod.ts";
 import { chooseBackends, type ReadinessOf, servingKey } from "../../../../protocol/mod.ts";
 import type { ServedPort } from "../../../state/mod.ts";
@@ -23,12 +23,18 @@ export function findServing(
   { presence, readinessOn, isOut }: ServingFacts,
   before: ReadonlySet<string> | null,
 ): ReadonlySet<string> {
+  const networkIds = new Set(ports.flatMap(([, , service]) => service?.networkId ?? []));
+  const readiness = new Map([...networkIds].map((id) => [id, readinessOn(id)]));
   return new Set(ports.flatMap(([, endpoints, service]) => {
     const serving = service === undefined
       ? endpoints.filter((one) =>
         !isOut(one) && (presence.serves(one) ?? before?.has(one.id) ?? true)
       )
-      : chooseBackends(endpoints, readinessOn(service.networkId), service);
+      : chooseBackends(
+        endpoints,
+        present(readiness.get(service.networkId), "A readiness"),
+        service,
+      );
     return serving.map(({ id }) => servingKey(id, service));
   }));
 }
