@@ -71,10 +71,11 @@ export class RollCall {
     // Do not wait for the next tick: a leader that is about to stop could no longer vouch for its successor.
     if (!this.#isInTouch && !this.#speakers.has(from)) this.#ask(from);
     const { since } = this.#hear(from);
-    if (this.#isInTouch || (hearsLeader && leader === from)) return true;
+    if (hearsLeader && leader === from) return true;
     const { voters, learners } = history.current;
-    // The caller has vouched for it, from a source that is newer than the log.
-    if (!voters.includes(from) && !learners.includes(from)) return true;
+    // The caller has vouched for it. While a leader feeds the log, the caller's source is the older one: it may not have applied a removal yet.
+    if (!voters.includes(from) && !learners.includes(from)) return !hearsLeader;
+    if (this.#isInTouch) return true;
     const replies = this.#others.filter((id) => id !== from)
       .flatMap((id) => this.#speakers.get(id)?.reply ?? []);
     const against =

@@ -1,14 +1,15 @@
 import assert from "node:assert/strict";
+import { encodeMembership } from "./membership.ts";
 import { Raft } from "./mod.ts";
 import { MemoryStorage } from "./testing/memory_storage.ts";
 
 const PATIENCE_TICKS = 120;
 
 /** Voter a of a, b and c, just after its start. */
-function started(): Raft {
+function started(isNewMember = () => false): Raft {
   const storage = new MemoryStorage({ voters: ["a", "b", "c"], learners: [] });
   const random = { below: () => 0, bytes: (length: number) => new Uint8Array(length) };
-  return new Raft({ id: "a", storage, random, floor: 0, formerMembers: "hostile" });
+  return new Raft({ id: "a", storage, random, floor: 0, formerMembers: "hostile", isNewMember });
 }
 
 function claim(raft: Raft, from: string, term: number): void {
@@ -78,4 +79,20 @@ Deno.test("a member that has just caught up follows a handover, even before its 
   claim(raft, "b", 5);
   claim(raft, "c", 6);
   assert.equal(raft.leader, "c");
+});
+
+Deno.test("a member that the log has just removed is not believed on the caller's older word", () => {
+  const raft = started(() => true);
+  answer(raft, "c", ["a", "b", "c"]);
+  const data = encodeMembership({ voters: ["a", "b"], learners: [] });
+  const entries = [{ kind: "membership", term: 5, index: 1, data }];
+  const prev = { term: 0, index: 0 };
+  raft.step({ kind: "append", from: "b", to: "a", term: 5, prev, entries, commit: 1 });
+  claim(raft, "c", 1_000);
+  assert.deepEqual([raft.leader, raft.term], ["b", 5]);
+  // Without a leader, the caller may know of a member that was added meanwhile.
+  during(raft, 30);
+  claim(raft, "z", 6);
+  claim(raft, "z", 7);
+  assert.deepEqual([raft.leader, raft.term], ["z", 7]);
 });

