@@ -23,6 +23,13 @@ Deno.test("a file is read as people save it", () => {
   }
 });
 
+Deno.test("a list may be closed below the name of its field, and a bracket in a text stays as it is", () => {
+  const { networks } = parseSpecFile(
+    `${SHOP}    labels:\n      a: |\n        ]\n    rules: [\n      {from:\ta, to: b}\n    ]\n`,
+  );
+  assert.deepEqual([networks[0].labels, networks[0].rules.length], [{ a: "]\n" }, 1]);
+});
+
 Deno.test("networks can share fields by an anchor", () => {
   const { networks } = parseSpecFile(
     "networks:\n- &a {name: a, defaultAction: deny}\n- {name: b, <<: *a}",
