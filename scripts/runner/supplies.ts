@@ -17,6 +17,7 @@ const commands = {
   gcc: "gcc",
   git: "git",
   groff: "groff-base",
+  jq: "jq",
   "musl-gcc": "musl-tools",
   openssl: "openssl",
   pkcheck: "polkitd",
@@ -57,6 +58,7 @@ const recipes = {
   servers: () => [["--for", "guest-lab", "--server-image"]],
   strongswan: () => [["--strongswan"]],
   tinyproxy: () => [["--program", "tinyproxy-bin", "usr/bin/tinyproxy"]],
+  traefik: () => [["--traefik"]],
 } satisfies Record<string, () => string[][]>;
 
 export type Supply = keyof typeof commands | keyof typeof recipes;

@@ -40,8 +40,7 @@ export function hostApp(
           cause,
         });
       });
-      const isChange = request.method !== "GET" && answer.ok;
-      if (isChange && /\/v1\/networks(\/[^/]+)?$/.test(request.url)) await docker.networksChanged();
+      if (answer.ok) await docker.afterRequest(request);
       return answer;
     },
   }, {

@@ -7,7 +7,7 @@ import {
   LastingSubnets,
   ReconciledOverlay,
 } from "../host/dataplane/mod.ts";
-import { DockerHealth, DockerResolvers, DockerSetting } from "../host/docker/mod.ts";
+import { ContainerView, DockerHealth, DockerResolvers, DockerSetting } from "../host/docker/mod.ts";
 import { pathsOf, RunDirectory } from "../host/files/mod.ts";
 import { KubernetesNode } from "../host/kubernetes/mod.ts";
 import { PeerWatch } from "../host/liveness/mod.ts";
@@ -199,7 +199,8 @@ export async function startHost(
   const resolvConf = new ResolvConfWatch(options.runDir, systemClock, logger);
   const resolved = new Resolved(() => agent.interfaces.list());
   const datagrams = new ControlPort({ addresses, ...ports });
-  const dockerHealth = new DockerHealth(systemClock, () => readiness.update());
+  const view = new ContainerView();
+  const dockerHealth = new DockerHealth(systemClock, view, () => readiness.update());
   const readiness: OwnReadiness = new OwnReadiness({
     ...ports,
     files: runFiles,
@@ -271,8 +272,8 @@ export async function startHost(
   const tracer: Tracer = new Tracer({ host, agent, farPaths, files: runFiles, ...ports });
   const podman = new PodmanResolvers(watcher, nameServer, () => agent.workloads.attachments());
   const announcements = new Announcements({ addresses, datagrams, agent, manager, ...ports });
-  const resolvers = new DockerResolvers(watcher, nameServer);
-  const docker = new DockerSetting({ agent, overlay, files, resolvers, logger });
+  const resolvers = new DockerResolvers(watcher, nameServer, view);
+  const docker = new DockerSetting({ agent, overlay, files, resolvers, view, logger });
   const { runDir } = options;
   const kubernetes = new KubernetesNode({ agent, overlay, host, files, runDir, ...ports });
   agent.addFaults(() => faultIf("store-unusable", manager.fault));

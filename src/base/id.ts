@@ -52,7 +52,9 @@ export function isUserName(text: string): boolean {
 }
 
 /** Maximum number of aliases of an endpoint. */
-export const MAX_ALIASES = 8;
+export const MAX_ALIASES = 32;
+/** The same up to release 0.4.0. */
+export const FORMER_MAX_ALIASES = 8;
 
 /**
  * The names of a container that its endpoint can have, in lower case. A name with dots becomes an alias.
@@ -69,14 +71,17 @@ export function containerNames(
   const shortId = others.findIndex(isContainerId);
   const kept = others.filter((alias, at) => alias !== own || shortId < 0 || at < shortId);
   if (own.includes(".") && !kept.includes(own)) kept.push(own);
-  const all = kept.filter(isAlias);
-  // Where there are too many, the id gives way, and then those with dots: a cluster of a lower format level cannot have them.
-  const rank = (alias: string): number => isContainerId(alias) ? 2 : isEndpointName(alias) ? 0 : 1;
-  const fitting = all.toSorted((one, other) => rank(one) - rank(other)).slice(0, MAX_ALIASES);
   return {
     name: isEndpointName(own) ? own : null,
-    aliases: all.filter((alias) => fitting.includes(alias)),
+    aliases: fittingAliases(kept.filter(isAlias), MAX_ALIASES),
   };
+}
+
+/** At most so many of a container's aliases. Its id gives way first, and then those with dots: a cluster of a low format level cannot have them. */
+export function fittingAliases(all: readonly string[], room: number): string[] {
+  const rank = (alias: string): number => isContainerId(alias) ? 2 : isEndpointName(alias) ? 0 : 1;
+  const fitting = all.toSorted((one, other) => rank(one) - rank(other)).slice(0, room);
+  return all.filter((alias) => fitting.includes(alias));
 }
 
 /**

@@ -71,14 +71,14 @@ Deno.test("a container keeps its names with dots, as aliases", () => {
 });
 
 Deno.test("of too many aliases, those with dots give way", () => {
-  const dotted = Array.from({ length: 8 }, (_, number) => `n${number}.example`);
+  const dotted = Array.from({ length: 32 }, (_, number) => `n${number}.example`);
   assert.deepEqual(containerNames("web", [...dotted, "api"]).aliases, [
-    ...dotted.slice(0, 7),
+    ...dotted.slice(0, 31),
     "api",
   ]);
 });
 
 Deno.test("the id of a container takes the place of no alias", () => {
-  const chosen = Array.from({ length: 8 }, (_, number) => `n${number}.example`);
+  const chosen = Array.from({ length: 32 }, (_, number) => `n${number}.example`);
   assert.deepEqual(containerNames("web", ["0123456789ab", ...chosen]).aliases, chosen);
 });

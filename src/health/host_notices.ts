@@ -1,4 +1,4 @@
-import { isName, plainTime } from "../base/mod.ts";
+import { isEndpointName, plainTime } from "../base/mod.ts";
 import type { Attachment, Fault, HostStatus } from "../model/mod.ts";
 import { dockerFaults, faultIf, joiningFaults, resourceFaults } from "../protocol/mod.ts";
 import { faultNotices } from "./fault_notices.ts";
@@ -69,7 +69,7 @@ export function* packetNotices(
   if (host.ipsec?.unreadable) yield say.countersUnread(hostname, host.ipsec.unreadable);
   for (const { name, networkName, isRecent } of host.ipsec?.refused ?? []) {
     // The name is a worker's word, and goes into a command that root may paste.
-    if (networkName === null || !isName(networkName) || isRecent !== true) continue;
+    if (networkName === null || !isEndpointName(networkName) || isRecent !== true) continue;
     if (name === "guard-egress") yield say.cleartextStopped(hostname, networkName);
     if (name === "guard-ingress") yield say.cleartextReceived(hostname, networkName);
   }

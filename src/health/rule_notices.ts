@@ -5,6 +5,16 @@ import type { Notice, Observation } from "./notice.ts";
 /** Maximum number of kinds of refused connections in a notice. */
 const MAX_KINDS = 3;
 
+/** Maximum number of closed networks whose counts are read. For each, the leader asks all its hosts. */
+const MAX_COUNTED_NETWORKS = 32;
+
+/** The networks whose counts belong into an observation. */
+export function countedNetworks(networks: readonly NetworkView[]): readonly NetworkView[] {
+  return networks.filter((network) => restrictionsOf(network).includes("deny"))
+    .sort((one, other) => one.name < other.name ? -1 : 1)
+    .slice(0, MAX_COUNTED_NETWORKS);
+}
+
 /** One notice for each network whose rules have no effect, that is closed without any, or that has refused connections. */
 export function* ruleNotices({ networks = [], counts = [] }: Observation): Iterable<Notice> {
   for (const network of networks) {

@@ -127,7 +127,16 @@ function effectOf(
     { kind: "route", prefix: `${prefix}`, interfaceName } as const
   ));
   switch (role) {
-    case "subnet":
+    case "subnet": {
+      // The host keeps its route, but forwards no packet of the subnet once it has a container there.
+      const bridges = guard.own.filter(({ isOfRuntime }) => isOfRuntime).map(({ interfaceName }) =>
+        interfaceName
+      );
+      return {
+        closed: guard.closed,
+        routes: own.filter(({ interfaceName }) => bridges.includes(interfaceName)),
+      };
+    }
     case "route":
     case "own-lan":
       return { closed: guard.closed, routes: [] };

@@ -6,6 +6,7 @@ import {
   type NewRoute,
   type NftTable,
   type Notification,
+  replaceRoute,
   type Request,
   RTNLGRP_IPV4_IFADDR,
   RTNLGRP_IPV4_ROUTE,
@@ -174,10 +175,21 @@ export class SubnetPart implements KernelPart {
     const { closed } = guard;
     // A range of Services gets no route: the host looks for one before kube-proxy translates.
     const services = pods.map(({ serviceRange }) => Cidr.parse(serviceRange));
-    const installed = routes.filter(isGuardRoute).map(({ destination }) => destination);
+    const ours = routes.filter(isGuardRoute);
+    const installed = ours.map(({ destination }) => destination);
+    // Up to release 0.4.0, they had the widest scope.
+    const right = ours.filter(({ scope }) => family === 6 || scope !== 0).map(({ destination }) =>
+      destination
+    );
+    const known = new Set(installed.map(String));
+    const isInstalled = ({ destination }: NewRoute): boolean => known.has(`${destination}`);
     this.#wanted = new Set(closed.map(String));
     this.#due = {
-      apply: planChange(closed, installed, addRoute),
+      apply: planChange(
+        closed,
+        right,
+        (route) => isInstalled(route) ? replaceRoute(route) : addRoute(route),
+      ),
       sweep: planChange(installed, closed, deleteRoute),
     };
     this.#wantedTable = subnetTable([...closed, ...services], planPassing(hostInterfaces, guard));

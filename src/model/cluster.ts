@@ -445,7 +445,9 @@ export type RejectionCode =
 
 /** What a node may know of a network before it has an endpoint there, if it is allowed to have one. */
 export interface JoinableNetwork
-  extends Pick<Network, "id" | "name" | "subnet" | "subnet6" | "internal"> {
+  extends Pick<Network, "id" | "name" | "subnet" | "subnet6" | "ipRange" | "compose" | "internal"> {
+  /** Maximum MTU of its workloads. Absent: what the underlay carries. */
+  readonly mtuBytes?: number;
   /** Whether its packets are encrypted between hosts. */
   readonly encrypted: boolean;
 }

@@ -13,6 +13,10 @@ export interface ProjectedOptions extends BorderActions {
   readonly multicast?: Multicast;
   /** Number of spare endpoints that each of its hosts keeps. Absent: none. */
   readonly spare?: number;
+  /** The part of its subnet from which the cluster chooses addresses. Absent: all of it. */
+  readonly ipRange?: string;
+  /** Docker Compose makes its Docker networks. Absent: the agent does. */
+  readonly compose?: boolean;
 }
 
 /** What a network can have beyond open IPv4 unicast. It has no field for an option that it does not have. */
@@ -22,9 +26,11 @@ export interface NetworkOptions extends ProjectedOptions {
 }
 
 /** A change of options. Absent fields do not change. */
-export interface NetworkOptionChanges extends Omit<NetworkOptions, "multicast"> {
+export interface NetworkOptionChanges extends Omit<NetworkOptions, "multicast" | "ipRange"> {
   /** Null: no longer. */
   readonly multicast?: Multicast | null;
+  /** Null: no longer. */
+  readonly ipRange?: string | null;
 }
 
 /** How a network carries multicast and broadcast. */

@@ -137,8 +137,7 @@ export function dockerFaults(docker: HostStatus["docker"]): KnownFault[] {
   const { problems = [], warnings = [] } = docker ?? {};
   return [
     ...problems.flatMap((problem) => faultIf("docker", problem)),
-    // A report has room for few faults.
-    ...warnings.slice(0, 4).flatMap((warning) => faultIf("container-names", warning)),
+    ...warnings.flatMap((warning) => faultIf("container-names", warning)),
   ];
 }
 

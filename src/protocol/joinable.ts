@@ -3,13 +3,18 @@ import type { JoinableNetwork, Network } from "../model/mod.ts";
 
 /** A network as it is in the list of those that a node may join. */
 export function joinableOf(
-  { id, name, subnet, subnet6, internal, keys }: Network,
+  { id, name, subnet, subnet6, ipRange, compose, mtuBytes, internal, keys }:
+    & Pick<Network, Exclude<keyof JoinableNetwork, "encrypted">>
+    & { readonly keys: object | null },
 ): JoinableNetwork {
   return {
     id,
     name,
     subnet,
     ...(subnet6 !== undefined && { subnet6 }),
+    ...(ipRange !== undefined && { ipRange }),
+    ...(compose !== undefined && { compose }),
+    ...(mtuBytes !== null && { mtuBytes }),
     internal,
     encrypted: keys !== null,
   };

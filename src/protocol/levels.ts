@@ -82,6 +82,8 @@ export const Level = {
    * - Each check has a verdict of its own, which the state keeps. A standby router has the revision at which it was added.
    * - A service can have ranges of ports, target ports, affinity, and the clients' addresses.
    * - A check can have TLS, a host name and a pace.
+   * - A network can have underscores in its name, a range for automatic addresses, and be one of Compose.
+   * - An endpoint can have 32 aliases.
    */
   spokes: 11,
 } as const;

@@ -221,6 +221,7 @@ export {
   spokeRuleName,
 } from "./spokes/spokes.ts";
 export { ingressPeersOf } from "./ingress.ts";
+export { clusterNameOf, DOCKER_DRIVER, DRIVER_OPTIONS } from "./docker/driver.ts";
 export { joinableDigest, joinableOf } from "./joinable.ts";
 export {
   CLOSING_ROLES,

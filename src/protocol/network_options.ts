@@ -18,7 +18,7 @@ export interface NetworkOption {
   /** Whether a host below that level must not get the network, because it would let more pass than it should. */
   readonly isRestriction: boolean;
   /** The value that means the same as none. It is not stored, so it needs no format level. */
-  readonly absent?: string | number;
+  readonly absent?: string | number | boolean;
 }
 
 /** Each option. The compiler asks for a row. */
@@ -43,6 +43,13 @@ export const NETWORK_OPTIONS: { readonly [Name in keyof NetworkOptions]-?: Netwo
     what: "The action for ingress",
     isRestriction: true,
     absent: "allow",
+  },
+  ipRange: { level: Level.spokes, what: "A range of addresses", isRestriction: false },
+  compose: {
+    level: Level.spokes,
+    what: "A network of Compose",
+    isRestriction: false,
+    absent: false,
   },
 };
 
@@ -121,5 +128,7 @@ export function settingsOf(
     defaultAction: network.defaultAction ?? "allow",
     egress: network.egress ?? "allow",
     ingress: network.ingress ?? "allow",
+    ipRange: network.ipRange ?? null,
+    compose: network.compose ?? false,
   };
 }

@@ -43,7 +43,7 @@ export function describeUses(
     const named = uses.slice(0, MAX_NAMED).map((use) => `${use.hostname} has ${wordsOf(use)}`);
     if (uses.length > MAX_NAMED) named.push("there is more");
     return `${closing.prefix} is in use, and would be blocked: ${named.join("; ")}. ` +
-      `${remedyOf(closing)}. To close it all the same, add --force`;
+      `${adviceForBridge(uses)}${remedyOf(closing)}. To close it all the same, add --force`;
   }
   return null;
 }
@@ -58,6 +58,16 @@ function wordsOf({ kind, prefix, interfaceName }: PrefixUse): string {
     case "connection":
       return `a connection with ${address}`;
   }
+}
+
+/** Docker calls a bridge after the id of its network. */
+function adviceForBridge(uses: readonly HostUse[]): string {
+  for (const { interfaceName = "", hostname } of uses) {
+    const [, id] = /^br-([0-9a-f]{12})$/.exec(interfaceName) ?? [];
+    if (id === undefined) continue;
+    return `That bridge is Docker's network ${id} on ${hostname}: see \`docker network ls\` there. \`docker compose down\` frees its subnet. `;
+  }
+  return "";
 }
 
 function remedyOf({ role }: ClosingPrefix): string {

@@ -2,7 +2,11 @@
 import assert from "node:assert/strict";
 import type { EndpointView, Page } from "../../src/protocol/schema/mod.ts";
 import type { Cluster, ClusterHost } from "../lab/cluster/cluster.ts";
+import { RELEASE } from "../lab/cluster/programs.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
+
+/** The program of Compose. Debian 12 has only the first version, as a program of its own. */
+export const COMPOSE: string = RELEASE === null ? "docker-compose" : "command docker compose";
 
 /** Starts a container that answers HTTP with its name. */
 export async function serve(host: ClusterHost, name: string, options: string): Promise<void> {

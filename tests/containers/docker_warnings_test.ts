@@ -14,10 +14,13 @@ Deno.test("doctor names a second database, and an alias that other hosts lack", 
     const said = async () => (await manager.agent("doctor")).stdout.replaceAll(/\s+/g, " ");
     await run("meant", "--network-alias db -v one:/data --label agent.replica=true");
     await run("second", "--network-alias db -v two:/data");
-    await run("proxy", [..."123456789"].map((n) => `--network-alias s${n}.example`).join(" "));
+    await run(
+      "proxy",
+      Array.from({ length: 33 }, (_, at) => `--network-alias s${at + 1}.example`).join(" "),
+    );
     await waitFor("both warnings", async () => {
       assert.match(await said(), /second has a volume.* also called db/);
-      assert.match(await said(), /do not know proxy as s9.example, and/);
+      assert.match(await said(), /do not know proxy as s33.example, and/);
       return true;
     });
     assert.doesNotMatch(await said(), /meant has a volume/);

@@ -217,6 +217,10 @@ export interface Process {
    * file exists, and leaves no partial file when it fails.
    */
   writeNewFile(path: string, bytes: Uint8Array): void;
+  /** Runs a program to its end, without input. Null: there is no such program. */
+  run(
+    argv: readonly string[],
+  ): Promise<{ readonly ok: boolean; readonly stdout: string; readonly stderr: string } | null>;
   /** Resolves with true when standard input has data, with false at its end. */
   inputComes(): Promise<boolean>;
   /** Writes a few bytes to an inherited descriptor, and closes it. */

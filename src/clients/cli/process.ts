@@ -31,6 +31,17 @@ export const systemProcess: Process = {
   },
   hideArgument,
   writeNewFile,
+  run: async ([program = "", ...args]) => {
+    try {
+      const { success, stdout, stderr } = await new Deno.Command(program, { args, stdin: "null" })
+        .output();
+      const decoder = new TextDecoder();
+      return { ok: success, stdout: decoder.decode(stdout), stderr: decoder.decode(stderr) };
+    } catch (error) {
+      if (error instanceof Deno.errors.NotFound) return null;
+      throw error;
+    }
+  },
   inputComes: async () => await Deno.stdin.read(new Uint8Array(64)) !== null,
   writeLast: async (fd, text) => {
     // Loaded only here, because loading it makes every start 10 % slower.

@@ -1,5 +1,5 @@
 import { type Clock, type Id, messageOf, plainDuration } from "../../base/mod.ts";
-import type { Observation } from "../../health/mod.ts";
+import { countedNetworks, type Observation } from "../../health/mod.ts";
 import { restrictionsOf } from "../../protocol/mod.ts";
 import type {
   CheckDigestView,
@@ -19,7 +19,7 @@ const PAUSE_PER_OBJECT_MS = 2;
 /** How long a read may take before the page says so. An agent waits ten seconds for a leader. */
 const PATIENCE_MS = 15_000;
 
-/** Maximum number of networks whose rules are read. The leader asks all their hosts for each read. */
+/** Maximum number of networks whose rules are read, beside those of `agent doctor`. The leader asks all their hosts for each read. */
 const MAX_RULED_NETWORKS = 16;
 /** Number of objects as which the rules of a network count, beside themselves: half a second of pause. */
 const OBJECTS_PER_RULED_NETWORK = 250;
@@ -112,7 +112,15 @@ export class Lookout {
         ],
       );
       const more = { ...(paths && { paths }), ...(rules && { rules }) };
-      return { ...seen, details: { endpoints, checks, traffic, events, ...more } };
+      const counted = new Set(countedNetworks(seen.networks ?? []).map(({ id }) => id));
+      const counts = rules?.map((one) => one.counts).filter(({ networkId }) =>
+        counted.has(networkId)
+      );
+      return {
+        ...seen,
+        ...(counts && { counts }),
+        details: { endpoints, checks, traffic, events, ...more },
+      };
     } catch (error) {
       return { ...seen, failure: messageOf(error) };
     }
@@ -124,8 +132,8 @@ function ruledAmong(networks: readonly NetworkView[]): readonly NetworkView[] {
   const ruled = (["count", "deny"] as const).flatMap((action) =>
     networks.filter((one) => restrictionsOf(one).includes(action))
   );
-  return [...new Set(ruled)]
-    .slice(0, MAX_RULED_NETWORKS);
+  const first = [...new Set(ruled)].slice(0, MAX_RULED_NETWORKS);
+  return [...new Set([...first, ...countedNetworks(networks)])];
 }
 
 /** Gives the result of one read to all callers until its pause is over. No two reads run at once. */

@@ -117,11 +117,12 @@ function endpointRows<Item extends ShownEndpoint>(
   );
   return excerptOf(ordered, MAX_ENDPOINTS[cardCount === 1 ? "alone" : "among"], (endpoint) => {
     const { name, ip, ip6, aliases, ports, attachment, isHost, isSpare, routes = [] } = endpoint;
+    const others = aliases.filter((alias) => alias !== name);
     const notes = [
       ...(ip6 === undefined ? [] : [ip6]),
       ...(isHost ? ["the host itself"] : []),
       ...(routes.length === 0 ? [] : [`routes ${listed(routes.map(plainRoute))}`]),
-      ...(aliases.length === 0 ? [] : [`also called ${listed(aliases)}`]),
+      ...(others.length === 0 ? [] : [`also called ${listed(others)}`]),
       ...(ports.length === 0 ? [] : [`publishes ${listed(ports.map(plainPort))}`]),
       ...(attachment === "attached" ? [] : [isHost ? "no interface" : "no workload"]),
     ];
@@ -164,14 +165,21 @@ function* routeRemarks(
 
 /** Those that need a look first. */
 function* serviceRemarks(services: readonly ServiceView[]): Iterable<Remark> {
-  const remarks = services.map(({ name, ip, replicas, addresses }): Remark => {
+  const remarks = services.map(({ name, ip, replicas, addresses, published }): Remark => {
     const subject = `Service ${name} at ${ip}`;
     if (addresses.length > 0) {
       return { tone: "neutral", text: `${subject} forwards to ${listed(addresses)}` };
     }
     const ready = replicas.filter(({ state }) => state === "ready").length;
     const tone = ready === 0 ? "bad" : ready < replicas.length ? "warn" : "ok";
-    return { tone, text: `${subject}: ${ready} of ${counted(replicas.length, "replica")} ready` };
+    const ports = published.map(({ protocol = "tcp", hostAddress = null, ...rest }) =>
+      plainPort({ mode: "ingress", protocol, hostAddress, ...rest })
+    );
+    const publishes = ports.length === 0 ? "" : `; publishes ${listed(ports)}`;
+    return {
+      tone,
+      text: `${subject}: ${ready} of ${counted(replicas.length, "replica")} ready${publishes}`,
+    };
   });
   const urgency = ({ tone }: Remark): number => ["warn", "bad"].indexOf(tone);
   yield* remarks.sort((a, b) => urgency(b) - urgency(a)).slice(0, MAX_SERVICE_REMARKS);

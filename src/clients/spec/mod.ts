@@ -1,5 +1,5 @@
 /**
- * Files with the specifications of networks, in YAML or JSON. Only `agent apply` and `agent export` load this folder, because of
+ * Files with the specifications of networks, in YAML or JSON, and those of Compose. Only `agent apply` and `agent export` load this folder, because of
  * its parser. It makes every check that needs no cluster, and knows the line of each field.
  *
  * ```ts
@@ -10,6 +10,8 @@
  *
  * @module
  */
+export { isComposeFile, parseComposeFile, type ParsedComposeFile } from "./compose_file.ts";
+export type { ComposeProject } from "./compose_networks.ts";
 export {
   formatSpecFile,
   type ParsedSpecFile,

@@ -93,7 +93,8 @@ export const PACKET_FAULTS = {
       tone: "warn",
       title: `The route ${subject} of ${host} overlaps a network`,
       text: "What programs of this host send to workloads there takes that route, in the clear. " +
-        "Delete the route, or make the network again with a different subnet.",
+        "If it belongs to a bridge of Docker or Podman, the containers there are cut off once this host has one on the network. " +
+        "Remove the route or that bridge's network, or make the network again with a different subnet.",
       command: `${ssh}ip route show table all root ${subject}`,
     }),
   },

@@ -1,5 +1,6 @@
-import { type Clock, type Id, messageOf } from "../../base/mod.ts";
+import { Cidr, type Clock, type Id, IpAddress, messageOf } from "../../base/mod.ts";
 import type { AttachmentInterface, EndpointNames } from "../../model/mod.ts";
+import type { ContainerView } from "./container_view.ts";
 import { engine, hasRestartPolicy } from "./engine.ts";
 import { CONTAINER_PREFIX, dockerAttachments, type DockerHost, hasCode } from "./host.ts";
 import { endpointNames } from "./identity.ts";
@@ -19,8 +20,6 @@ interface Member {
 
 /** What dockerd has told about the container of an attachment. */
 interface Inspected extends NamedContainer {
-  /** In Docker. It is all that can change while the container has the endpoint. */
-  readonly Name: string;
   readonly restarts: boolean;
 }
 
@@ -40,10 +39,10 @@ export interface ContainersReport {
 export class Containers {
   readonly #host: DockerHost;
   readonly #clock: Clock;
-  /** By attachment. */
-  #inspected = new Map<Id, Inspected>();
+  readonly #view: ContainerView;
 
-  constructor(host: DockerHost, clock: Clock) {
+  constructor(host: DockerHost, clock: Clock, view: ContainerView) {
+    this.#view = view;
     this.#host = host;
     this.#clock = clock;
   }
@@ -53,7 +52,6 @@ export class Containers {
     // Read before dockerd is asked, so that dockerd knows each one that has joined.
     const attachments = dockerAttachments(this.#host);
     const members = await findMembers(attachments.flatMap(({ interfaces }) => interfaces));
-    const inspected = new Map<Id, Inspected>();
     const restarting: RestartingContainer[] = [];
     const problems: string[] = [];
     const warnings: string[] = [];
@@ -73,12 +71,10 @@ export class Containers {
           return;
         }
         this.#host.setOwner(id, member.Name);
-        const known = this.#inspected.get(id);
-        const found = known?.Name === member.Name ? known : await inspect(member);
+        const found = await inspect(this.#view, member);
         isStarting ||= found === null && isNew;
         if (found === null) return;
-        inspected.set(id, found);
-        const { Name: name, names, restarts } = found;
+        const [name, { names, restarts }] = [member.Name, found];
         const isShared = names.aliases.some((alias) => alias === names.name);
         if (restarts) restarting.push({ networkId: endpoint.networkId, name, isShared });
         const network = this.#host.network(endpoint.networkId);
@@ -94,7 +90,6 @@ export class Containers {
         );
       }
     }));
-    this.#inspected = inspected;
     return {
       isStarting,
       hasFreed,
@@ -132,13 +127,15 @@ export class Containers {
 }
 
 /** Null: dockerd does not tell the names yet. */
-async function inspect({ containerId, Name, EndpointID }: Member): Promise<Inspected | null> {
-  const container = await engine.container(containerId);
+async function inspect(
+  view: ContainerView,
+  { containerId, Name, EndpointID }: Member,
+): Promise<Inspected | null> {
+  const container = await view.having(containerId, Name, [EndpointID]);
   const settings = Object.values(container?.NetworkSettings.Networks ?? {})
     .find((one) => one.EndpointID === EndpointID);
   if (container === null || settings === undefined) return null;
   return {
-    Name,
     ...namedContainer(endpointNames(Name, container, settings), container, settings),
     restarts: hasRestartPolicy(container),
   };
@@ -150,10 +147,11 @@ async function findMembers(
 ): Promise<ReadonlyMap<string, Member>> {
   const members = new Map<string, Member>();
   if (interfaces.length === 0) return members;
+  const used = interfaces.map(({ networkId: id, networkName: name, ip, prefixLength }) => (
+    { id, name, subnet: `${Cidr.containing(IpAddress.parse(ip), prefixLength)}` }
+  ));
   for (const network of await engine.networks()) {
-    if (
-      !interfaces.some(({ networkId: id, networkName: name }) => leadsTo(network, { id, name }))
-    ) continue;
+    if (!used.some((one) => leadsTo(network, one))) continue;
     const containers = (await engine.network(network.Id))?.Containers ?? {};
     for (const [containerId, endpoint] of Object.entries(containers)) {
       members.set(CONTAINER_PREFIX + endpoint.EndpointID, { containerId, ...endpoint });

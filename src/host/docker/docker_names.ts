@@ -1,7 +1,9 @@
 import type { Clock } from "../../base/mod.ts";
 import { inTime } from "../dataplane/mod.ts";
 import type { RuntimeContainer, RuntimeNames } from "../names/mod.ts";
-import { dockerdRuns, engine } from "./engine.ts";
+import type { ContainerView } from "./container_view.ts";
+import { type DockerContainer, dockerdRuns } from "./engine.ts";
+import { nameOf } from "./starting.ts";
 
 /** How long a look at dockerd is good for further questions. */
 const FRESH_MS = 100;
@@ -20,12 +22,13 @@ interface Container {
 /** The names that dockerd answers itself. A question to dockerd cannot find them out, because it asks outside for others. */
 export class DockerNames {
   readonly #clock: Clock;
-  /** By id, name and endpoints. Aliases change only with the endpoint. */
-  #containers: ReadonlyMap<string, Container> = new Map();
+  readonly #view: ContainerView;
+  #containers: readonly Container[] = [];
   #looking: Promise<unknown> | null = null;
   #lookedAtMs = -Infinity;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, view: ContainerView) {
+    this.#view = view;
     this.#clock = clock;
   }
 
@@ -54,29 +57,30 @@ export class DockerNames {
   }
 
   async #look(): Promise<void> {
-    const containers = new Map<string, Container>();
-    for (const { Id, Names, NetworkSettings } of await engine.running()) {
-      const networks = Object.entries(NetworkSettings?.Networks ?? {});
+    const containers: Container[] = [];
+    for (const listed of await this.#view.running()) {
+      const networks = Object.entries(listed.NetworkSettings?.Networks ?? {});
       if (networks.every(([name]) => NAMELESS.includes(name))) continue;
-      const key = [Id, Names, networks.map(([, { EndpointID }]) => EndpointID)].join();
-      const container = this.#containers.get(key) ?? await inspect(Id);
-      if (container !== null) containers.set(key, container);
+      const endpointIds = networks.map(([, { EndpointID }]) => EndpointID);
+      const container = await this.#view.having(listed.Id, nameOf(listed), endpointIds);
+      if (container !== null) containers.push(placed(container, endpointIds));
     }
     this.#containers = containers;
   }
 
   #neighbours(path: string): readonly RuntimeContainer[] {
-    const all = [...this.#containers.values()];
+    const all = this.#containers;
     const own = all.find((one) => one.path === path)?.places.map(({ network }) => network) ?? [];
     return all.flatMap(({ places }) => places.filter(({ network }) => own.includes(network)));
   }
 }
 
-async function inspect(id: string): Promise<Container | null> {
-  const container = await engine.container(id);
-  if (container === null) return null;
+/** @param endpointIds those that it still has */
+function placed(container: DockerContainer, endpointIds: readonly string[]): Container {
   const { SandboxKey, Networks } = container.NetworkSettings;
-  const places = Object.entries(Networks ?? {}).filter(([network]) => !NAMELESS.includes(network))
+  const places = Object.entries(Networks ?? {}).filter(([network, { EndpointID }]) =>
+    !NAMELESS.includes(network) && endpointIds.includes(EndpointID)
+  )
     .map(([network, { IPAddress, Aliases, DNSNames }]): RuntimeContainer => {
       const names = [container.Name.replace(/^\//, ""), ...Aliases ?? [], ...DNSNames ?? []];
       return { network, ip: IPAddress ?? "", names: names.map((name) => name.toLowerCase()) };

@@ -1,6 +1,7 @@
 import { messageOf, RepeatingTask } from "../../base/mod.ts";
 import { SyscallError, systemClock, type Watcher } from "../../lib/sys/mod.ts";
 import { intercept, type Interception, INTERCEPTION_PORT, type NameServer } from "../names/mod.ts";
+import type { ContainerView } from "./container_view.ts";
 import { DockerNames } from "./docker_names.ts";
 import type { ContainerResolvers } from "./host.ts";
 
@@ -30,11 +31,12 @@ export class DockerResolvers implements ContainerResolvers {
   readonly #server: NameServer;
   /** By the path of the namespace. */
   readonly #containers = new Map<string, Container>();
-  readonly #names = new DockerNames(systemClock);
+  readonly #names: DockerNames;
   readonly #opening = new RepeatingTask(systemClock, () => this.#openMissing());
 
   /** `watcher` reports datagrams. */
-  constructor(watcher: Watcher, server: NameServer) {
+  constructor(watcher: Watcher, server: NameServer, view: ContainerView) {
+    this.#names = new DockerNames(systemClock, view);
     this.#watcher = watcher;
     this.#server = server;
   }

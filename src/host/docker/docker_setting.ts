@@ -1,3 +1,4 @@
+import * as z from "zod";
 import {
   decodeUtf8,
   encodeUtf8,
@@ -12,7 +13,8 @@ import type { DockerStatus } from "../../model/mod.ts";
 import { hasBorder } from "../../protocol/mod.ts";
 import { inTime } from "../dataplane/mod.ts";
 import { type HostAgent, HostError, type NodeFiles, type Overlay } from "../mod.ts";
-import type { ContainerResolvers, DockerHost } from "./host.ts";
+import type { ContainerView } from "./container_view.ts";
+import type { ContainerResolvers, DockerHost, NewNetwork } from "./host.ts";
 import { DockerPlugin, type DockerPluginOptions, removeFromDocker } from "./plugin.ts";
 import { RESTARTING_FILE, type RestartingContainer } from "./restarting.ts";
 
@@ -22,12 +24,15 @@ import { RESTARTING_FILE, type RestartingContainer } from "./restarting.ts";
  */
 const FILE = "docker";
 
+const trial = z.object({ subnet: z.string(), subnet6: z.string().exactOptional() });
+
 /** What a {@linkcode DockerSetting} works with. */
 export interface DockerSettingOptions {
   readonly agent: HostAgent;
   readonly overlay: Pick<Overlay, "settled">;
   readonly files: NodeFiles;
   readonly resolvers: ContainerResolvers;
+  readonly view: ContainerView;
   readonly logger: Logger;
 }
 
@@ -43,11 +48,12 @@ export class DockerSetting {
   #removal: Promise<readonly string[]> = Promise.resolve([]);
 
   /** Starts the plugin if Docker is enabled. */
-  constructor({ agent, overlay, files, resolvers, logger }: DockerSettingOptions) {
+  constructor({ agent, overlay, files, resolvers, view, logger }: DockerSettingOptions) {
     this.#files = files;
     this.#options = {
       host: dockerHost(agent, overlay, this.#closing.signal),
       resolvers,
+      view,
       files,
       clock: systemClock,
       logger,
@@ -109,9 +115,12 @@ export class DockerSetting {
     return { networks: [], problems: await this.#removal };
   }
 
-  /** A command on this host has changed a network. Resolves when Docker has it too, so that the next command can use it. */
-  async networksChanged(): Promise<void> {
-    if (this.#plugin !== null) await inTime(this.#plugin.synchronize(), systemClock);
+  /** If a request from this host has changed a network, resolves when Docker has that too, so that the next command can use it. */
+  async afterRequest({ method, url }: Request): Promise<void> {
+    const { pathname, searchParams } = new URL(url);
+    const isChange = method !== "GET" && searchParams.get("dryRun") !== "true" &&
+      /^\/v1\/networks(\/[^/]+(\/spec)?)?$/.test(pathname);
+    if (isChange && this.#plugin !== null) await inTime(this.#plugin.synchronize(), systemClock);
   }
 
   /** Stops the plugin; the setting stays. */
@@ -141,7 +150,28 @@ function dockerHost(
 ): DockerHost {
   const networkOf: DockerHost["network"] = (networkId) =>
     agent.projection()?.networks.find(({ id }) => id === networkId);
+  // As root on this host would ask, so a worker gains no right.
+  const putNew = async (spec: NewNetwork, query: string): Promise<unknown> => {
+    const headers = { "content-type": "application/json", "if-none-match": "*" };
+    const url = `http://agent/v1/networks/${encodeURIComponent(spec.name)}/spec?${query}`;
+    const answer = await agent.forward(
+      new Request(url, { method: "PUT", headers, body: JSON.stringify(spec), signal: closing }),
+    );
+    const body: unknown = await answer.json();
+    if (answer.ok) return body;
+    const { code, detail } = z.object({ code: z.string(), detail: z.string() }).parse(body);
+    throw new HostError(code, detail);
+  };
   return {
+    tryNetwork: async (spec) => {
+      const tried = trial.safeParse(await putNew(spec, "dryRun=true"));
+      if (tried.success) return tried.data;
+      throw new Error(
+        "The leader is too old to make a network for Docker: run `agent network create`",
+      );
+    },
+    makeNetwork: async (spec, id) => void await putNew(spec, `newId=${id}`),
+    newId: () => agent.newId(),
     // Docker's names replace those of the endpoint, and a reserved one would keep them.
     attach: (request, signal, container) =>
       agent.workloads.attach({

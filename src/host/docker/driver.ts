@@ -7,16 +7,14 @@
  * 2. `CreateEndpoint`, with that address: the attachment gets Docker's id of the endpoint. The answer has the IPv6 address.
  * 3. `Join`: the attachment gets the path of the container's namespace. Then dockerd moves the interface there.
  *
- * Docker's network never has IPv6 of its own. dockerd would ask for that address in a second call, which does not say for
- * whom, and its networks cannot get IPv6 later. It takes the address from the network driver all the same.
+ * If Docker's network has IPv6, a second `RequestAddress` follows the first: see `address_turns.ts`. If not, as when the cluster's
+ * network got it later, dockerd takes that address from the network driver all the same. `pools.ts` has the calls that make a network.
  *
  * `DeleteEndpoint` ends the attachment. `ReleaseAddress` follows and does nothing, because the address may belong to
  * the next container by then. If dockerd gives up before step 2, `containers.ts` ends the attachment.
  */
 import * as z from "zod";
 import {
-  Cidr,
-  findJoinable,
   type Id,
   IpAddress,
   type JsonObject,
@@ -25,16 +23,14 @@ import {
   present,
 } from "../../base/mod.ts";
 import type { Attachment, AttachmentInterface } from "../../model/mod.ts";
-import { IPV4_GROUPS, nameServerIn } from "../../protocol/mod.ts";
-import { CONTAINER_PREFIX, type DockerHost, DRIVER, hasCode } from "./host.ts";
+import { IPV4_GROUPS } from "../../protocol/mod.ts";
+import { type AddressTurns } from "./address_turns.ts";
+import { CONTAINER_PREFIX, type DockerHost, hasCode } from "./host.ts";
 import { firstNames, type KnownContainer } from "./identity.ts";
+import { networkCall, poolCall, type Pools, readPoolId } from "./pools.ts";
 import { IDLE_METHODS, type Methods } from "./protocol.ts";
 import type { Identified } from "./starting.ts";
 import { PASSING } from "./stranded.ts";
-
-const HOW_TO_CREATE = "`agent docker enable` makes Docker's networks. To make one by hand: " +
-  `docker network create -d ${DRIVER} --ipam-driver ${DRIVER} --ipam-opt network=NAME NAME. ` +
-  "In a compose file, name a network of the cluster with `external: true`";
 
 /** The option in which Docker 29 sends the name of the container. */
 const NAME_OPTION = "com.docker.network.endpoint.name";
@@ -43,23 +39,20 @@ const NAME_OPTION = "com.docker.network.endpoint.name";
 const CONNECTED = 1;
 
 const options = z.record(z.string(), z.string()).nullish();
-const poolCall = z.object({
-  Pool: z.string(),
-  SubPool: z.string(),
-  V6: z.boolean(),
-  Options: options,
-});
 const addressCall = z.object({ PoolID: z.string(), Address: z.string(), Options: options });
-const networkCall = z.object({
-  IPv4Data: z.array(z.object({ AddressSpace: z.string() })).nullable(),
-  Options: z.object({ "com.docker.network.generic": options }),
-});
+const releaseCall = z.object({ PoolID: z.string() });
 const deletionCall = z.object({ NetworkID: z.string() });
 const endpointCall = z.object({ EndpointID: z.string().min(1) });
 const creationCall = endpointCall.extend({
-  Interface: z.object({ Address: z.string(), MacAddress: z.string() }),
+  Interface: z.object({
+    Address: z.string(),
+    AddressIPv6: z.string().optional(),
+    MacAddress: z.string(),
+  }),
 });
 const joinCall = endpointCall.extend({ SandboxKey: z.string() });
+
+type AddressCall = z.infer<typeof addressCall>;
 
 /** What the driver tells and asks the rest of the plugin. */
 export interface DriverListener {
@@ -69,6 +62,8 @@ export interface DriverListener {
   onStranded(): void;
   /** dockerd deletes this network of its own. It waits until this resolves, and no longer lists the network. */
   onDeleted(dockerId: string): Promise<void>;
+  /** Throws if a container on this network would cut off those of a bridge. */
+  requireHarmless(networkId: Id): void;
   /** The container that waits for an address of this network, if it can be found. `told` is the name that dockerd sent. */
   findStarting(networkId: Id, told: string | undefined): Promise<KnownContainer | null>;
   /** The same, without a guess. */
@@ -76,23 +71,44 @@ export interface DriverListener {
 }
 
 /** The methods of both drivers. */
-export function driverMethods(host: DockerHost, listener: DriverListener): Methods {
+export function driverMethods(
+  host: DockerHost,
+  listener: DriverListener,
+  pools: Pools,
+  turns: AddressTurns,
+): Methods {
   const read = <Call>(schema: z.ZodType<Call>, body: unknown): Call => {
     if (body !== null) return schema.parse(body);
     // Older versions of dockerd repeat a call without its body.
     listener.onStranded();
     throw new Error(`${PASSING.interrupted}: try again`);
   };
+  const giveAddress = async (call: AddressCall, signal: AbortSignal): Promise<JsonObject> => {
+    if (call.Options?.RequestAddressType !== undefined) {
+      return pools.gateway(call.PoolID, call.Address);
+    }
+    const { networkId, isIpv6 } = readPoolId(call.PoolID);
+    if (isIpv6) return await giveIpv6(host, listener, turns, networkId, call.Address);
+    listener.requireHarmless(networkId);
+    const { id, interfaces } = await attach(host, listener, call, signal);
+    const { ip, ip6, prefixLength } = present(interfaces[0], "The interface of a new attachment");
+    if (ip6 !== undefined) await turns.begin(networkId, id);
+    return { Address: `${ip}/${prefixLength}` };
+  };
   return {
     ...IDLE_METHODS,
-    "IpamDriver.RequestPool": (body) => requestPool(host, read(poolCall, body)),
-    "NetworkDriver.CreateNetwork": (body) => createNetwork(read(networkCall, body)),
+    "IpamDriver.RequestPool": (body) => pools.request(read(poolCall, body)),
+    "IpamDriver.ReleasePool": (body) => {
+      pools.release(read(releaseCall, body).PoolID);
+      return {};
+    },
+    "NetworkDriver.CreateNetwork": (body) => pools.create(read(networkCall, body)),
     "NetworkDriver.DeleteNetwork": async (body) => {
       await listener.onDeleted(read(deletionCall, body).NetworkID);
       return {};
     },
     "IpamDriver.RequestAddress": (body, signal) =>
-      requestAddress(host, listener, read(addressCall, body), signal).catch((cause: unknown) => {
+      giveAddress(read(addressCall, body), signal).catch((cause: unknown) => {
         if (hasCode(cause, "address-taken")) {
           throw new Error(`${PASSING.addressTaken}: ${messageOf(cause)}`, { cause });
         }
@@ -100,7 +116,7 @@ export function driverMethods(host: DockerHost, listener: DriverListener): Metho
         listener.onStranded();
         throw new Error(`${PASSING.noLeader}: ${messageOf(cause)}`, { cause });
       }),
-    "NetworkDriver.CreateEndpoint": (body) => createEndpoint(host, read(creationCall, body)),
+    "NetworkDriver.CreateEndpoint": (body) => createEndpoint(host, turns, read(creationCall, body)),
     "NetworkDriver.Join": async (body) => {
       const answer = await join(host, read(joinCall, body));
       listener.onChange();
@@ -115,51 +131,12 @@ export function driverMethods(host: DockerHost, listener: DriverListener): Metho
   };
 }
 
-async function requestPool(
-  host: DockerHost,
-  { Pool, SubPool, V6, Options }: z.infer<typeof poolCall>,
-): Promise<JsonObject> {
-  if (V6) {
-    throw new Error(
-      "Leave out --ipv6: containers get IPv6 addresses after `agent network update NAME --ipv6`",
-    );
-  }
-  if (SubPool !== "") throw new Error("The cluster chooses the addresses: leave out --ip-range");
-  const wanted = Options?.network;
-  if (wanted === undefined) throw new Error(`No network of the cluster is named. ${HOW_TO_CREATE}`);
-  const network =
-    host.offlineNetworks()?.find(({ id, name }) => wanted === id || wanted === name) ??
-      findJoinable(await host.joinableNetworks(), wanted, Error);
-  if (Pool !== "" && Pool !== network.subnet) {
-    throw new Error(`The subnet of ${network.name} is ${network.subnet}, not ${Pool}`);
-  }
-  const subnet = Cidr.parse(network.subnet);
-  // Without this, dockerd requests an address for a gateway. It routes nothing there unless `Join` says so.
-  const Data = { "com.docker.network.gateway": `${nameServerIn(subnet)}/${subnet.prefixLength}` };
-  return { PoolID: network.id, Pool: network.subnet, Data };
-}
-
-function createNetwork({ IPv4Data, Options }: z.infer<typeof networkCall>): JsonObject {
-  if (IPv4Data?.length !== 1 || IPv4Data[0]?.AddressSpace !== DRIVER) {
-    throw new Error(`The addresses of an agent network come from its cluster. ${HOW_TO_CREATE}`);
-  }
-  // Swarm's `-o encrypted` above all must not seem to work.
-  const [option] = Object.keys(Options["com.docker.network.generic"] ?? {});
-  if (option === undefined) return {};
-  throw new Error(
-    `The driver has no option "${option}": \`agent network create\` says what a network is like`,
-  );
-}
-
-async function requestAddress(
+async function attach(
   host: DockerHost,
   listener: DriverListener,
-  { PoolID, Address, Options }: z.infer<typeof addressCall>,
+  { PoolID, Address, Options }: AddressCall,
   signal: AbortSignal,
-): Promise<JsonObject> {
-  if (Options?.RequestAddressType !== undefined) {
-    throw new Error("An agent network has no gateway address: leave out --gateway");
-  }
+): Promise<Attachment> {
   const networks = [{ network: PoolID, ip: Address === "" ? undefined : Address }];
   const request = { handover: true, container: CONTAINER_PREFIX, networks } as const;
   const told = Options?.[NAME_OPTION];
@@ -179,34 +156,54 @@ async function requestAddress(
   const origin = { owner: container?.name ?? told, together };
   for (const { name, aliases } of firstNames(container)) {
     try {
-      return addressOf(
-        await host.attach({ ...request, name: name ?? undefined, aliases }, signal, origin),
-      );
+      return await host.attach({ ...request, name: name ?? undefined, aliases }, signal, origin);
     } catch (error) {
       if (!hasCode(error, "name-taken")) throw error;
     }
   }
-  return await host.attach(request, signal, origin).then(
-    addressOf,
+  return await host.attach(request, signal, origin).catch(
     (error) => isUnnamed && hasCode(error, "unavailable") ? refuseUnnamed() : Promise.reject(error),
   );
 }
 
-function addressOf({ interfaces }: Attachment): JsonObject {
-  const { ip, prefixLength } = present(interfaces[0], "The interface of a new attachment");
-  return { Address: `${ip}/${prefixLength}` };
+async function giveIpv6(
+  host: DockerHost,
+  listener: DriverListener,
+  turns: AddressTurns,
+  networkId: Id,
+  asked: string,
+): Promise<JsonObject> {
+  const attachment = host.attachments().find(({ id }) => id === turns.present(networkId));
+  const { ip, ip6 } = attachment?.interfaces[0] ?? {};
+  if (attachment === undefined || ip6 === undefined) {
+    listener.onStranded();
+    throw new Error(`${PASSING.interrupted}: try again`);
+  }
+  turns.end(networkId, attachment.id);
+  if (asked === "" || `${IpAddress.parse(asked)}` === ip6) return { Address: `${ip6}/64` };
+  await host.detach(attachment.id);
+  throw new Error(
+    `On an agent network the IPv6 address follows from the IPv4 address: ${ip} has ${ip6}, not ${asked}. ` +
+      "Give the matching --ip, too, or leave out --ip6",
+  );
 }
 
 async function createEndpoint(
   host: DockerHost,
+  turns: AddressTurns,
   call: z.infer<typeof creationCall>,
 ): Promise<JsonObject> {
-  const { Address, MacAddress } = call.Interface;
+  const { Address, AddressIPv6 = "", MacAddress } = call.Interface;
   await host.started();
   // Newer versions of dockerd repeat a call whose answer was lost.
   const own = requireInterface(
     findClaimed(host, call) ?? findUnclaimed(host, Address.replace(/\/.*/, "")),
   );
+  turns.end(own.networkId, own.id);
+  if (AddressIPv6 !== "" && AddressIPv6 !== `${own.ip6}/64`) {
+    await host.detach(own.id);
+    throw new Error("dockerd was too slow to get the container's IPv6 address: start it again");
+  }
   if (MacAddress !== "" && !isGenerated(MacAddress, own)) {
     await host.detach(own.id);
     throw new Error(
@@ -218,7 +215,7 @@ async function createEndpoint(
   return {
     Interface: {
       ...(MacAddress === "" && { MacAddress: own.mac }),
-      ...(own.ip6 !== undefined && { AddressIPv6: `${own.ip6}/64` }),
+      ...(own.ip6 !== undefined && AddressIPv6 === "" && { AddressIPv6: `${own.ip6}/64` }),
     },
   };
 }

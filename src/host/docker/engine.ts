@@ -18,7 +18,10 @@ const network = z.object({
   Name: z.string(),
   Driver: z.string(),
   Labels: texts,
-  IPAM: z.object({ Options: texts }),
+  IPAM: z.object({
+    Options: texts,
+    Config: z.array(z.object({ Subnet: z.string().optional() })).nullish(),
+  }),
   /** By the id of the container. Lists of networks leave them out. */
   Containers: z.record(z.string(), z.object({ Name: z.string(), EndpointID: z.string() }))
     .nullish(),

@@ -1,6 +1,7 @@
 import { constants } from "node:os";
 import { type Clock, RepeatingTask } from "../../base/mod.ts";
 import type { WorkloadTrouble } from "../../model/mod.ts";
+import type { ContainerView } from "./container_view.ts";
 import { type ContainerEvent, type DockerContainer, dockerdRuns, engine } from "./engine.ts";
 import { CONTAINER_PREFIX } from "./host.ts";
 
@@ -24,6 +25,7 @@ interface Followed {
 /** Follows what dockerd says of the containers on our networks. It has a connection only while there are any. */
 export class DockerHealth {
   readonly #clock: Clock;
+  readonly #view: ContainerView;
   readonly #onChange: () => void;
   readonly #looks: RepeatingTask;
   /** By the `container` of an attachment. Null: dockerd has not listed it yet. */
@@ -36,7 +38,8 @@ export class DockerHealth {
   #retryMs = RETRY_MS.first;
 
   /** `onChange` is never called within a call of this object. */
-  constructor(clock: Clock, onChange: () => void) {
+  constructor(clock: Clock, view: ContainerView, onChange: () => void) {
+    this.#view = view;
     this.#clock = clock;
     this.#onChange = onChange;
     this.#looks = new RepeatingTask(clock, () => this.#look().catch(() => this.#retry()));
@@ -72,7 +75,7 @@ export class DockerHealth {
     if (!dockerdRuns()) return this.#retry();
     if (this.#events === null) await this.#listen();
     const hasUnknown = (): boolean => this.#followed.values().some((one) => one === null);
-    for (const container of hasUnknown() ? await engine.running() : []) {
+    for (const container of hasUnknown() ? await this.#view.running() : []) {
       if (keysOf(container).some((key) => this.#followed.get(key) === null)) {
         this.#due.add(container.Id);
       }
@@ -114,7 +117,7 @@ export class DockerHealth {
   async #inspect(id: string): Promise<void> {
     // An event that comes meanwhile makes it due again.
     this.#due.delete(id);
-    const container = await engine.container(id).catch((error) => {
+    const container = await this.#view.inspect(id).catch((error) => {
       this.#due.add(id);
       throw error;
     });

@@ -9,6 +9,11 @@ import type {
 } from "../../model/mod.ts";
 import type { ContainerOrigin } from "../mod.ts";
 
+/** What Docker can say of a new network, as the API takes it. */
+export type NewNetwork =
+  & { readonly name: string; readonly ipv6?: boolean }
+  & { readonly [Name in Exclude<keyof JoinableNetwork, "id">]?: JoinableNetwork[Name] | undefined };
+
 /** The agent of this host. Its errors have a `code`, which is `unavailable` when no leader answers. */
 export interface DockerHost {
   /** Resolves when the interfaces exist. */
@@ -45,6 +50,11 @@ export interface DockerHost {
   joinableNetworks(): Promise<readonly JoinableNetwork[]>;
   /** The same list, for which the leader is asked only when it has announced a change. */
   announcedNetworks(): Promise<readonly JoinableNetwork[]>;
+  /** The subnets that a new network would get. Rejects with `not-permitted` on a worker, and with `revision-mismatch` if it exists. */
+  tryNetwork(spec: NewNetwork): Promise<Pick<JoinableNetwork, "subnet" | "subnet6">>;
+  /** Makes a network with this id. */
+  makeNetwork(spec: NewNetwork, id: Id): Promise<void>;
+  newId(): Id;
   /** Replaces the names of an endpoint. */
   rename(endpointId: Id, names: EndpointNames): Promise<void>;
 }
@@ -59,8 +69,7 @@ export interface ContainerResolvers {
   problems(): readonly string[];
 }
 
-/** The name of both drivers. */
-export const DRIVER = "agent";
+export { DOCKER_DRIVER as DRIVER } from "../../protocol/mod.ts";
 
 /** Docker's attachments have this as their `container`, followed by Docker's id of the endpoint once that is known. */
 export const CONTAINER_PREFIX = "docker/";

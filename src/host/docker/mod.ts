@@ -3,6 +3,8 @@
  * called `agent` (`driver.ts`). It is also a client of dockerd, for all that dockerd does not tell a driver:
  *
  * - `networks.ts` makes a Docker network for each network that this host may join;
+ * - `overlaps.ts` finds bridges with addresses of those networks;
+ * - `container_view.ts` has what dockerd has said of its containers;
  * - `pruned.ts` connects stopped containers again when such a network was deleted and made anew;
  * - `starting.ts` finds the container that waits for an address, so that it gets the one that it had;
  * - `containers.ts` gives endpoints the names of their containers, and deletes those that dockerd has forgotten;
@@ -27,6 +29,7 @@
  *
  * @module
  */
+export { ContainerView } from "./container_view.ts";
 export type { ContainerResolvers, DockerHost } from "./host.ts";
 export { DockerPlugin, type DockerPluginOptions, removeFromDocker } from "./plugin.ts";
 export { DockerResolvers } from "./docker_resolvers.ts";

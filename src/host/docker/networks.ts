@@ -1,11 +1,16 @@
 /** Keeps a Docker network for each chosen network of the cluster. */
 import { messageOf } from "../../base/mod.ts";
 import type { DockerStatus, JoinableNetwork } from "../../model/mod.ts";
+import { clusterNameOf } from "../../protocol/mod.ts";
 import { type DockerNetwork, engine } from "./engine.ts";
 import { DRIVER } from "./host.ts";
+import { isSamePrefix } from "./pools.ts";
 
 /** Marks the Docker networks that the agent has made. Its value is the id of the cluster's network. */
 const LABEL = "agent.network";
+
+/** Compose gives it to each network that it makes. */
+const COMPOSE_LABEL = "com.docker.compose.network";
 
 /** What to change in Docker. Deletions come first, because they may free a name. */
 export interface NetworksPlan extends DockerStatus {
@@ -14,7 +19,8 @@ export interface NetworksPlan extends DockerStatus {
 }
 
 /**
- * Compares Docker's networks with the cluster's. Networks that a person has made are never deleted. Pure.
+ * Compares Docker's networks with the cluster's. Networks that a person has made are never deleted. Those of Compose are left to it:
+ * it would use a network that it finds, whatever its file says. Pure.
  *
  * @param chosen names of networks; none: all
  */
@@ -26,7 +32,7 @@ export function planNetworks(
   const wanted = joinable.filter(({ name }) => chosen.length === 0 || chosen.includes(name));
   const deletions = found.filter(({ Driver, Labels }) =>
     Driver === DRIVER && Labels?.[LABEL] !== undefined &&
-    !wanted.some(({ id }) => id === Labels[LABEL])
+    !wanted.some(({ id, compose }) => id === Labels[LABEL] && compose !== true)
   );
   const problems = chosen.filter((name) => !wanted.some((network) => network.name === name))
     .map((name) =>
@@ -35,26 +41,44 @@ export function planNetworks(
   const creations: JoinableNetwork[] = [];
   const networks: string[] = [];
   for (const network of wanted) {
-    const { name } = network;
-    const holder = found.find((one) => one.Name === name && !deletions.includes(one));
-    if (holder === undefined) creations.push(network);
+    const { name, compose } = network;
+    const holder = found.find((one) =>
+      (compose ? clusterNameOf(one.Name) : one.Name) === name && !deletions.includes(one)
+    );
+    if (holder === undefined) creations.push(...compose ? [] : [network]);
     else if (leadsTo(holder, network)) networks.push(name);
-    else {problems.push(
-        `Docker's network ${name} is not the cluster's: remove one of the two`,
-      );}
+    else {
+      const remedy = compose
+        ? "make the edits that `agent apply` prints, then run `docker compose down` and `up`"
+        : "remove one of the two";
+      problems.push(`Docker's network ${holder.Name} is not the cluster's: ${remedy}`);
+    }
+    const stray = found.find((one) =>
+      compose && one !== holder && one.Labels?.[COMPOSE_LABEL] !== undefined &&
+      !one.IPAM.Options?.network && leadsTo(one, network)
+    );
+    if (stray === undefined) continue;
+    problems.push(
+      `Docker's network ${stray.Name} has the subnet of ${name}, so its containers are on that. For a network of their own, run \`agent apply\` with their file and project`,
+    );
   }
   return { deletions, creations, networks, problems };
 }
 
-/** A network of the cluster. A Docker network that was made by hand may have its name. */
-export type ClusterNetwork = Pick<JoinableNetwork, "id" | "name">;
+/** A network of the cluster. A Docker network that was made by hand may have its name, and one of Compose only its subnet. */
+export type ClusterNetwork = Pick<JoinableNetwork, "id" | "name"> & {
+  readonly subnet?: string | undefined;
+};
 
 /** Whether the containers of a Docker network are on this network of the cluster. */
 export function leadsTo(
   { Driver, IPAM }: DockerNetwork,
-  { id, name }: ClusterNetwork,
+  { id, name, subnet }: ClusterNetwork,
 ): boolean {
-  return Driver === DRIVER && [id, name].includes(IPAM.Options?.network ?? "");
+  if (Driver !== DRIVER) return false;
+  const named = IPAM.Options?.network;
+  if (named !== undefined) return [id, name].includes(clusterNameOf(named));
+  return (IPAM.Config ?? []).some(({ Subnet = "" }) => isSamePrefix(Subnet, subnet));
 }
 
 /** Does as much of a plan as dockerd allows. */
@@ -74,16 +98,20 @@ export async function applyNetworks(plan: NetworksPlan): Promise<DockerStatus> {
         problems.push(`Docker does not delete its network ${Name}: ${messageOf(error)}`)
       );
   }
-  for (const { id, name, subnet, internal } of plan.creations) {
+  for (const { id, name, subnet, subnet6, internal } of plan.creations) {
     await engine.createNetwork({
       Name: name,
       CheckDuplicate: true,
       Driver: DRIVER,
       Internal: internal,
-      EnableIPv6: false,
+      EnableIPv6: subnet6 !== undefined,
       Labels: { [LABEL]: id },
-      // Docker allows `--ip` only if the subnet was named here.
-      IPAM: { Driver: DRIVER, Config: [{ Subnet: subnet }], Options: { network: id } },
+      // Docker allows `--ip` and `--ip6` only if the subnets were named here.
+      IPAM: {
+        Driver: DRIVER,
+        Config: [subnet, subnet6 ?? []].flat().map((Subnet) => ({ Subnet })),
+        Options: { network: id },
+      },
     }).then(
       () => networks.push(name),
       (error) => problems.push(`Docker does not create the network ${name}: ${messageOf(error)}`),

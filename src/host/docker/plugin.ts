@@ -10,11 +10,15 @@ import {
 } from "../../base/mod.ts";
 import type { DockerStatus, JoinableNetwork } from "../../model/mod.ts";
 import type { NodeFiles } from "../mod.ts";
+import { AddressTurns } from "./address_turns.ts";
+import type { ContainerView } from "./container_view.ts";
 import { Containers } from "./containers.ts";
 import { driverMethods } from "./driver.ts";
 import { dockerdRuns, engine } from "./engine.ts";
 import { type ContainerResolvers, dockerAttachments, type DockerHost, hasCode } from "./host.ts";
 import { applyNetworks, type ClusterNetwork, deleteAllNetworks, planNetworks } from "./networks.ts";
+import { findOverlaps, type Overlap } from "./overlaps.ts";
+import { Pools } from "./pools.ts";
 import { IDLE_METHODS, removePluginSocket, servePlugin } from "./protocol.ts";
 import { reconnectStopped } from "./pruned.ts";
 import { type RestartingContainer, RestartingContainers } from "./restarting.ts";
@@ -41,6 +45,8 @@ export interface DockerPluginOptions {
   readonly host: DockerHost;
   /** Names inside containers. */
   readonly resolvers: ContainerResolvers;
+  /** What dockerd has said of its containers. */
+  readonly view: ContainerView;
   /** The state directory. */
   readonly files: NodeFiles;
   /** Time. */
@@ -57,6 +63,7 @@ export class DockerPlugin {
   readonly #server: LastingServer;
   readonly #containers: Containers;
   readonly #restarting: RestartingContainers;
+  readonly #pools: Pools;
   /** Tasks of their own, because each may wait: for the leader, or for containers that start. */
   readonly #tasks: Readonly<Record<"networks" | "containers" | "places", RepeatingTask>>;
   readonly #problems = new Map<RepeatingTask, readonly string[]>();
@@ -65,6 +72,7 @@ export class DockerPlugin {
   #joinable: readonly JoinableNetwork[] = [];
   /** The Docker networks that the last comparison has set out to delete. */
   #unwanted: readonly string[] = [];
+  #overlaps: readonly Overlap[] = [];
   #mayHaveStranded = true;
   /** Whether the next comparison must ask the leader, because a change may not be announced yet. */
   #mustAsk = false;
@@ -73,7 +81,8 @@ export class DockerPlugin {
   constructor(options: DockerPluginOptions, chosen: readonly string[]) {
     this.#options = options;
     this.chosen = chosen;
-    this.#containers = new Containers(options.host, options.clock);
+    this.#containers = new Containers(options.host, options.clock, options.view);
+    this.#pools = new Pools(options.host, options.clock);
     const restarting = this.#restarting = new RestartingContainers(options.files);
     const dockerd = { ...engine, runs: dockerdRuns };
     const starting = new StartingContainers({ ...options, restarting, dockerd });
@@ -82,19 +91,25 @@ export class DockerPlugin {
       containers: this.#repeat(() => this.#keepContainers()),
       places: this.#repeat(() => this.#keepPlaces()),
     };
-    const methods = driverMethods(options.host, {
-      onChange: () => {
-        this.#keepResolvers();
-        this.#tasks.containers.later(STARTING_MS);
+    const methods = driverMethods(
+      options.host,
+      {
+        onChange: () => {
+          this.#keepResolvers();
+          this.#tasks.containers.later(STARTING_MS);
+        },
+        onStranded: () => {
+          this.#mayHaveStranded = true;
+          this.#tasks.places.later(STRANDED_MS);
+        },
+        onDeleted: (dockerId) => this.#replace(dockerId),
+        requireHarmless: (id) => this.#requireHarmless(id),
+        findStarting: (id, told) => starting.find(this.#network(id), told),
+        identifyStarting: (id, told) => starting.identify(this.#network(id), told),
       },
-      onStranded: () => {
-        this.#mayHaveStranded = true;
-        this.#tasks.places.later(STRANDED_MS);
-      },
-      onDeleted: (dockerId) => this.#replace(dockerId),
-      findStarting: (id, told) => starting.find(this.#network(id), told),
-      identifyStarting: (id, told) => starting.identify(this.#network(id), told),
-    });
+      this.#pools,
+      new AddressTurns(options.clock),
+    );
     this.#server = keepServing(options.clock, () => servePlugin(methods));
     this.#keepResolvers();
     for (const task of Object.values(this.#tasks)) task.later(0);
@@ -142,8 +157,18 @@ export class DockerPlugin {
   }
 
   #network(id: Id): ClusterNetwork {
-    return this.#joinable.find((one) => one.id === id) ??
-      { id, name: this.#options.host.network(id)?.name ?? id };
+    return this.#joinable.find((one) => one.id === id) ?? this.#options.host.network(id) ??
+      { id, name: id };
+  }
+
+  /** A further container does no further harm. */
+  #requireHarmless(networkId: Id): void {
+    const overlap = this.#overlaps.find((one) => one.networkId === networkId && one.hasContainers);
+    const isFirst = (): boolean =>
+      !dockerAttachments(this.#options.host).some(({ interfaces }) =>
+        interfaces[0]?.networkId === networkId
+      );
+    if (overlap !== undefined && isFirst()) throw new Error(overlap.problem);
   }
 
   /** Without a leader, starts the stranded containers that need none. With one, ends the places of removed containers. */
@@ -182,10 +207,16 @@ export class DockerPlugin {
     const asking = this.#mustAsk ? host.joinableNetworks() : host.announcedNetworks();
     this.#mustAsk = false;
     this.#joinable = await asking;
-    const plan = planNetworks(this.chosen, this.#joinable, await engine.networks());
+    const found = await engine.networks();
+    this.#overlaps = await findOverlaps(this.#joinable, found);
+    const plan = planNetworks(this.chosen, this.#joinable, found);
     if (this.#tasks.networks.isClosed) return [];
     this.#unwanted = plan.deletions.map(({ Id }) => Id);
-    const { networks, problems } = await applyNetworks(plan);
+    const { networks, problems } = await applyNetworks({
+      ...plan,
+      creations: plan.creations.filter(({ id }) => !this.#pools.making.includes(id)),
+      problems: [...plan.problems, ...this.#overlaps.map(({ problem }) => problem)],
+    });
     this.#networks = networks;
     if (!this.#mayHaveStranded && plan.creations.length === 0) return problems;
     this.#mayHaveStranded = false;
@@ -203,6 +234,7 @@ export class DockerPlugin {
   async #restoreNetworks(known: readonly JoinableNetwork[]): Promise<readonly string[]> {
     const { host, logger } = this.#options;
     const found = await engine.networks();
+    this.#overlaps = await findOverlaps(known, found);
     const plan = planNetworks(this.chosen, known, found);
     if (this.#tasks.networks.isClosed) return [];
     const creations = plan.creations.filter(({ name }) => !found.some(({ Name }) => Name === name));
@@ -210,7 +242,7 @@ export class DockerPlugin {
       ...plan,
       creations,
       deletions: [],
-      problems: [],
+      problems: this.#overlaps.map(({ problem }) => problem),
     });
     this.#networks = [...new Set([...this.#networks, ...networks])].sort();
     this.#mayHaveStranded ||= creations.length > 0;

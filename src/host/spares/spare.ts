@@ -1,5 +1,11 @@
 /** A host's record of its spare endpoints, and how it follows the leader. All pure. */
-import { findOrdered, type Id, isContainerId } from "../../base/mod.ts";
+import {
+  findOrdered,
+  fittingAliases,
+  FORMER_MAX_ALIASES,
+  type Id,
+  isContainerId,
+} from "../../base/mod.ts";
 import type {
   EndpointNames,
   ProjectedEndpoint,
@@ -59,13 +65,13 @@ export function usesOf(spares: readonly Spare[]): PlaceUses {
   );
 }
 
-/** The names of those that have any. */
+/** The names of those that have any, as far as a peer of an earlier release takes them. Statements have all. */
 export function namesOf(spares: readonly Spare[]): SpareNames {
   return Object.fromEntries(
     spares.flatMap(({ id, use }) =>
       use === null || (use.name === null && use.aliases.length === 0)
         ? []
-        : [[id, { name: use.name, aliases: use.aliases }]]
+        : [[id, { name: use.name, aliases: fittingAliases(use.aliases, FORMER_MAX_ALIASES) }]]
     ),
   );
 }

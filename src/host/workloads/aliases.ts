@@ -1,4 +1,4 @@
-import type { Id } from "../../base/mod.ts";
+import { fittingAliases, FORMER_MAX_ALIASES, type Id } from "../../base/mod.ts";
 import type { EndpointNames, Projection } from "../../model/mod.ts";
 import { Level } from "../../protocol/mod.ts";
 import { HostError } from "../host_error.ts";
@@ -21,6 +21,24 @@ export async function possibleAliases(
     throw new HostError("unavailable", "No leader has answered this host yet: see `agent status`");
   }
   return reporter.level >= Level.names ? aliases : plain;
+}
+
+/**
+ * Those of a container's aliases for which the cluster's format level has room. It waits for no leader.
+ *
+ * @param projection shows the level while no leader has named it
+ */
+export function aliasesWithRoom(
+  aliases: readonly string[],
+  { knowsLevel, level }: LevelSource,
+  projection: Projection | null,
+): readonly string[] {
+  const isMany = (some: readonly string[]): boolean => some.length > FORMER_MAX_ALIASES;
+  if (!isMany(aliases)) return aliases;
+  const hasRoom = knowsLevel
+    ? level >= Level.spokes
+    : projection?.networks.some(({ endpoints }) => endpoints.some((one) => isMany(one.aliases)));
+  return hasRoom ? aliases : fittingAliases(aliases, FORMER_MAX_ALIASES);
 }
 
 /** Whether an endpoint has exactly these names. */

@@ -12,7 +12,7 @@ import type {
   SpareCount,
   WorkloadTarget,
 } from "../../model/mod.ts";
-import { joiningFaults } from "../../protocol/mod.ts";
+import { joinableOf, joiningFaults } from "../../protocol/mod.ts";
 import type { HostAgentOptions } from "../host_agent_options.ts";
 import { HostError } from "../host_error.ts";
 import type { LeaderRequests } from "../leader/leader_requests.ts";
@@ -20,7 +20,7 @@ import type { LevelSource, PlaceUses } from "../ports.ts";
 import { requireFreeNames } from "../spares/choose_spare.ts";
 import { HostSpares } from "../spares/host_spares.ts";
 import type { Spare } from "../spares/spare.ts";
-import { hasNames, possibleAliases } from "./aliases.ts";
+import { aliasesWithRoom, hasNames, possibleAliases } from "./aliases.ts";
 import type { OpenLease } from "./attachment_lives.ts";
 import { type AttachmentRecord, type AttachmentStore, isOfHost } from "./attachment_store.ts";
 import { Attachments } from "./attachments.ts";
@@ -123,16 +123,7 @@ export class HostWorkloads {
   get offlineNetworks(): readonly JoinableNetwork[] | null {
     const { connection, leader: { value } } = this.#desired;
     if (!connection.isCutOff || value === null) return null;
-    return value.networks.map(({ id, name, subnet, subnet6, internal, encryption }) => (
-      {
-        id,
-        name,
-        subnet,
-        ...(subnet6 !== undefined && { subnet6 }),
-        internal,
-        encrypted: encryption !== null,
-      }
-    ));
+    return value.networks.map((network) => joinableOf({ ...network, keys: network.encryption }));
   }
 
   /** The number of attachments whose endpoints wait for their workloads. */
@@ -198,14 +189,16 @@ export class HostWorkloads {
   /** Replaces the names of an endpoint of this host. Offline, the host decides. @throws {HostError} */
   async rename(
     endpointId: Id,
-    { name, aliases: all }: EndpointNames,
+    { name, aliases: asked }: EndpointNames,
     signal: AbortSignal,
   ): Promise<void> {
+    const all = aliasesWithRoom(asked, this.#parts.reporter, this.#desired.leader.value);
     const spares = this.#spares;
+    // The caller asks again and again for what was left out.
+    if (all !== asked && hasNames(this.#desired.merged, endpointId, { name, aliases: all })) return;
     if (spares.isUnclaimed(endpointId)) return spares.rename(endpointId, { name, aliases: all });
     if (this.#renamesOffline(endpointId, { name, aliases: all })) return;
     const names = { name, aliases: await possibleAliases(all, this.#parts.reporter) };
-    // The caller asks again and again for what was left out.
     if (names.aliases !== all && hasNames(this.#desired.merged, endpointId, names)) return;
     await this.#parts.requests.renameEndpoint(endpointId, names, signal);
   }
@@ -375,9 +368,12 @@ export class HostWorkloads {
     }
   }
 
-  async #withPossibleAliases(asked: AttachmentRequest): Promise<AttachmentRequest> {
-    const { container, aliases = [] } = asked;
-    if (container === undefined || !aliases.some((alias) => alias.includes("."))) return asked;
+  async #withPossibleAliases(given: AttachmentRequest): Promise<AttachmentRequest> {
+    if (given.container === undefined || given.aliases === undefined) return given;
+    const { reporter } = this.#parts;
+    const aliases = aliasesWithRoom(given.aliases, reporter, this.#desired.leader.value);
+    const asked = { ...given, aliases };
+    if (!aliases.some((alias) => alias.includes("."))) return asked;
     // The cluster's level allows them if it allows spares or kept places, or if a place has had one.
     const { value } = this.#desired.leader;
     const isAllowed = this.#spares.exist || value?.keepsPlaces === true ||
@@ -385,7 +381,7 @@ export class HostWorkloads {
         own.aliases.some((alias) => alias.includes("."))
       );
     if (isAllowed) return asked;
-    return { ...asked, aliases: await possibleAliases(aliases, this.#parts.reporter) };
+    return { ...asked, aliases: await possibleAliases(aliases, reporter) };
   }
 
   /** A view searches the projection, so only these few get one. */

@@ -160,9 +160,9 @@ export function leadsSomewhere({ type, destination }: Route): boolean {
   return (type === "unicast" || type === "local") && destination.prefixLength >= MIN_SUMMARY_LENGTH;
 }
 
-/** The route that closes a prefix. */
+/** The route that closes a prefix. Docker chooses no subnet for a bridge that overlaps a route with the scope of a link. */
 export function guardRoute(destination: Cidr): NewRoute {
-  return { destination, type: "unreachable", metric: METRIC };
+  return { destination, type: "unreachable", hasLinkScope: true, metric: METRIC };
 }
 
 /** Whether a route of the host is one of {@linkcode guardRoute}. */

@@ -15,7 +15,7 @@ export function forwardingOf(interfaceName: string): string {
 export interface ForwardingPlan {
   /** Names of the interfaces that forward only for the agent, or will. */
   readonly opened: readonly string[];
-  /** If all are opened: names of the bridges whose containers may use that, too. */
+  /** Names of bridges. If all are opened, their containers may use that, too. If not, their ports may reach each other. */
   readonly exempt?: readonly string[];
   /** The steps before the table changes. */
   readonly stop: readonly Step[];
@@ -56,6 +56,8 @@ export function planIpv4Forwarding(
     planSettings(HOST, host, names.map((name) => [forwardingOf(name), value]));
   return {
     opened,
+    exempt: links.filter(({ name, info }) => info?.kind === "bridge" && opened.includes(name))
+      .map(({ name }) => name).sort(),
     stop: set(ours.filter((name) => !isNeeded(name)), "0"),
     start: set(opened, "1"),
     polled: [IP_FORWARD, ...usable.filter(isNeeded).map(forwardingOf)],

@@ -68,7 +68,7 @@ const ONLY_BRIDGED: NftChain = {
  *
  * @param opened the interfaces that forward only for the agent
  * @param lanBridges the elements of {@linkcode LAN_BRIDGES}
- * @param exempt the bridges whose connections are routed although all interfaces are opened
+ * @param exempt as in a plan of forwarding
  */
 export function planTable(
   family: IpFamily,
@@ -124,7 +124,16 @@ function closing(opened: readonly string[], exempt: readonly string[]): HostShar
       rules: { forward: [...ofRuntimes, [...BETWEEN_BRIDGES, "accept"], ["drop"]] },
       chains: [{ ...ONLY_BRIDGED, rules: [...ofRuntimes, ...ONLY_BRIDGED.rules] }],
     }
-    : { sets, rules: { forward: [[{ fields: [packetField.iifname], in: OPENED.name }, "drop"]] } };
+    : {
+      sets,
+      rules: {
+        forward: [
+          // Bridge netfilter shows this chain a bridge's own frames, too.
+          ...exempt.map((name): NftRule => [from(name), to(name), "accept"]),
+          [{ fields: [packetField.iifname], in: OPENED.name }, "drop"],
+        ],
+      },
+    };
 }
 
 function setOf(set: NftSetId, names: readonly string[]): NftSet {

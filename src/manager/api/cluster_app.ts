@@ -32,6 +32,7 @@ import { convertSite } from "./routes/node_place.ts";
 import { tokenRoutes } from "./routes/token_routes.ts";
 import { trafficRoutes } from "./routes/traffic_routes.ts";
 import { specRoutes } from "./spec/spec_routes.ts";
+import { listTargets } from "./target_route.ts";
 
 /** The other end of a connection. It comes from the connection, never from the request. */
 export interface Peer {
@@ -66,6 +67,7 @@ export function clusterAppRoutes(
     ...endpointRoutes,
     ...routeRoutes,
     ...serviceRoutes,
+    listTargets,
     ...ruleRoutes,
     ...specRoutes,
     ...nodeRoutes,

@@ -60,6 +60,8 @@ export interface Control {
   heard(nodeId: Id, headers: NodeHeaders, peer: string): void;
   /** The trusted roots that this manager knows. Every manager answers, even without a quorum. */
   ca(): CaReply;
+  /** This manager's own copy of the state. It is outdated while the manager is cut off. */
+  readonly state: View["state"];
   /** The functions of the leader. Throws `not-leader` or `unavailable` when this manager does not lead. */
   leader(): LeaderControl;
 }

@@ -178,7 +178,7 @@ const CASES: readonly BadInput[] = [
     { node: "host2", aliases: ["a".repeat(64)] },
     "/aliases/0",
   ),
-  endpoint("9 aliases", { node: "host2", aliases: Array(9).fill("a") }, "/aliases"),
+  endpoint("33 aliases", { node: "host2", aliases: Array(33).fill("a") }, "/aliases"),
   {
     ...endpoint(
       "an alias that is a name",

@@ -111,7 +111,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
   "ca.give-up": object({ id }, {}),
   "ca.renew": object({}, { id }),
   "network.create": object(
-    { id, name, labels, allowedNodes },
+    { id, name: endpointName, labels, allowedNodes },
     {
       subnet: subnet(8, 29),
       mtuBytes,

@@ -1,4 +1,5 @@
 /** What needs which format level. `protocol/levels.ts` has the levels, and the steps of an upgrade. */
+import { FORMER_MAX_ALIASES } from "../../base/mod.ts";
 import type {
   Command,
   CommandBodies,
@@ -49,6 +50,21 @@ const DOTTED_ALIAS: Feature = { level: Level.names, what: "An alias with a dot" 
 function hasDottedAlias({ aliases = [] }: { readonly aliases?: readonly string[] }): boolean {
   return aliases.some((alias) => alias.includes("."));
 }
+
+const MANY_ALIASES: Feature = {
+  level: Level.spokes,
+  what: `An endpoint with more than ${FORMER_MAX_ALIASES} aliases`,
+};
+
+function hasManyAliases({ aliases = [] }: { readonly aliases?: readonly string[] }): boolean {
+  return aliases.length > FORMER_MAX_ALIASES;
+}
+
+const UNDERSCORE: FeatureOf<Pick<Network, "name">> = {
+  level: Level.spokes,
+  what: "A network with an underscore in its name",
+  isIn: ({ name }) => name.includes("_"),
+};
 
 const TAKEOVER: FeatureOf<SilentNodes> = {
   level: Level.names,
@@ -229,7 +245,7 @@ const COMMAND_FEATURES: {
   "transit.close": TRANSIT,
   "transit.rotate": TRANSIT,
   "transit.retire": TRANSIT,
-  "network.create": [POD_RANGE, ...OPTIONS],
+  "network.create": [POD_RANGE, UNDERSCORE, ...OPTIONS],
   "network.update": [...OPTIONS, {
     ...PATCH,
     isIn: ({ labelsPatch, allowedNodesPatch, keepsMulticast }) =>
@@ -237,6 +253,7 @@ const COMMAND_FEATURES: {
   }],
   "network.put": [
     { level: Level.services, what: "A specification of a network", isIn: () => true },
+    UNDERSCORE,
     ...OPTIONS,
     { ...MAPPED_ROUTE, isIn: ({ routes = [] }) => routes.some(isMapped) },
     { ...MANY_ROUTES, isIn: ({ routes = [] }) => routes.length > FORMER_MAX_ROUTES },
@@ -277,6 +294,7 @@ const COMMAND_FEATURES: {
       ...DOTTED_ALIAS,
       isIn: ({ endpoints }) => endpoints.some(hasDottedAlias),
     },
+    { ...MANY_ALIASES, isIn: ({ endpoints }) => endpoints.some(hasManyAliases) },
     TAKEOVER,
     { ...HOST_INTERFACE, isIn: ({ endpoints }) => endpoints.some(isAboutHost) },
     { ...SPARE, isIn: ({ endpoints }) => endpoints.some(({ isSpare }) => isSpare !== undefined) },
@@ -287,6 +305,7 @@ const COMMAND_FEATURES: {
   ],
   "endpoint.rename": [
     { ...DOTTED_ALIAS, isIn: hasDottedAlias },
+    { ...MANY_ALIASES, isIn: hasManyAliases },
     TAKEOVER,
     { ...HOST_INTERFACE, isIn: isAboutHost },
     { ...SPARE, isIn: ({ claim }) => claim !== undefined },

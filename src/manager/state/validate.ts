@@ -80,7 +80,7 @@ export const id: Check<string> = (value, at) => {
   return value;
 };
 
-/** Name of a network. */
+/** Name of an operator or a set. */
 export const name: Check<string> = (value, at) => {
   if (typeof value !== "string" || !isName(value)) {
     rejectValue(
@@ -92,7 +92,7 @@ export const name: Check<string> = (value, at) => {
   return value;
 };
 
-/** Name of an endpoint. */
+/** Name of an endpoint, a service or a network. */
 export const endpointName: Check<string> = (value, at) => {
   if (typeof value !== "string" || !isEndpointName(value)) {
     rejectValue(

@@ -27,7 +27,7 @@ import {
   endpointName,
   id,
   jsonObject,
-  name,
+  networkName,
   reference,
   role,
   timestamp,
@@ -100,7 +100,7 @@ export const attachment: z.ZodType<Attachment> = named(
     interfaces: z.array(modelShape("AttachmentInterface", {
       endpointId: id,
       networkId: id,
-      networkName: name,
+      networkName,
       interface: interfaceName.nullable(),
       ip: addressText,
       ip6: addressText.exactOptional(),
@@ -127,7 +127,7 @@ export const dockerRequest = named(
   "DockerRequest",
   shape({
     networks: [
-      z.array(name).max(1000).optional(),
+      z.array(networkName).max(1000).optional(),
       "Names of the networks that Docker gets; none: all that this host may join, also later ones.",
     ],
   }),
@@ -136,7 +136,7 @@ export const dockerRequest = named(
 export const dockerStatus: z.ZodType<DockerStatus> = named(
   "DockerStatus",
   modelShape("DockerStatus", {
-    networks: z.array(name),
+    networks: z.array(networkName),
     problems: z.array(z.string()),
     warnings: z.array(z.string()).exactOptional(),
   }),
@@ -268,7 +268,7 @@ export const projection = named(
     }),
     networks: z.array(modelShape("ProjectedNetwork", {
       id,
-      name,
+      name: networkName,
       vni: wholeNumber,
       subnet: addressText,
       subnet6: addressText.exactOptional(),

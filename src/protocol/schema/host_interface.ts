@@ -2,7 +2,7 @@ import * as z from "zod";
 import type { HostInterface, HostInterfaceRequest } from "../../model/mod.ts";
 import { MAX_OPEN_PORT_RANGES } from "../mod.ts";
 import { port, protocol } from "./endpoint.ts";
-import { addressText, endpointName, id, listOf, name, wholeNumber } from "./parts.ts";
+import { addressText, endpointName, id, listOf, networkName, wholeNumber } from "./parts.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
 export const openPorts = named(
@@ -29,7 +29,7 @@ export const hostInterface: z.ZodType<HostInterface> = named(
   modelShape("HostInterface", {
     endpointId: id,
     networkId: id,
-    networkName: name,
+    networkName,
     name: endpointName.nullable(),
     interface: z.string(),
     ip: addressText,

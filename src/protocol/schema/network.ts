@@ -9,6 +9,7 @@ import {
   labels,
   labelsPatch,
   name,
+  networkName,
   timestamp,
   wholeNumber,
 } from "./parts.ts";
@@ -76,6 +77,14 @@ const askedOptions = {
     "What happens to a connection to the outside that no rule allows; `allow` at first.",
   ],
   ingress: [defaultAction.optional(), "The same for a connection to a published port."],
+  ipRange: [
+    addressText.nullish(),
+    "The part of its subnet from which the cluster chooses addresses. The rest is for fixed ones. Null, as at first: all of it.",
+  ],
+  compose: [
+    z.boolean().optional(),
+    "Whether Docker Compose makes its Docker network on each host, in place of the agent. False at first.",
+  ],
 } as const satisfies OptionFields & { readonly ipv6: unknown };
 
 /** The options in an answer. */
@@ -101,6 +110,14 @@ const shownOptions = {
     "What happens to a connection to the outside that no rule allows. Absent: `allow`.",
   ],
   ingress: [defaultAction.optional(), "The same for a connection to a published port."],
+  ipRange: [
+    addressText.optional(),
+    "The part of its subnet from which the cluster chooses addresses. Absent: all of it.",
+  ],
+  compose: [
+    z.boolean().optional(),
+    "Whether Docker Compose makes its Docker network on each host. Absent: the agent does.",
+  ],
 } as const satisfies OptionFields;
 
 const changeable = {
@@ -135,7 +152,7 @@ const kubernetesRanges = named(
 
 /** What a person says of a new network. */
 export const networkFields = {
-  name: [name, "A DNS label that does not look like an id."],
+  name: [networkName, "A DNS label, which may have underscores, and does not look like an id."],
   subnet: [
     addressText.optional(),
     "`10.64.0.0/24`; by default the lowest free subnet of the cluster's pool.",
@@ -234,7 +251,7 @@ export const networkView = named(
   "Network",
   shape({
     id: common.id,
-    name: [name, "Unique among networks."],
+    name: [networkName, "Unique among networks."],
     vni: [wholeNumber, "VXLAN network identifier."],
     subnet: [addressText, "The addresses of its workloads: `10.64.0.0/24`."],
     labels: [labels, "Chosen by operators."],
@@ -285,9 +302,12 @@ export const joinableNetwork: z.ZodType<JoinableNetwork> = named(
   "JoinableNetwork",
   modelShape("JoinableNetwork", {
     id,
-    name,
+    name: networkName,
     subnet: addressText,
     subnet6: addressText.exactOptional(),
+    ipRange: addressText.exactOptional(),
+    compose: z.boolean().exactOptional(),
+    mtuBytes: wholeNumber.exactOptional(),
     internal: z.boolean(),
     encrypted: z.boolean(),
   }),

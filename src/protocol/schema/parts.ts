@@ -87,6 +87,9 @@ export const endpointName: z.ZodType<string> = z.string().regex(
   },
 );
 
+/** Name of a network. It may have underscores, as `mail_default` of Compose has. */
+export const networkName: z.ZodType<string> = endpointName;
+
 /** Alias of an endpoint, with the same rule as `isAlias`. */
 export const alias: z.ZodType<string> = z.string().regex(
   /^(?![a-z2-7]{26}$)(?!.{254})[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?)*$/,

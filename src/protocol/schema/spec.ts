@@ -2,7 +2,7 @@ import * as z from "zod";
 import type { SettingName, SpecLists } from "../../model/mod.ts";
 import { MAX_ROUTES, MAX_RULES, MAX_SERVICES, MAX_STANDBYS } from "../mod.ts";
 import { networkFields } from "./network.ts";
-import { addressText, endpointName, listOf, name, reference, wholeNumber } from "./parts.ts";
+import { addressText, endpointName, id, listOf, name, reference, wholeNumber } from "./parts.ts";
 import { ruleFields } from "./rule.ts";
 import { serviceFields } from "./service.ts";
 import { modelShape, named, shape } from "./shape.ts";
@@ -72,6 +72,10 @@ export const specQuery = shape({
     "True: also if hosts use machines in its subnet, ranges or routes. They lose them.",
   ],
   set: [name.optional(), SET],
+  newId: [
+    id.optional(),
+    "A random id for a new network. Only a manager's own agent may give one: Docker needs it before the network is made.",
+  ],
 });
 
 const change = modelShape("FieldChange", {
@@ -94,6 +98,11 @@ export const specChange = named(
       })).optional(),
       "Of a dry run: what of the request would have no effect at present. Absent: nothing.",
     ],
+    subnet: [
+      addressText.optional(),
+      "Of a dry run: the subnet that the network has, or would get now.",
+    ],
+    subnet6: [addressText.optional(), "The same for its IPv6 prefix."],
     tag: [
       wholeNumber.optional(),
       "Of a dry run: send it as `If-Match`, in quotes, to get these changes or none. 0: there is no such network.",

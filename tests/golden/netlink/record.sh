@@ -128,6 +128,8 @@ record routes $DELROUTE ip route del 198.51.100.0/24
 record routes $DELROUTE ip route del 198.51.100.0/24
 record routes $NEWROUTE ip route add 10.4.0.0/16 via 169.254.1.1 dev eth1 onlink src 192.0.2.1
 record routes $NEWROUTE ip route add unreachable 10.64.0.0/11
+record routes $NEWROUTE ip route add unreachable 10.96.0.0/11 scope link
+quiet ip route del 10.96.0.0/11
 record routes $NEWROUTE ip -6 route add unreachable 2001:db8:64::/48
 
 # --- neighbours and forwarding entries

@@ -64,6 +64,10 @@ testRequests("routes", [
     request: addRoute({ type: "unreachable", destination: Cidr.parse("10.64.0.0/11") }),
   },
   {
+    command: "ip route add unreachable 10.96.0.0/11 scope link",
+    request: addRoute({ type: "unreachable", hasLinkScope: true, destination: Cidr.parse("10.96.0.0/11") }),
+  },
+  {
     command: "ip -6 route add unreachable 2001:db8:64::/48",
     request: addRoute({ type: "unreachable", destination: Cidr.parse("2001:db8:64::/48") }),
   },

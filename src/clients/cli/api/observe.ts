@@ -1,11 +1,7 @@
-import type { Observation } from "../../../health/mod.ts";
+import { countedNetworks, type Observation } from "../../../health/mod.ts";
 import type { HostStatus } from "../../../model/mod.ts";
-import { restrictionsOf } from "../../../protocol/mod.ts";
 import { RefusedError } from "../errors.ts";
 import { AgentClient } from "./client.ts";
-
-/** Maximum number of closed networks whose counts are read. For each, the leader asks all its hosts. */
-const MAX_COUNTED_NETWORKS = 32;
 
 /** Reads this host and, on a manager, the other managers and the authority. It reads no list of all nodes. */
 export async function observeHost(
@@ -30,10 +26,7 @@ export async function observe(agent: AgentClient): Promise<Observation> {
 /** The same, with what the rules of the first closed networks have counted. */
 export async function observeWithCounts(agent: AgentClient): Promise<Observation> {
   const seen = await observe(agent);
-  const closed = (seen.networks ?? [])
-    .filter((network) => restrictionsOf(network).includes("deny"))
-    .sort((one, other) => one.name < other.name ? -1 : 1)
-    .slice(0, MAX_COUNTED_NETWORKS);
+  const closed = countedNetworks(seen.networks ?? []);
   const counting = Promise.all(closed.map(({ id }) => agent.ruleCounts(id)));
   return { ...seen, ...await counting.then((counts) => ({ counts }), failureOf) };
 }

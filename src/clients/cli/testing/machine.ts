@@ -41,6 +41,7 @@ export function portsOf(given: Given): { ports: Ports; said: { stdout: string; s
       stdout: { write: (text) => void (said.stdout += text) },
       stderr: { write: (text) => void (said.stderr += text) },
       columns: () => Infinity,
+      run: () => Promise.resolve(null),
       readText: (path) => {
         const text = given.files?.[path];
         if (text === undefined) throw new Deno.errors.NotFound(`${path} is not there`);

@@ -33,9 +33,7 @@ const OPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       "A network is always an overlay of the whole cluster: leave it out",
     "--attachable": "Workloads can always attach: leave it out",
     "--gateway --aux-address":
-      "The first address of the subnet is always the agent's. `agent endpoint add --ip` reserves others",
-    "--ip-range":
-      "Addresses come from the whole --subnet. `agent endpoint add --ip` reserves single ones",
+      "The first address of the subnet is always the agent's. --ip-range keeps others free",
     "--ingress": `${NOT_NEEDED}. --publish with mode=ingress works on any network`,
   },
   "agent exec": OF_WORKLOADS,

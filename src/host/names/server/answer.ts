@@ -93,7 +93,7 @@ function findFirst(
     isFormer = true;
   }
   for (const network of networks) {
-    const derived = network.derivedAddressesOf(name);
+    const derived = network.derivedAddressesOf(name, asking);
     if (derived !== null) return derived;
   }
   return isFormer ? [] : null;

@@ -253,12 +253,21 @@ export class NamedNetwork {
     return records;
   }
 
-  /** The records of `tasks.NAME`, and of a name such as `10-64-0-7`. Null: it is no such name of this network. */
-  derivedAddressesOf(name: string): readonly AnswerRecord[] | null {
+  /** The records of `tasks.NAME`, of `STACK_SERVICE`, and of a name such as `10-64-0-7`. Null: it is no such name of this network. */
+  derivedAddressesOf(name: string, asking: readonly Id[] = []): readonly AnswerRecord[] | null {
     if (name.startsWith(TASKS)) {
       const shared = name.slice(TASKS.length);
-      return this.has(shared) || this.goneForMs(shared) !== null ? this.#allOf(shared) : null;
+      if (this.#knows(shared)) return this.#allOf(shared);
+      const found = this.#inStack(shared);
+      return found && this.#allOf(found.service, found.replicas);
     }
+    const found = this.#inStack(name);
+    if (found?.replicas !== undefined) {
+      return chooseBackends(found.replicas, this.#choice.readinessOf).flatMap(({ ip }) =>
+        this.recordsOf(ip)
+      );
+    }
+    if (found !== null) return this.addressesOf(found.service, asking);
     if (!/^\d+(-\d+){3}$/.test(name)) return null;
     const ip = name.replaceAll("-", ".");
     return this.#endpoints.some((one) => one.ip === ip) ? this.recordsOf(ip) : null;
@@ -305,6 +314,33 @@ export class NamedNetwork {
     return findOrdered(this.#endpoints, ({ id }) => id, endpointId);
   }
 
+  #knows(name: string): boolean {
+    return this.has(name) || this.goneForMs(name) !== null;
+  }
+
+  /**
+   * Swarm calls the service `api` of the stack `mail` also `mail_api`. On a network of that stack, such as `mail_default`, both names
+   * are the same. On any other, the names that Compose gives to containers tell whose they are: `mail-api-1`, or `mail_api_1`.
+   *
+   * @returns `replicas` only if other stacks have the same service here
+   */
+  #inStack(
+    name: string,
+  ): { readonly service: string; readonly replicas?: readonly NamedEndpoint[] } | null {
+    for (const { index } of name.matchAll(/_/g)) {
+      const [stack, service] = [name.slice(0, index), name.slice(index + 1)];
+      if (this.name.startsWith(`${stack}_`) && this.#knows(service)) return { service };
+      const all = this.#nearestOf(service);
+      const replicas = all.filter((one) =>
+        [`${stack}-${service}`, name].includes(one.name?.replace(/[-_]\d+$/, "") ?? "")
+      );
+      if (replicas.length > 0) {
+        return replicas.length === all.length ? { service } : { service, replicas };
+      }
+    }
+    return null;
+  }
+
   /** The address that has the same place in the IPv4 subnet; null: there is none. */
   #ipv4Of(address: IpAddress): string | null {
     if (this.#subnet6?.contains(address) !== true) return null;
@@ -327,7 +363,10 @@ export class NamedNetwork {
   }
 
   /** The replicas whatever their health. Only those of hosts that seem dead are left out. */
-  #allOf(name: string): readonly AnswerRecord[] {
+  #allOf(
+    name: string,
+    replicas: readonly NamedEndpoint[] = this.#nearestOf(name),
+  ): readonly AnswerRecord[] {
     const ofHost: ReadinessOf = (id) => {
       const reason = this.#choice.readinessOf(id);
       return reason === "silent" || reason === "unreachable" || reason === "lost"
@@ -335,7 +374,7 @@ export class NamedNetwork {
         : undefined;
     };
     return this.#serviceOf(name)?.addresses?.map(addressRecord) ??
-      chooseBackends(this.#nearestOf(name), ofHost).flatMap(({ ip }) => this.recordsOf(ip));
+      chooseBackends(replicas, ofHost).flatMap(({ ip }) => this.recordsOf(ip));
   }
 
   /** A workload of this host's spoke hides a service of its name, unless it is one of the replicas. */

@@ -331,3 +331,22 @@ Deno.test("a service has its virtual IP, an alias its ready replicas, and `tasks
   assert.equal(await ask(client, "5.1.64.10.in-addr.arpa", "PTR"), "NOERROR PTR 10-64-1-5.shop");
   assert.equal(await lasts(client, "10-64-1-5.shop"), "5");
 });
+
+Deno.test("Swarm's name of a service leads to the containers of that stack alone", async () => {
+  const { ask, update } = start();
+  const endpoints = [
+    endpointOf(1, 2, "client"),
+    endpointOf(1, 3, "mail-api-1", ["api"]),
+    endpointOf(1, 4, "my_blog_api_1", ["api"]),
+    endpointOf(1, 5, "database", ["db"]),
+  ];
+  update(networkOf(1, "proxy", endpoints));
+  const all = (...names) => Promise.all(names.map((name) => ask(ON_SHOP, name)));
+  assert.deepEqual(await all("mail_api", "tasks.my_blog_api"), [
+    "NOERROR A 10.64.1.3",
+    "NOERROR A 10.64.1.4",
+  ]);
+  assert.equal(await ask(ON_SHOP, "mail_db"), "forwarded");
+  update(networkOf(1, "mail_default", endpoints));
+  assert.deepEqual(await all("mail_db", "db.mail_default"), Array(2).fill("NOERROR A 10.64.1.5"));
+});

@@ -41,6 +41,8 @@ const NETWORK: Rows<ProjectedNetwork> = {
   port: "lazy",
   kubernetes: "lazy",
   spare: "lazy",
+  ipRange: "lazy",
+  compose: "lazy",
   spareHosts: "lazy",
   signers: "lazy",
   leftOut: "lazy",

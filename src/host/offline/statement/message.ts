@@ -7,6 +7,7 @@ import {
   decodeUtf8,
   encodeBase64url,
   encodeUtf8,
+  FORMER_MAX_ALIASES,
   type Id,
   IpAddress,
   isId,
@@ -78,7 +79,7 @@ export function sealPlaces(
 ): string {
   const salt = random.bytes(SALT_BYTES);
   const cipher = createCipheriv(CIPHER, keyOf(own, peer, salt), NONCE);
-  const body = cipher.update(encodeUtf8(JSON.stringify(places)));
+  const body = cipher.update(encodeUtf8(JSON.stringify(places, splitAliases)));
   return encodeBase64url(concatBytes(salt, body, cipher.final(), cipher.getAuthTag()));
 }
 
@@ -89,11 +90,28 @@ export function openPlaces(sealed: string, own: BootKeyPair, peer: string): Stat
     const decipher = createDecipheriv(CIPHER, keyOf(own, peer, bytes.slice(0, SALT_BYTES)), NONCE);
     decipher.setAuthTag(bytes.slice(-TAG_BYTES));
     const body = decipher.update(bytes.slice(SALT_BYTES, -TAG_BYTES));
-    const places: unknown = JSON.parse(decodeUtf8(concatBytes(body, decipher.final())));
+    const text = decodeUtf8(concatBytes(body, decipher.final()));
+    const places: unknown = JSON.parse(text, joinAliases);
     return isStatedPlaces(places) ? places : null;
   } catch {
     return null;
   }
+}
+
+/** A peer of release 0.4.0 refuses a longer list of aliases, and ignores the field `moreAliases`. */
+function splitAliases(_: string, value: unknown): unknown {
+  if (!isObject(value) || !Array.isArray(value.aliases)) return value;
+  const [aliases, moreAliases] = [
+    value.aliases.slice(0, FORMER_MAX_ALIASES),
+    value.aliases.slice(FORMER_MAX_ALIASES),
+  ];
+  return moreAliases.length === 0 ? value : { ...value, aliases, moreAliases };
+}
+
+function joinAliases(_: string, value: unknown): unknown {
+  if (!isObject(value) || !Array.isArray(value.moreAliases)) return value;
+  const { aliases, moreAliases, ...rest } = value;
+  return { ...rest, aliases: [aliases, moreAliases].flat() };
 }
 
 function keyOf(own: BootKeyPair, peer: string, salt: Uint8Array): Uint8Array {

@@ -26,6 +26,8 @@ export interface NewRoute {
   readonly destination: Cidr;
   /** `unreachable`: the kernel refuses packets to the destination, and tells their sender. By default `unicast`. */
   readonly type?: "unicast" | "unreachable";
+  /** Gives an unreachable route of IPv4 the scope of a link. The kernel treats it the same. */
+  readonly hasLinkScope?: boolean;
   /** The next router. */
   readonly gateway?: IpAddress;
   /** The router is on the link, although no route says so. It needs `index`. */
@@ -43,7 +45,7 @@ export interface NewRoute {
 }
 
 /** The route to delete: the first that matches all given fields. */
-export type OldRoute = Omit<NewRoute, "mtuBytes" | "onLink" | "type">;
+export type OldRoute = Omit<NewRoute, "mtuBytes" | "onLink" | "type" | "hasLinkScope">;
 
 /** A packet whose route is asked for. */
 export interface RouteLookup {
@@ -107,7 +109,7 @@ function makeRoute(verb: string, flags: number, route: NewRoute): Request {
     throw new RangeError(`Cannot encode route to ${route.destination}: no gateway and no ifindex`);
   }
   // Without a gateway the destination is on the link itself.
-  const isOnLink = type === "unicast" && gateway === undefined;
+  const isOnLink = type === "unicast" ? gateway === undefined : route.hasLinkScope === true;
   const writer = new AttributeWriter(encodeRtmsg({
     ...routeKey(route),
     protocol: c.RTPROT_BOOT,

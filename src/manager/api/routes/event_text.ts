@@ -19,6 +19,7 @@ const FIELD_WORDS: ReadonlyMap<string, string> = new Map([
   ["hasPods", "pods"],
   ["isSpare", "spare"],
   ["spare", "spare endpoints"],
+  ["ipRange", "range of addresses"],
   ["isPods", "for pods"],
   ["level", "format level"],
 ]);

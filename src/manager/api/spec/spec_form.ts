@@ -34,6 +34,9 @@ export function specOf(
     name: network.name,
     ...settings,
     subnet6: isChosen ? subnet6 : undefined,
+    // `agent apply` of release 0.4.0 refuses these fields.
+    ipRange: network.ipRange,
+    compose: network.compose,
     allowedNodes: allowed === "any"
       ? allowed
       : { ids: allowed.ids.map(hostnameOf).sort(), labels: allowed.labels },

@@ -80,7 +80,18 @@ const putSpec = clusterRoute({
   query: specQuery,
   reply: specChange,
   handle: async (call) => {
-    const { context: { control }, query: { set, dryRun }, body: { name }, param } = call;
+    const {
+      context: { control, principal },
+      query: { set, dryRun, newId },
+      body: { name },
+      param,
+    } = call;
+    if (newId !== undefined && principal.kind !== "node") {
+      throw new ApiProblem(
+        "not-permitted",
+        "Only a manager's own agent may choose the id of a network",
+      );
+    }
     const found = new Found(await control.leader().read(), call);
     const { state } = found.view;
     const network = state.networkByName(name);
@@ -94,7 +105,7 @@ const putSpec = clusterRoute({
     const tag = network === undefined ? 0 : state.tagOf(network, "spec");
     const put: NetworkPut = {
       ...putOf(call.body, found),
-      newId: control.newId(),
+      newId: newId ?? control.newId(),
       ...(set !== undefined && { set }),
       ...existenceAsked(call.request, tag),
       ...found.tagAsked(),
@@ -109,7 +120,12 @@ const putSpec = clusterRoute({
       doneOf(outcome, { found, fieldOf }),
     );
     const warnings = isDryRun && tried.network ? warningsOf(state, tried.network, put) : [];
-    const ofTrial = isDryRun && { tag, ...(warnings.length > 0 && { warnings }) };
+    const ofTrial = isDryRun && {
+      tag,
+      subnet: tried.network?.subnet,
+      subnet6: tried.network?.subnet6,
+      ...(warnings.length > 0 && { warnings }),
+    };
     return { body: { ...result, changes, kept, ...ofTrial } };
   },
 });

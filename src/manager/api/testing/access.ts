@@ -46,6 +46,7 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "GET /v1/networks/{network}/services": READ,
   "DELETE /v1/networks/{network}/services": WRITE,
   "GET /v1/services": READ,
+  "GET /v1/targets": READ,
   "POST /v1/endpoints/{endpoint}/drain": "worker* manager operator",
   "GET /v1/endpoints/{endpoint}/drain": "worker* manager operator viewer",
   "POST /v1/networks/{network}/rules": WRITE,

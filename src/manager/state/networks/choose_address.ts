@@ -7,7 +7,13 @@ import { addressesLeftTo } from "../spokes/quota.ts";
 import { ipv4Number, type NetworkIndex, type Tables } from "../tables.ts";
 import type { NameDraft } from "./endpoint_names.ts";
 import { requireUsableAddress } from "./free_address.ts";
-import { defaultMacOwner, formatIpv4, lowestFreeAddress } from "./ipam.ts";
+import {
+  automaticAddresses,
+  defaultMacOwner,
+  formatIpv4,
+  isWithin,
+  lowestFreeAddress,
+} from "./ipam.ts";
 import { isNotKept, placesCalled, placesInTurn } from "./kept_places.ts";
 import { spareAdvice } from "./spares.ts";
 
@@ -110,8 +116,14 @@ function firstFree(places: readonly Endpoint[], { ips }: Draft): number | undefi
 function automaticAddress(tables: Tables, one: Planned, all: readonly Planned[]): number {
   const { node, draft, field } = one;
   const { index, ips, network, revoked } = draft;
+  const span = automaticAddresses(network);
   const ofKeptPlace = (): number | undefined =>
-    firstFree(placesInTurn(index).filter((place) => yieldsTo(node, place)), draft);
+    firstFree(
+      placesInTurn(index).filter((place) =>
+        yieldsTo(node, place) && isWithin(span, ipv4Number(place.ip))
+      ),
+      draft,
+    );
   const added = all.filter((other) => other.node === node && other.draft === draft).length;
   const own = addressesLeftTo(tables, node, network, added) < 0 ? ofKeptPlace() : undefined;
   if (own !== undefined) {
@@ -119,23 +131,30 @@ function automaticAddress(tables: Tables, one: Planned, all: readonly Planned[])
     return own;
   }
   const former = tables.former.of(network.id);
-  const isTaken = (ip: number): boolean => ips.has(ip) || tables.isVirtualIp(network.id, ip);
+  const isTaken = (ip: number): boolean =>
+    ips.has(ip) || tables.isVirtualIp(network.id, ip) || !isWithin(span, ip);
   const lowest = lowestFreeAddress(
-    index.prefix,
+    span,
     draft.lowestFree,
     (candidate) =>
       index.byIp.has(candidate) || isTaken(candidate) || former.has(candidate) ||
       revoked.has(candidate),
   );
-  if (lowest !== null) draft.lowestFree = lowest + 1;
+  // Addresses below a range may be free, and the range can change.
+  if (lowest !== null && draft.lowestFree >= span.first) draft.lowestFree = lowest + 1;
   const ip = lowest ?? former.keys().find((ip) => !isTaken(ip) && !revoked.has(ip)) ??
     revokedFor(tables, one).values().find((ip) => !isTaken(ip) && !index.byIp.has(ip)) ??
     ofKeptPlace();
   if (ip === undefined) {
     reject(
       "subnet-exhausted",
-      `All addresses of ${network.subnet} are taken in ${network.name}: delete endpoints, or ` +
-        `create a network with a larger subnet${spareAdvice(tables, network)}`,
+      `All addresses of ${
+        network.ipRange ?? network.subnet
+      } are taken in ${network.name}: delete endpoints, or ` +
+        (network.ipRange === undefined
+          ? "create a network with a larger subnet"
+          : "widen its --ip-range") +
+        spareAdvice(tables, network),
       { field },
     );
   }

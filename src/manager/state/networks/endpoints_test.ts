@@ -260,8 +260,12 @@ Deno.test("names and aliases are DNS labels in lower case, so that none differ o
     assert.equal(c.say(`endpoint a/-x@host1 aliases=${text}`), fault("aliases/0"), text);
   }
   assert.equal(
-    c.say(`endpoint a/-x@host1 aliases=a,b,c,d,e,f,g,h,i`),
-    "invalid-value /endpoints/0/aliases: There are 9 items, not 0 to 8",
+    c.say(`endpoint a/-x@host1 aliases=${Array(33).fill("a")}`),
+    "invalid-value /endpoints/0/aliases: There are 33 items, not 0 to 32",
+  );
+  assert.match(
+    c.say("endpoint a/-x@host1 aliases=a,b,c,d,e,f,g,h,i"),
+    /more than 8 aliases is not valid at the level/,
   );
   assert.match(c.say(`endpoint a/-x@host1 aliases=a,b,c,d,e,f,g,${"h".repeat(63)}`), / rev 3 /);
 });

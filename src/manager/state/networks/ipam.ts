@@ -1,5 +1,6 @@
-import { IpAddress } from "../../../base/mod.ts";
-import { type Ipv4Prefix, type PrefixIndex, prefixSize } from "./prefix_index.ts";
+import { Cidr, IpAddress } from "../../../base/mod.ts";
+import type { Network } from "../../../model/mod.ts";
+import { type Ipv4Prefix, type PrefixIndex, prefixSize, toIpv4Prefix } from "./prefix_index.ts";
 
 /**
  * The lowest free subnet of this length in the pool, from the address `from` on, or null. Each step skips a
@@ -31,17 +32,41 @@ export function lowestFreeSubnet(
 /** Whether an address in a network is taken, by an existing endpoint or by a new one of the same command. */
 export type IsTaken = (ip: number) => boolean;
 
+/** Addresses from one to another, with both. */
+export interface AddressSpan {
+  readonly first: number;
+  readonly last: number;
+}
+
 /**
- * The lowest address from `from` on that can be given out, or null. The lowest address of a subnet, the
- * one above it and the highest are never given out: network, reserved, broadcast.
+ * The addresses that the cluster may choose. The lowest address of a subnet, the one above it and the highest are never given out:
+ * network, reserved, broadcast.
  */
+export function automaticAddresses(
+  { subnet, ipRange = subnet }: Pick<Network, "subnet" | "ipRange">,
+): AddressSpan {
+  const [outer, inner] = [toIpv4Prefix(Cidr.parse(subnet)), toIpv4Prefix(Cidr.parse(ipRange))];
+  return {
+    first: Math.max(outer.start + 2, inner.start),
+    last: Math.min(
+      outer.start + prefixSize(outer.length) - 2,
+      inner.start + prefixSize(inner.length) - 1,
+    ),
+  };
+}
+
+/** Whether the address is one of these. */
+export function isWithin({ first, last }: AddressSpan, ip: number): boolean {
+  return ip >= first && ip <= last;
+}
+
+/** The lowest of these addresses from `from` on that is not taken, or null. */
 export function lowestFreeAddress(
-  prefix: Ipv4Prefix,
+  { first, last }: AddressSpan,
   from: number,
   isTaken: IsTaken,
 ): number | null {
-  const broadcast = prefix.start + prefixSize(prefix.length) - 1;
-  for (let ip = Math.max(from, prefix.start + 2); ip < broadcast; ip++) {
+  for (let ip = Math.max(from, first); ip <= last; ip++) {
     if (!isTaken(ip)) return ip;
   }
   return null;

@@ -44,7 +44,7 @@ export const createNetwork = (
   if (kubernetes !== undefined) requireFreeRanges(tables, kubernetes, subnet);
   const options = optionsAfter(
     tables,
-    { name: body.name, ...(kubernetes && { kubernetes }) },
+    { name: body.name, subnet, ...(kubernetes && { kubernetes }) },
     body,
   );
   requireChosenIpv6Mtu({ ...options, name: body.name, mtuBytes: body.mtuBytes ?? null });

@@ -32,11 +32,11 @@ Deno.test("a network needs a free name", () => {
     > network other id=shop
     invalid-value /id: A network has this id already
     > network A
-    invalid-value /name: A name is 1 to 63 of a-z, 0-9 and hyphens, with no hyphen at the ends, and does not look like an id
+    invalid-value /name: A name is 1 to 63 of a-z, 0-9, hyphens and underscores, with a letter or digit at both ends, and does not look like an id
     > network -a
-    invalid-value /name: A name is 1 to 63 of a-z, 0-9 and hyphens, with no hyphen at the ends, and does not look like an id
+    invalid-value /name: A name is 1 to 63 of a-z, 0-9, hyphens and underscores, with a letter or digit at both ends, and does not look like an id
     > network aaaaaaaaaaaaaaaaaaaaaaaaaa
-    invalid-value /name: A name is 1 to 63 of a-z, 0-9 and hyphens, with no hyphen at the ends, and does not look like an id
+    invalid-value /name: A name is 1 to 63 of a-z, 0-9, hyphens and underscores, with a letter or digit at both ends, and does not look like an id
   `);
 });
 

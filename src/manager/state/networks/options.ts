@@ -1,14 +1,15 @@
 /** How commands change the options of a network. */
-import { isSameJson } from "../../../base/mod.ts";
+import { Cidr, isSameJson } from "../../../base/mod.ts";
 import type { CommandBodies, Network, NetworkOptions } from "../../../model/mod.ts";
 import { MAX_SPARES, optionChangesOf, optionsOf } from "../../../protocol/mod.ts";
-import { type Check, integer, nullable } from "../check.ts";
+import { type Check, flag, integer, nullable } from "../check.ts";
 import { OPTIONS } from "../levels.ts";
 import { rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 import { defaultAction, multicast } from "../validate.ts";
+import { automaticAddresses } from "./ipam.ts";
 import { subnet6After } from "./ipv6.ts";
-import { subnet6 } from "./subnet.ts";
+import { subnet, subnet6 } from "./subnet.ts";
 
 /** The check of each option, in a new network and in a snapshot. */
 export const optionChecks: {
@@ -20,15 +21,21 @@ export const optionChecks: {
   spare: integer(0, MAX_SPARES),
   egress: defaultAction,
   ingress: defaultAction,
+  ipRange: subnet(8, 32),
+  compose: flag,
 };
 
 /** The same in a change. */
-export const optionChangeChecks = { ...optionChecks, multicast: nullable(multicast) };
+export const optionChangeChecks = {
+  ...optionChecks,
+  multicast: nullable(multicast),
+  ipRange: nullable(optionChecks.ipRange),
+};
 
 /** What a network has after a command. @throws {Rejected} when it cannot have that */
 export function optionsAfter(
   tables: Tables,
-  before: NetworkOptions & Pick<Network, "name" | "kubernetes">,
+  before: NetworkOptions & Pick<Network, "name" | "subnet" | "kubernetes">,
   body: Pick<CommandBodies["network.update"], "ipv6" | keyof NetworkOptions>,
 ): NetworkOptions {
   const after = optionsOf({
@@ -40,7 +47,17 @@ export function optionsAfter(
   if (asked !== undefined && before.kubernetes !== undefined) {
     rejectValue("", `${asked.what} is not for pod networks, and ${before.name} is one`);
   }
+  if (after.ipRange !== undefined) requireRangeIn(before.subnet, after.ipRange);
   return after;
+}
+
+function requireRangeIn(subnet: string, range: string): void {
+  const [outer, inner] = [Cidr.parse(subnet), Cidr.parse(range)];
+  if (!outer.overlaps(inner) || inner.prefixLength < outer.prefixLength) {
+    rejectValue("/ipRange", `The range ${range} is not within the subnet ${subnet}`);
+  }
+  const { first, last } = automaticAddresses({ subnet, ipRange: range });
+  if (first > last) rejectValue("/ipRange", `The range ${range} has only reserved addresses`);
 }
 
 /** Whether two networks have the same. */

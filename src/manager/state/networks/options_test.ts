@@ -114,3 +114,21 @@ Deno.test("multicast and a default action are projected, and can be taken back",
   assert.deepEqual(seen(), [undefined, undefined]);
   assert.equal(projected(talk, "host2").networks.length, 1);
 });
+
+Deno.test("automatic addresses come from the range, and from below it once that is gone", () => {
+  const talk = new StateConversation();
+  assertDone(
+    talk,
+    "init host1 level=11",
+    "network mail_back subnet=10.1.0.0/24 range=10.1.0.254/31",
+  );
+  assert.match(talk.say("endpoint mail_back/a@host1"), /10\.1\.0\.254/);
+  assertRefused(talk, "endpoint mail_back/b@host1", /10.1.0.254\/31 are taken.*widen/);
+  assertDone(talk, "endpoint mail_back/c@host1 ip=10.1.0.3", "change mail_back range=none");
+  assert.match(talk.say("endpoint mail_back/d@host1"), /10\.1\.0\.2\b/);
+  for (const range of ["10.2.0.0/25", "10.1.0.0/16"]) {
+    assertRefused(talk, `change mail_back range=${range}`, /not within the subnet/);
+  }
+  assertRefused(talk, "change mail_back range=10.1.0.0/31", /only reserved/);
+  assertRefused(cluster(), "network mail_back", /underscore/);
+});

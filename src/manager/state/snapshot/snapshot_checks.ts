@@ -83,7 +83,7 @@ export const node: Check<Node> = object({
 
 export const network: Check<Network> = object({
   id,
-  name,
+  name: endpointName,
   vni: integer(4096, 2 ** 24 - 1),
   subnet: subnet(8, 29),
   labels,

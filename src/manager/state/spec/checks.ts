@@ -69,7 +69,7 @@ const fields = {
   services: distinct("name", array(service, 0, MAX_SERVICES)),
 } satisfies { readonly [Name in SettingName | keyof SpecLists]: Check<NetworkPut[Name]> };
 
-const anyPut = object({ name, newId: id }, { ...fields, secret: key32, set: name });
+const anyPut = object({ name: endpointName, newId: id }, { ...fields, secret: key32, set: name });
 
 /** The body of `network.put`. */
 export const networkPut: Check<NetworkPut> = (value, at) => {

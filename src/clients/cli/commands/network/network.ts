@@ -39,7 +39,7 @@ const create = command("create", {
   ],
   parameters: {
     ...client,
-    name: argument(text("NAME"), "A DNS label: 1 to 63 of a-z, 0-9 and hyphens."),
+    name: argument(text("NAME"), "1 to 63 of a-z, 0-9, hyphens and underscores."),
     subnet: option(
       "--subnet",
       text("CIDR"),

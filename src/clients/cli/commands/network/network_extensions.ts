@@ -7,7 +7,7 @@ import type { NetworkRequest } from "../../../../protocol/schema/mod.ts";
 import { flag, option, type Results } from "../../command.ts";
 import { choice, integer, text } from "../../options.ts";
 
-/** The options for IPv6, multicast, rules and spares, for creating and updating networks. */
+/** The options for IPv6, multicast, rules, spares and the range, for creating and updating networks. */
 export const extensionOptions = {
   ipv6: flag("--ipv6", "Give the network's workloads IPv6 addresses, too. That cannot be undone."),
   subnet6: option(
@@ -41,16 +41,21 @@ export const extensionOptions = {
     integer("N", 0, MAX_SPARES),
     "Have each of its hosts keep N endpoints, so that new workloads start without a leader; 0 at first.",
   ),
+  ipRange: option(
+    "--ip-range",
+    text("CIDR"),
+    "Choose addresses only from this part of the subnet, and leave the rest to --ip; `default`: from all of it.",
+  ),
 };
 
 /** Only what the options name: an older leader refuses these fields. */
 export function extensionsOf(
-  { ipv6, subnet6, multicast, packetsPerSecond, defaultAction, spare, ...border }: Results<
+  { ipv6, subnet6, multicast, packetsPerSecond, defaultAction, spare, ipRange, ...border }: Results<
     typeof extensionOptions
   >,
 ): Pick<
   NetworkRequest,
-  "ipv6" | "subnet6" | "multicast" | "defaultAction" | "spare" | "egress" | "ingress"
+  "ipv6" | "subnet6" | "multicast" | "defaultAction" | "spare" | "egress" | "ingress" | "ipRange"
 > {
   return {
     ...(ipv6 && { ipv6 }),
@@ -59,5 +64,6 @@ export function extensionsOf(
     ...(defaultAction !== undefined && { defaultAction }),
     ...borderActionsOf(border),
     ...(spare !== undefined && { spare }),
+    ...(ipRange !== undefined && { ipRange: ipRange === "default" ? null : ipRange }),
   };
 }

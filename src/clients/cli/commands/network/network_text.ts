@@ -23,6 +23,7 @@ export function formatNetwork(network: NetworkView, names: Names): string {
     ["Network", name],
     ["Id", id],
     ["Subnet", subnet],
+    ...(network.ipRange === undefined ? [] : [["Automatic addresses", network.ipRange] as const]),
     ...(subnet6 === undefined ? [] : [["IPv6 prefix", subnet6] as const]),
     ...(kubernetes === undefined
       ? []
@@ -42,6 +43,7 @@ export function formatNetwork(network: NetworkView, names: Names): string {
     ...(network.spare === undefined
       ? []
       : [["Spare endpoints", `${network.spare} on each host`] as const]),
+    ...(network.compose ? [["In Docker", "made by Compose"] as const] : []),
     ["Encrypted", encryption === null ? "no" : `yes, ESP around UDP port ${encryption.port}`],
     ...(encryption === null ? [] : [["New key", formatInterval(encryption)] as const]),
     ...(encryption === null || encryption.silent.length === 0

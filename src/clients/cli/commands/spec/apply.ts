@@ -7,17 +7,18 @@
  */
 import { messageOf } from "../../../../base/mod.ts";
 import type { NetworkSpec } from "../../../../protocol/schema/mod.ts";
-import type { ParsedSpecFile } from "../../../spec/mod.ts";
+import type { ParsedComposeFile, ParsedSpecFile } from "../../../spec/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import { isUnknownToAgent } from "../../api/version_mismatch.ts";
-import { argument, command, flag } from "../../command.ts";
+import { argument, command, flag, option } from "../../command.ts";
 import { CommandError, RefusedError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { client, text } from "../../options.ts";
 import type { Ports } from "../../ports.ts";
 import { note, print } from "../../print.ts";
 import { placeOf, warnOfRules } from "../network/rule.ts";
+import { adviseOn, formatAdvice, readComposeFile } from "./compose.ts";
 import { formatDifference, formatSummary, type NetworkDifference } from "./difference_text.ts";
 import { respell } from "./spellings.ts";
 
@@ -46,13 +47,17 @@ export const apply = command("apply", {
   brief: "Make and change networks as a file says.",
   description:
     "Checks the whole file, and then changes each network in one step, with its rules, routes and services. A field that " +
-    "the file leaves out stays as it is. Repeating the command changes nothing.",
-  examples: ["agent apply networks.yaml --dry-run", "agent apply networks.yaml --prune"],
+    "the file leaves out stays as it is. Repeating the command changes nothing. For a file of Compose, it makes the networks, and prints the edits that the file needs.",
+  examples: [
+    "agent apply networks.yaml --dry-run",
+    "agent apply networks.yaml --prune",
+    "agent apply compose.yaml --project mail",
+  ],
   parameters: {
     ...client,
     path: argument(
       text("FILE"),
-      "YAML or JSON, as `agent export` writes it; - for standard input.",
+      "YAML or JSON, as `agent export` writes it, or a file of Compose; - for standard input.",
     ),
     dryRun: flag("--dry-run", "Only check the file, and print the difference."),
     check: flag("--check", "Like --dry-run, but end with 5 if there is a difference."),
@@ -61,9 +66,23 @@ export const apply = command("apply", {
       "Delete the networks that the file's set has made, and that it no longer has.",
     ),
     force: flag("--force", "Also if hosts use machines in a new subnet or route. They lose them."),
+    project: option(
+      "--project",
+      text("NAME"),
+      "For a file of Compose: the name of its project or stack; by default as Compose chooses it.",
+    ),
   },
-  run: async (ports, { runDir, format, path, dryRun, check, prune, force }) => {
-    const file = await readFile(ports, path);
+  run: async (ports, { runDir, format, path, dryRun, check, prune, force, project }) => {
+    const file = await readFile(ports, path, project);
+    const compose = "compose" in file ? file.compose : null;
+    if (compose === null ? project !== undefined : prune) {
+      throw new CommandError(
+        EXIT_CODES.usage,
+        prune && compose
+          ? "--prune is not for a file of Compose: use `agent network rm`"
+          : "--project is only for a file of Compose",
+      );
+    }
     const job: Job = { ports, agent: await clusterClient(ports, runDir), path, file, force };
     const deletions = prune ? await planDeletions(job) : [];
     const steps = [...await planPuts(job), ...deletions];
@@ -83,21 +102,28 @@ export const apply = command("apply", {
       if (format === "text") ports.process.stdout.write(formatDifference(difference));
     }
     const items = steps.map(({ difference }) => difference);
+    const advice = compose && await adviseOn(job.agent, compose);
     print(
       ports,
       format,
-      { changed: due.length > 0, dryRun: isDryRun, items },
-      () => formatSummary(items, { isDryRun }),
+      { changed: due.length > 0, dryRun: isDryRun, items, ...advice },
+      () => formatSummary(items, { isDryRun }) + (advice ? formatAdvice(advice) : ""),
     );
-    for (const { name, kept } of items.filter(({ kept }) => kept.length > 0)) {
+    for (const { name, kept } of items.filter(({ kept }) => kept.length > 0 && compose === null)) {
       note(ports, `${name} keeps what the file leaves out: ${kept.join(", ")}.`);
     }
     warnOfRules(ports, items.flatMap(({ warnings }) => warnings));
-    return check && due.length > 0 ? EXIT_CODES.notAsWanted : EXIT_CODES.ok;
+    return check && due.length + (advice?.edits.length ?? 0) > 0
+      ? EXIT_CODES.notAsWanted
+      : EXIT_CODES.ok;
   },
 });
 
-async function readFile(ports: Ports, path: string): Promise<ParsedSpecFile> {
+async function readFile(
+  ports: Ports,
+  path: string,
+  project: string | undefined,
+): Promise<ParsedSpecFile | ParsedComposeFile> {
   let content: string;
   try {
     content = ports.process.readText(path, MAX_FILE_BYTES);
@@ -108,8 +134,9 @@ async function readFile(ports: Ports, path: string): Promise<ParsedSpecFile> {
       { cause },
     );
   }
-  const { parseSpecFile, SpecFileError } = await import("../../../spec/mod.ts");
+  const { isComposeFile, parseSpecFile, SpecFileError } = await import("../../../spec/mod.ts");
   try {
+    if (isComposeFile(content)) return await readComposeFile(ports, { path, content, project });
     return parseSpecFile(content, respell);
   } catch (error) {
     if (!(error instanceof SpecFileError)) throw error;

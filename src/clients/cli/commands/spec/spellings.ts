@@ -75,6 +75,7 @@ class Reading {
       multicast: switchOf,
       kubernetes: switchOf,
       labels: labelsOf,
+      ipRange: (range) => range === "default" ? null : range,
       rotationIntervalMs: durationOf,
       allowedNodes: (nodes) => Array.isArray(nodes) ? { ids: nodes } : nodes,
       rules: this.#list((rule, at) => this.#rules(rule, at)),

@@ -1,0 +1,282 @@
+/**
+ * How a Docker network comes to lead to a network of the cluster. dockerd calls:
+ *
+ * 1. `RequestPool`, for each family. The IPAM option `network` names the cluster's network. Compose 2 passes no IPAM option on,
+ *    so a network of Compose is also found by its subnet. For an unknown name, the leader says which subnet it would get.
+ * 2. `RequestAddress`, if the user has given a gateway.
+ * 3. `CreateNetwork`, with all other options. The cluster's network is made now, or must fulfil them.
+ *
+ * No call has the name of the Docker network.
+ */
+import * as z from "zod";
+import { Cidr, type Clock, type Id, IpAddress, type JsonObject, quote } from "../../base/mod.ts";
+import type { JoinableNetwork } from "../../model/mod.ts";
+import { clusterNameOf, DRIVER_OPTIONS, nameServerIn } from "../../protocol/mod.ts";
+import { type DockerHost, DRIVER, hasCode } from "./host.ts";
+
+const BY_HAND =
+  `docker network create -d ${DRIVER} --ipam-driver ${DRIVER} --ipam-opt network=NAME NAME`;
+const HOW_TO_CREATE =
+  "For a Compose file, run `agent apply FILE` on a manager, and make the edits that it prints. " +
+  `Else run \`agent network create NAME\` there, or \`${BY_HAND}\``;
+
+/** Follows the id of a network in the id of its IPv6 pool. */
+const IPV6 = "/6";
+/** How long dockerd may take from its first call until it lists the network. */
+const MAKING_MS = 10_000;
+
+const texts = z.record(z.string(), z.string()).nullish();
+const poolData = z.object({ AddressSpace: z.string(), Pool: z.string(), AuxAddresses: texts });
+
+/** The body of `RequestPool`. */
+export const poolCall = z.object({
+  Pool: z.string(),
+  SubPool: z.string(),
+  V6: z.boolean(),
+  Options: texts,
+});
+/** The body of `CreateNetwork`. */
+export const networkCall = z.object({
+  IPv4Data: z.array(poolData).nullable(),
+  Options: z.object({
+    "com.docker.network.generic": texts,
+    "com.docker.network.internal": z.boolean().nullish(),
+  }),
+});
+
+type PoolCall = z.infer<typeof poolCall>;
+/** What the options of a Docker network ask of the cluster's. */
+type Demands = Pick<JoinableNetwork, "encrypted" | "internal" | "mtuBytes">;
+
+/** A network whose pool dockerd has got. */
+interface Answered {
+  readonly network: JoinableNetwork;
+  /** `planned`: the cluster does not have it yet. */
+  readonly origin: "found" | "planned" | "made";
+  readonly atMs: number;
+}
+
+/** The network of a pool, and whether the pool is that of IPv6. */
+export function readPoolId(poolId: string): { readonly networkId: Id; readonly isIpv6: boolean } {
+  return { networkId: poolId.replace(IPV6, ""), isIpv6: poolId.endsWith(IPV6) };
+}
+
+/** Answers the calls by which dockerd makes a network. Each method throws a sentence for Docker's user. */
+export class Pools {
+  readonly #host: DockerHost;
+  readonly #clock: Clock;
+  /** By subnet, which is all that `CreateNetwork` says of its pool. */
+  readonly #answered = new Map<string, Answered>();
+
+  constructor(host: DockerHost, clock: Clock) {
+    this.#host = host;
+    this.#clock = clock;
+  }
+
+  /** The networks that a user is making in Docker. The agent must not make them there, too. */
+  get making(): readonly Id[] {
+    return [...this.#answered.values()].filter((one) => this.#isMaking(one)).map(({ network }) =>
+      network.id
+    );
+  }
+
+  /** `RequestPool` */
+  async request(call: PoolCall): Promise<JsonObject> {
+    const found = await this.#find(call);
+    const network = found ?? await this.#plan(call);
+    const { id, name, subnet, subnet6, ipRange } = network;
+    const pool = call.V6 ? subnet6 : subnet;
+    if (pool === undefined) {
+      throw new Error(
+        `${name} has no IPv6. On a manager, run: agent network update ${name} --ipv6`,
+      );
+    }
+    const prefix = Cidr.parse(pool);
+    if (call.Pool !== "" && !isSamePrefix(call.Pool, pool)) {
+      throw new Error(`The subnet of ${name} is ${pool}, not ${call.Pool}`);
+    }
+    if (call.SubPool !== "" && !isSamePrefix(call.SubPool, call.V6 ? pool : ipRange ?? pool)) {
+      throw new Error(
+        call.V6
+          ? "An IPv6 address follows from the IPv4 address: leave out the range of IPv6"
+          : `${name} chooses addresses from ${
+            ipRange ?? pool
+          }. On a manager, run: agent network update ${name} --ip-range ${call.SubPool}`,
+      );
+    }
+    const before = this.#answered.get(subnet);
+    if (before?.origin === "planned" && before.network.name !== name && this.#isMaking(before)) {
+      throw new Error(`The network ${before.network.name} is just being made: try again`);
+    }
+    this.#answered.set(subnet, {
+      network,
+      origin: found ? "found" : "planned",
+      atMs: this.#clock.monotonicMs(),
+    });
+    // Without this, dockerd requests an address for a gateway. It routes nothing there unless `Join` says so.
+    const Data = { "com.docker.network.gateway": `${nameServerIn(prefix)}/${prefix.prefixLength}` };
+    return { PoolID: call.V6 ? id + IPV6 : id, Pool: pool, Data };
+  }
+
+  /** `ReleasePool` */
+  release(poolId: string): void {
+    const answered = this.#of(poolId);
+    if (answered?.origin === "planned") this.#answered.delete(answered.network.subnet);
+  }
+
+  /** `RequestAddress` for a gateway. Many files name the first address, which no container gets anyway. */
+  gateway(poolId: string, asked: string): JsonObject {
+    const network = this.#of(poolId)?.network;
+    const pool = readPoolId(poolId).isIpv6 ? network?.subnet6 : network?.subnet;
+    const prefix = pool === undefined ? null : Cidr.parse(pool);
+    if (prefix === null || asked === "" || !IpAddress.parse(asked).equals(nameServerIn(prefix))) {
+      throw new Error(
+        "Only the first address of an agent network can be its gateway: leave out --gateway",
+      );
+    }
+    return { Address: `${asked}/${prefix.prefixLength}` };
+  }
+
+  /** `CreateNetwork` */
+  async create({ IPv4Data, Options }: z.infer<typeof networkCall>): Promise<JsonObject> {
+    const [pool, ...others] = IPv4Data ?? [];
+    if (pool?.AddressSpace !== DRIVER || others.length > 0) {
+      throw new Error(
+        `An agent network has one IPv4 subnet, which comes from its cluster. ${HOW_TO_CREATE}`,
+      );
+    }
+    if (Object.keys(pool.AuxAddresses ?? {}).length > 0) {
+      throw new Error("Leave out --aux-address: --ip-range keeps addresses free");
+    }
+    const answered = this.#answered.get(pool.Pool);
+    if (answered === undefined) throw new Error("The agent restarted during this call: try again");
+    const demands = demandsOf(Options);
+    if (answered.origin !== "planned") {
+      requireFulfilled(answered.network, demands);
+      return {};
+    }
+    const { id, name, subnet, subnet6, ipRange } = answered.network;
+    await this.#host.makeNetwork({ name, subnet, subnet6, ipRange, ...demands }, id);
+    const network = { ...answered.network, ...demands };
+    this.#answered.set(subnet, { network, origin: "made", atMs: this.#clock.monotonicMs() });
+    return {};
+  }
+
+  #of(poolId: string): Answered | undefined {
+    const { networkId } = readPoolId(poolId);
+    return this.#answered.values().find(({ network }) => network.id === networkId);
+  }
+
+  #isMaking({ origin, atMs }: Answered): boolean {
+    return origin !== "found" && this.#clock.monotonicMs() - atMs < MAKING_MS;
+  }
+
+  async #find({ Pool, V6, Options }: PoolCall): Promise<JoinableNetwork | undefined> {
+    const wanted = Options?.network;
+    const isMeant = ({ id, name, subnet, subnet6, compose }: JoinableNetwork): boolean =>
+      wanted === undefined
+        ? compose === true && isSamePrefix(Pool, V6 ? subnet6 : subnet)
+        : wanted === id || clusterNameOf(wanted) === name;
+    return this.#host.offlineNetworks()?.find(isMeant) ??
+      (await this.#host.joinableNetworks()).find(isMeant);
+  }
+
+  async #plan({ Pool, SubPool, V6, Options }: PoolCall): Promise<JoinableNetwork> {
+    if (Options?.network === undefined) {
+      const what = Pool === ""
+        ? "No network of the cluster is named"
+        : `This host may join no network of Compose with the subnet ${Pool}`;
+      throw new Error(`${what}. ${HOW_TO_CREATE}`);
+    }
+    const name = clusterNameOf(Options.network);
+    const ofIpv4 = V6
+      ? this.#answered.values().find((one) => one.origin === "planned" && one.network.name === name)
+        ?.network
+      : undefined;
+    const ipRange = V6 ? ofIpv4?.ipRange : SubPool || undefined;
+    const subnet = V6 ? ofIpv4?.subnet : Pool || undefined;
+    try {
+      const subnets = await this.#host.tryNetwork({
+        name,
+        subnet,
+        ipRange,
+        ...(V6 && { ipv6: true, subnet6: Pool || undefined }),
+      });
+      const id = ofIpv4?.id ?? this.#host.newId();
+      return {
+        id,
+        name,
+        ...subnets,
+        ...(ipRange && { ipRange }),
+        internal: false,
+        encrypted: false,
+      };
+    } catch (cause) {
+      if (!hasCode(cause, "not-permitted") && !hasCode(cause, "revision-mismatch")) throw cause;
+      const options = `${subnet ? ` --subnet ${subnet}` : ""}${
+        ipRange ? ` --ip-range ${ipRange}` : ""
+      }`;
+      throw new Error(
+        `There is no network ${quote(name)} that this host may join. ` +
+          (hasCode(cause, "not-permitted")
+            ? `On a manager, run \`agent network create ${name}${options}\`, with --encrypted, --internal or --ipv6 as needed. Docker then gets it by itself`
+            : `It exists: see \`agent network inspect ${name}\``),
+        { cause },
+      );
+    }
+  }
+}
+
+function demandsOf(options: z.infer<typeof networkCall>["Options"]): Demands {
+  const { [DRIVER_OPTIONS.encrypted]: encrypted, [DRIVER_OPTIONS.mtu]: mtu, ...rest } =
+    options["com.docker.network.generic"] ?? {};
+  const [unknown] = Object.keys(rest);
+  if (unknown !== undefined) {
+    throw new Error(
+      `The driver has no option ${quote(unknown)}. It has ${
+        Object.values(DRIVER_OPTIONS).join(" and ")
+      }`,
+    );
+  }
+  if (mtu !== undefined && !/^\d{3,5}$/.test(mtu)) {
+    throw new Error(`${DRIVER_OPTIONS.mtu} is a number of bytes, not ${quote(mtu)}`);
+  }
+  return {
+    encrypted: encrypted !== undefined,
+    internal: options["com.docker.network.internal"] === true,
+    ...(mtu !== undefined && { mtuBytes: Number(mtu) }),
+  };
+}
+
+/** A second Docker network may be internal by itself: Docker then gives its containers no way out. */
+function requireFulfilled(
+  network: JoinableNetwork,
+  { encrypted, internal, mtuBytes }: Demands,
+): void {
+  const { name } = network;
+  const lacking = encrypted && !network.encrypted
+    ? "encrypted"
+    : internal && network.compose && !network.internal
+    ? "internal"
+    : null;
+  if (lacking !== null) {
+    throw new Error(
+      `The cluster's network ${name} is not ${lacking}, and only a new one can be. ` +
+        `Use a new name, or remove its containers, run \`agent network rm ${name}\` on a manager, and make it again`,
+    );
+  }
+  if (mtuBytes !== undefined && (network.mtuBytes ?? Infinity) > mtuBytes) {
+    throw new Error(
+      `The MTU of ${name} may be above ${mtuBytes}. On a manager, run: agent network update ${name} --mtu ${mtuBytes}`,
+    );
+  }
+}
+
+/** Docker passes a prefix on as the user has spelled it. */
+export function isSamePrefix(text: string, canonical: string | undefined): boolean {
+  try {
+    return `${Cidr.parse(text)}` === canonical;
+  } catch {
+    return false;
+  }
+}

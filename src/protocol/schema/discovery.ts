@@ -1,0 +1,27 @@
+/** The format of Prometheus's discovery by HTTP: https://prometheus.io/docs/prometheus/latest/http_sd/ */
+import * as z from "zod";
+import { alias, reference } from "./parts.ts";
+import { named, shape } from "./shape.ts";
+
+export const targetQuery = shape({
+  network: [reference.optional(), "Only the workloads of this network, by its id or name."],
+  name: [alias.optional(), "Only those with this name or alias."],
+  port: [
+    z.string().regex(/^[1-9]\d{0,4}$/, { error: "A port is a number of 1 to 65535" })
+      .refine((text) => Number(text) <= 65535, { error: "A port is a number of 1 to 65535" })
+      .optional(),
+    "The port of each target. Absent: the address alone, so the scheme decides.",
+  ],
+});
+
+export const targetGroups = z.array(named(
+  "TargetGroup",
+  shape({
+    targets: [z.array(z.string()), "The IPv4 address of one endpoint, with the port."],
+    labels: [
+      z.record(z.string(), z.string()),
+      "`__meta_agent_` and then `network`, `name`, `aliases`, `node`, `site`, `kind`, `endpoint_id` or `ip6`. " +
+      "The aliases have a comma before and after each. The kind is `workload` or `host`.",
+    ],
+  }),
+));
