@@ -17,6 +17,7 @@ const commands = {
   gcc: "gcc",
   git: "git",
   groff: "groff-base",
+  javac: "default-jdk-headless",
   jq: "jq",
   "musl-gcc": "musl-tools",
   openssl: "openssl",
@@ -58,6 +59,7 @@ const recipes = {
   servers: () => [["--for", "guest-lab", "--server-image"]],
   strongswan: () => [["--strongswan"]],
   tinyproxy: () => [["--program", "tinyproxy-bin", "usr/bin/tinyproxy"]],
+  unbound: () => [["--program", "unbound+libevent-2.1-7+libprotobuf-c1", "usr/sbin/unbound"]],
   traefik: () => [["--traefik"]],
 } satisfies Record<string, () => string[][]>;
 

@@ -101,9 +101,11 @@ export {
 export { hasIpv6, POD_BRIDGE } from "./access/mod.ts";
 export { type NetworkTraffic, readTraffic } from "./networks/mod.ts";
 export {
+  type BorderFile,
   describeCutOffPorts,
   FLUSH_GUARD_PRIORITY,
   MAX_TTL_SECONDS,
   type NameGate,
+  type OutsideAnswer,
   type ResolvedAddress,
 } from "./border/mod.ts";

@@ -8,7 +8,7 @@ import {
 } from "../base/mod.ts";
 import type { Fault, ReplicaUse, RuleCounts } from "../model/mod.ts";
 import type { Host } from "./access/mod.ts";
-import type { NameGate } from "./border/mod.ts";
+import type { BorderFile, NameGate } from "./border/mod.ts";
 import { HostKernel } from "./host_kernel.ts";
 import { type KeyRing, NO_KEYS } from "./ipsec/mod.ts";
 import type { NameService } from "./name_part.ts";
@@ -150,6 +150,11 @@ export class Reconciler {
   /** Judges the outside names that workloads ask for. */
   get nameGate(): NameGate {
     return this.#kernel.border.names;
+  }
+
+  /** As `BorderPart.useFile`. */
+  useBorderFile(file: BorderFile): void {
+    this.#kernel.border.useFile(file);
   }
 
   /** Whether the kernel still uses the replica with this address; null: it cannot tell now. */

@@ -17,6 +17,8 @@ export interface ProjectedOptions extends BorderActions {
   readonly ipRange?: string;
   /** Docker Compose makes its Docker networks. Absent: the agent does. */
   readonly compose?: boolean;
+  /** Its border also holds on Docker's own bridges. It gets this with its first border, so an upgrade alone cuts nothing off. */
+  readonly guardsBridges?: boolean;
 }
 
 /** What a network can have beyond open IPv4 unicast. It has no field for an option that it does not have. */

@@ -122,6 +122,8 @@ export interface RefusedConnections {
   readonly direction?: BorderDirection;
   /** The name for which the source got the destination. Without a destination, the DNS query was refused. */
   readonly name?: string;
+  /** At the border: how a rule would name the workload. Its address may have passed on. */
+  readonly workload?: string;
 }
 
 /** What one host has counted on one network. Each connection counts on one host only. */
@@ -146,6 +148,8 @@ export interface NetworkCounts extends RuleCounts {
 export interface CountOrder {
   /** Drawn by the leader. */
   readonly orderId: Id;
+  /** Whether the leader takes the field `workload`. */
+  readonly takesWorkloads?: boolean;
   /** The network. */
   readonly networkId: Id;
 }

@@ -170,6 +170,7 @@ export {
   OUTSIDE,
   UNKNOWN_ADDRESS,
 } from "./border/ends.ts";
+export { lastingNameOf } from "./border/lasting_name.ts";
 export {
   endMatcherOf,
   matcherOf,

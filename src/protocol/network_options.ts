@@ -51,6 +51,12 @@ export const NETWORK_OPTIONS: { readonly [Name in keyof NetworkOptions]-?: Netwo
     isRestriction: false,
     absent: false,
   },
+  guardsBridges: {
+    level: Level.spokes,
+    what: "A border on Docker's bridges",
+    isRestriction: false,
+    absent: false,
+  },
 };
 
 /** Their names, in that order. */
@@ -130,5 +136,6 @@ export function settingsOf(
     ingress: network.ingress ?? "allow",
     ipRange: network.ipRange ?? null,
     compose: network.compose ?? false,
+    guardsBridges: network.guardsBridges ?? false,
   };
 }

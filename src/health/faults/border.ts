@@ -18,7 +18,7 @@ export const BORDER_FAULTS = {
       tone: "warn",
       title: `${subject} on ${host} has a way round the border of its network`,
       text:
-        `The workload has a default route by ${link}, such as to a bridge of its runtime, and no rule judges what passes there. Take it off that network, or make that one internal.`,
+        `No rule judges what passes its interface ${link}. For a bridge of Docker, run \`agent network update NETWORK --bridges guard\`, best after some time with --egress count. Else take it off that network.`,
     }),
   },
 } satisfies Partial<FaultRows>;

@@ -80,6 +80,7 @@ export class ReconciledOverlay implements Overlay {
     this.#lacksIpv6 = !hasIpv6(options.host);
     this.#reconciler = new Reconciler({ ...options, onResult: (result) => this.#take(result) });
     this.#names?.useGate(this.#reconciler.nameGate);
+    if (this.#names) this.#reconciler.useBorderFile(this.#names.borderFile);
   }
 
   /** The newest status. */

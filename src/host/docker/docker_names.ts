@@ -1,3 +1,5 @@
+import { existsSync, readFileSync } from "node:fs";
+import * as z from "zod";
 import type { Clock } from "../../base/mod.ts";
 import { inTime } from "../dataplane/mod.ts";
 import type { RuntimeContainer, RuntimeNames } from "../names/mod.ts";
@@ -9,6 +11,7 @@ import { nameOf } from "./starting.ts";
 const FRESH_MS = 100;
 /** The same without a question. */
 const SELDOM_MS = 2_000;
+const DAEMON_FILE = "/etc/docker/daemon.json";
 /** dockerd answers no names on these networks. */
 const NAMELESS = ["bridge", "host", "none"];
 
@@ -17,6 +20,10 @@ interface Container {
   readonly path: string;
   /** The container on each of its networks. */
   readonly places: readonly RuntimeContainer[];
+  /** What `--link` calls other containers. */
+  readonly links: readonly { readonly name: string; readonly alias: string }[];
+  /** Those of `--dns`. */
+  readonly servers: readonly string[];
 }
 
 /** The names that dockerd answers itself. A question to dockerd cannot find them out, because it asks outside for others. */
@@ -24,6 +31,7 @@ export class DockerNames {
   readonly #clock: Clock;
   readonly #view: ContainerView;
   #containers: readonly Container[] = [];
+  #daemonServers: readonly string[] = [];
   #looking: Promise<unknown> | null = null;
   #lookedAtMs = -Infinity;
 
@@ -34,7 +42,11 @@ export class DockerNames {
 
   /** What dockerd knows for the container with this namespace. */
   of(path: string): RuntimeNames {
-    return { neighbours: () => this.#neighbours(path), refresh: () => this.#refresh(FRESH_MS) };
+    return {
+      neighbours: () => this.#neighbours(path),
+      chosenServers: () => this.#serversOf(path),
+      refresh: () => this.#refresh(FRESH_MS),
+    };
   }
 
   /** Follows dockerd while no question needs that. */
@@ -66,12 +78,29 @@ export class DockerNames {
       if (container !== null) containers.push(placed(container, endpointIds));
     }
     this.#containers = containers;
+    this.#daemonServers = readDaemonServers();
   }
 
   #neighbours(path: string): readonly RuntimeContainer[] {
     const all = this.#containers;
-    const own = all.find((one) => one.path === path)?.places.map(({ network }) => network) ?? [];
-    return all.flatMap(({ places }) => places.filter(({ network }) => own.includes(network)));
+    const { places: ownPlaces = [], links = [] } = all.find((one) => one.path === path) ?? {};
+    const own = ownPlaces.map(({ network }) => network);
+    const near = all.flatMap(({ places }) => places.filter(({ network }) => own.includes(network)));
+    return links.length === 0 ? near : near.map((one) => (
+      {
+        ...one,
+        names: [
+          ...one.names,
+          ...links.filter(({ name }) => one.names.includes(name)).map(({ alias }) => alias),
+        ],
+      }
+    ));
+  }
+
+  /** A loopback address would be the container's own. */
+  #serversOf(path: string): readonly string[] {
+    const own = this.#containers.find((one) => one.path === path)?.servers ?? [];
+    return (own.length > 0 ? own : this.#daemonServers).filter((ip) => !/^(127\.|::1$)/.test(ip));
   }
 }
 
@@ -85,5 +114,23 @@ function placed(container: DockerContainer, endpointIds: readonly string[]): Con
       const names = [container.Name.replace(/^\//, ""), ...Aliases ?? [], ...DNSNames ?? []];
       return { network, ip: IPAddress ?? "", names: names.map((name) => name.toLowerCase()) };
     });
-  return { path: SandboxKey ?? "", places };
+  const links = Object.values(Networks ?? {}).flatMap(({ Links }) => Links ?? []).map((text) => {
+    const [name = "", alias = name] = text.toLowerCase().split(":").map((part) =>
+      part.replace(/.*\//, "")
+    );
+    return { name, alias };
+  });
+  return { path: SandboxKey ?? "", places, links, servers: container.HostConfig.Dns ?? [] };
+}
+
+/** The API does not tell them. */
+function readDaemonServers(): readonly string[] {
+  try {
+    if (!existsSync(DAEMON_FILE)) return [];
+    return z.object({ dns: z.array(z.union([z.ipv4(), z.ipv6()])) }).parse(
+      JSON.parse(readFileSync(DAEMON_FILE, "utf8")),
+    ).dns;
+  } catch {
+    return [];
+  }
 }

@@ -55,7 +55,7 @@ const container = z.object({
     StopTimeout: z.number().nullish(),
   }),
   Mounts: z.array(z.object({ Type: z.string().optional(), RW: z.boolean().optional() })).nullish(),
-  HostConfig: z.object({ RestartPolicy: z.object({ Name: z.string() }) }),
+  HostConfig: z.object({ Dns: names, RestartPolicy: z.object({ Name: z.string() }) }),
   NetworkSettings: z.object({
     SandboxKey: z.string().nullish(),
     Networks: z.record(z.string(), endpoint).nullish(),

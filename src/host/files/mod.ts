@@ -12,6 +12,7 @@
  */
 export { StateFiles } from "./files.ts";
 export {
+  BORDER_FILE,
   isThere,
   LAST_ADDRESSES_FILE,
   LIVENESS_FILE,

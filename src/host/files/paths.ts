@@ -66,6 +66,9 @@ export const LIVENESS_FILE = "liveness.json";
 /** The file of the run directory with the names of workloads. */
 export const NAMES_FILE = "names.json";
 
+/** The file of the run directory with the outside names of workloads, and the counts of the border. */
+export const BORDER_FILE = "border.json";
+
 /** The file of the run directory with the counters of the datagrams that find paths. */
 export const PATHS_FILE = "paths.json";
 
@@ -92,6 +95,7 @@ export const RUN_ENTRIES = [
   "boot.id",
   "boot.key",
   "journal",
+  BORDER_FILE,
   NAMES_FILE,
   READINESS_FILE,
   LIVENESS_FILE,

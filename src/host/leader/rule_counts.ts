@@ -7,13 +7,18 @@ import type { LeaderLink } from "./leader_link.ts";
 
 /** Tells the leader what the rules of a network have counted, as a frame has ordered. Never rejects. */
 export async function reportRuleCounts(
-  { orderId, networkId }: Frame["header"],
+  { orderId, networkId, takesWorkloads }: Frame["header"],
   ports: { readonly overlay: Overlay; readonly link: LeaderLink; readonly logger: Logger },
 ): Promise<void> {
   if (typeof orderId !== "string" || typeof networkId !== "string") return;
   try {
     const all = await ports.overlay.ruleCounts(networkId);
-    const counts = all && { ...all, refused: all.refused.slice(0, MAX_RULES.refusedKinds) };
+    const refused = (all?.refused ?? []).slice(0, MAX_RULES.refusedKinds)
+      .map(({ workload, ...kind }) => ({
+        ...kind,
+        ...(takesWorkloads === true && workload && { workload }),
+      }));
+    const counts = all && { ...all, refused };
     const report: CountReport = { v: 1, orderId, counts };
     await answerOrder(ports.link, "count", report);
   } catch (error) {

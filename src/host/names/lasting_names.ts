@@ -11,6 +11,7 @@ import {
   requireFormat,
 } from "../../base/mod.ts";
 import {
+  type BorderFile,
   type Host,
   type NameGate,
   type NameService,
@@ -19,7 +20,7 @@ import {
 } from "../../kernel/mod.ts";
 import type { LocalEndpoint, Projection } from "../../model/mod.ts";
 import { nameServerIn } from "../../protocol/mod.ts";
-import { NAMES_FILE } from "../files/mod.ts";
+import { BORDER_FILE, NAMES_FILE } from "../files/mod.ts";
 import type { RunFiles } from "../mod.ts";
 import type { ClusterNames } from "./server/directory.ts";
 import type { FormerName } from "./server/former_names.ts";
@@ -83,6 +84,25 @@ export class LastingNames implements NameService {
   /** Until this call, workloads whose egress is denied get no outside names. */
   useGate(gate: NameGate): void {
     this.#ports.server.gate = gate;
+  }
+
+  /** Has the outside names of workloads, and what the border has counted. */
+  get borderFile(): BorderFile {
+    const { files, logger } = this.#ports;
+    const tolerant = <Result>(work: () => Result): Result | null => {
+      try {
+        return work();
+      } catch (error) {
+        logger.debug("The names and counts of the border are not kept", {
+          reason: messageOf(error),
+        });
+        return null;
+      }
+    };
+    return {
+      read: () => tolerant(() => decodeUtf8(files.read(BORDER_FILE) ?? encodeUtf8("{}"))),
+      write: (text) => void tolerant(() => files.replace(BORDER_FILE, encodeUtf8(text))),
+    };
   }
 
   open(sandbox: Namespace, networkId: Id, ip: string): Cancel {

@@ -107,6 +107,7 @@ export const HOOKS = {
     fromPort: filter("prerouting", BEFORE_DEFRAG), // bridge
     betweenPorts: filter("forward", RAW), // bridge
     holdFrom: filter("prerouting", BEFORE_DEFRAG, "hold_from"),
+    toHost: filter("input", RAW, "to_host"), // bridge
     stampFrom: filter("input", LAST, "stamp_from"), // bridge
     input: filter("input", AFTER_OTHERS + 1),
     forward: filter("forward", AFTER_OTHERS + 1),

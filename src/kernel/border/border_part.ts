@@ -10,10 +10,11 @@ import { Connection, dumpAddresses } from "../../lib/netlink/mod.ts";
 import type { KnownFault, RuleCounts } from "../../model/mod.ts";
 import type { Host, Namespace } from "../access/mod.ts";
 import type { DesiredGateway } from "../gateway/mod.ts";
-import type { Desired, DesiredEndpoint, KernelPart, Round } from "../round/mod.ts";
-import { sumOfCounts } from "./counts.ts";
+import type { Desired, DesiredEndpoint, GuardedWorkload, KernelPart, Round } from "../round/mod.ts";
+import { BorderCounts, type CountedKind, sumOfCounts } from "./counts.ts";
 import { isDenying, isOfDocker, NO_BORDER } from "./desired.ts";
 import { PORTS_TABLE, SENDERS } from "./docker_tables.ts";
+import type { LiveBorder } from "./live_border.ts";
 import { BorderNames } from "./name_gate.ts";
 import { type BorderPlace, DockerPlace, GatewayPlace } from "./places.ts";
 import { WorkloadNames } from "./resolved_names.ts";
@@ -30,10 +31,23 @@ export interface BorderPartOptions {
   readonly onNews: () => void;
 }
 
-/** How often names expire, and each workload is searched for side doors. */
-const POLLS_PER_LOOK = 10;
+/** Keeps names and counts for the next agent of this boot. Neither method throws. */
+export interface BorderFile {
+  /** Null: there is none. */
+  read(): string | null;
+  write(text: string): void;
+}
 
-const NO_COUNTS: RuleCounts = { allowed: {}, refused: [], refusedCount: 0 };
+interface Saved {
+  readonly v: 1;
+  readonly names: ReturnType<WorkloadNames["save"]>;
+  readonly counts: readonly CountedKind[];
+}
+
+/** How often counts are taken and saved, and each workload is searched for side doors. */
+const POLLS_PER_LOOK = 10;
+/** How often names expire. That reads all flows. */
+const POLLS_PER_EXPIRY = 60;
 
 /**
  * It comes before the endpoints and the gateway, so a workload gets its links only when a table knows it. Answers of DNS and
@@ -45,6 +59,11 @@ export class BorderPart implements KernelPart {
   readonly #options: BorderPartOptions;
   readonly #gateway: GatewayPlace;
   readonly #docker: DockerPlace;
+  readonly #names = new WorkloadNames();
+  readonly #counts = new BorderCounts();
+  #file: BorderFile | null = null;
+  /** The reading of flows that is under way. */
+  #reading: Promise<unknown> = Promise.resolve();
   readonly #sideDoors = new Map<Id, KnownFault>();
   #desired: Desired | null = null;
   #turn: Promise<unknown> = Promise.resolve();
@@ -56,16 +75,39 @@ export class BorderPart implements KernelPart {
 
   constructor(options: BorderPartOptions) {
     const { host, clock } = this.#options = options;
-    const names = new WorkloadNames();
-    const ofPlace = { host, clock, names, onNews: () => this.#wantRound() };
+    const names = this.#names;
+    const isOfHost = (address: IpAddress): boolean => this.#isOfHost(address);
+    const ofPlace = {
+      host,
+      clock,
+      names,
+      counts: this.#counts,
+      isOfHost,
+      onNews: () => this.#wantRound(),
+    };
     this.#gateway = new GatewayPlace(ofPlace);
     this.#docker = new DockerPlace(ofPlace, () => this.#followDocker());
     this.names = new BorderNames({
       clock,
       names,
       withTables: (workload, action) => this.#inTurn(() => action(this.#placeOf(workload).live)),
-      isOfHost: (address) => this.#isOfHost(address),
     });
+  }
+
+  /** Takes over what the last agent has saved, and saves from now on. Call it before the first round. */
+  useFile(file: BorderFile): void {
+    this.#file = file;
+    try {
+      const { v, names, counts }: Saved = JSON.parse(file.read() ?? "{}");
+      if (v !== 1) return;
+      for (const [id, saved] of names) {
+        this.#names.of({ id }).restore(saved, this.#options.clock.monotonicMs());
+      }
+      this.#counts.add(counts);
+      this.#counts.hasChanged = false;
+    } catch {
+      // The kernel still has what is open.
+    }
   }
 
   readAgain(): void {
@@ -75,10 +117,23 @@ export class BorderPart implements KernelPart {
   poll(): readonly string[] {
     this.#hostAddresses = null;
     const desired = this.#desired;
-    if (desired?.border === undefined) return [];
+    if (desired === null) return [];
     const phase = ++this.#polls % POLLS_PER_LOOK;
-    this.#inTurn(async () => {
-      if (phase === 0) { for (const { live } of this.#places) await live?.tidy(); }
+    if (phase === 0 && !this.#names.isEmpty) {
+      this.#names.retain(new Set(desired.endpoints.map(({ id }) => id)));
+    }
+    if (desired.border === undefined) {
+      this.#saveChanges();
+      return [];
+    }
+    if (this.#docker.holdsBridges) this.#followDocker();
+    if (this.#polls % POLLS_PER_EXPIRY === 0) this.#readFlows((live) => this.#expire(live));
+    if (phase === 0) this.#readFlows((live) => live.countOpenConnections());
+    this.#inTurn(() => {
+      if (phase === 0) {
+        for (const { live } of this.#places) live?.takeCounts();
+        this.#saveChanges();
+      }
       this.#findSideDoors(desired, phase);
     }).catch(() => this.#wantRound());
     return [];
@@ -94,6 +149,12 @@ export class BorderPart implements KernelPart {
   async apply(round: Round): Promise<void> {
     this.hasWork = false;
     for (const place of this.#places) await this.#apply(place, round);
+    const { networks, border = NO_BORDER } = round.desired;
+    if (this.#counts.isEmpty) return;
+    const open = new Set(
+      networks.map(({ id }) => id).filter((id) => border.names[id] === undefined),
+    );
+    if (open.size > 0) this.#counts.forget((id) => open.has(id));
   }
 
   /** Has `build` make the gateway. A new one has no table yet, so that takes two steps. */
@@ -139,12 +200,20 @@ export class BorderPart implements KernelPart {
 
   /** Adds what was counted at the border of a network to the counts of its inside. */
   async addCounts(networkId: Id, inside: RuleCounts | null): Promise<RuleCounts | null> {
-    if (this.#desired?.border?.names[networkId] === undefined) return inside;
-    const read = ({ live }: BorderPlace) => live?.readCounts(networkId) ?? NO_COUNTS;
-    return sumOfCounts([inside, ...await this.#inTurn(() => this.#places.map(read))]);
+    if (this.#desired?.border?.names[networkId] === undefined) {
+      return sumOfCounts([inside, this.#counts.of(networkId)]);
+    }
+    const read = ({ live }: BorderPlace): RuleCounts => {
+      live?.takeCounts();
+      return { allowed: live?.countAllowed(networkId) ?? {}, refused: [], refusedCount: 0 };
+    };
+    const allowed = await this.#inTurn(() => this.#places.map(read));
+    this.#saveChanges();
+    return sumOfCounts([inside, ...allowed, this.#counts.of(networkId)]);
   }
 
   close(): void {
+    if (this.#desired !== null && (!this.#names.isEmpty || this.#counts.hasChanged)) this.#save();
     this.#desired = null;
     const close = () => this.#places.forEach((place) => place.close());
     if (this.#turns === 0) close();
@@ -175,6 +244,35 @@ export class BorderPart implements KernelPart {
     round.note(place.title, result === "right" ? 0 : 1, repairs);
     const others = place === this.#docker ? this.#docker.otherFailures : [];
     problems.set(key, "the rules of the border", [place.failure ?? [], others].flat());
+  }
+
+  /** One reading at a time, and outside of the turns: answers of DNS must not wait for it. */
+  #readFlows(read: (live: LiveBorder) => Promise<void>): void {
+    this.#reading = this.#reading.then(async () => {
+      for (const { live } of this.#places) if (live !== null) await read(live);
+    }).catch(() => this.#wantRound());
+  }
+
+  async #expire(live: LiveBorder): Promise<void> {
+    const uses = await live.findUses();
+    if (uses.size === 0) return;
+    await this.#inTurn(() =>
+      this.#places.some((one) => one.live === live) ? live.tidy(uses) : undefined
+    );
+  }
+
+  /** The names of workloads without a border are saved only at the end. */
+  #saveChanges(): void {
+    const { workloads } = this.#desired?.border ?? NO_BORDER;
+    if (this.#counts.hasChanged || workloads.some((one) => this.#names.of(one).hasChanged)) {
+      this.#save(workloads);
+    }
+  }
+
+  #save(only?: readonly GuardedWorkload[]): void {
+    const names = this.#names.save(this.#options.clock.monotonicMs(), only);
+    this.#counts.hasChanged = false;
+    this.#file?.write(JSON.stringify({ v: 1, names, counts: this.#counts.all } satisfies Saved));
   }
 
   #followDocker(): void {

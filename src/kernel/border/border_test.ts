@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { IpAddress } from "../../base/mod.ts";
 import { formatRulePorts, parseRuleEnd } from "../../protocol/mod.ts";
+import { BorderCounts } from "./counts.ts";
 import { buildBorder } from "./desired.ts";
 import { mayOpenByName, ResolvedNames } from "./resolved_names.ts";
 
@@ -104,7 +105,7 @@ Deno.test("a workload's names are bounded, and new ones push out no address that
       assert(names.add(`${number}.example`, addressOf(number), 0));
       names.refuse(`${number}.example`);
     }
-    assert(names.all.length <= 4096 && names.refused.size === 64);
+    assert(names.all.length <= 4096 && names.refused.size === 256);
     assert.equal(`${names.all[0].address}`, "198.18.0.0");
   }
 });
@@ -119,4 +120,68 @@ Deno.test("no name opens a loopback address or a cloud's metadata", () => {
     "192.168.1.1",
   ];
   assert.deepEqual(all.filter((one) => mayOpenByName(IpAddress.parse(one))), ["192.168.1.1"]);
+});
+
+function answer(names, name, numbers, nowMs, targets = []) {
+  const addresses = numbers.map(at);
+  names.beginAnswer({
+    name,
+    family: 4,
+    addresses,
+    targets: targets.map((name) => ({ name, ttlSeconds: 60 })),
+  }, nowMs);
+  for (const one of addresses) names.add(name, one, nowMs, { isLatest: true });
+}
+
+Deno.test("the latest answer for a name does not expire, also after a restart, and repeating it changes nothing", () => {
+  const [names, restarted] = [new ResolvedNames(), new ResolvedNames()];
+  answer(names, "a.example", [1, 2], 0);
+  answer(names, "a.example", [2, 3], 0);
+  restarted.restore(JSON.parse(JSON.stringify(names.save(0))), 0);
+  answer(names, "a.example", [3, 2], 1);
+  assert.equal(names.hasChanged, false);
+  for (const one of [names, restarted]) {
+    assert.equal(one.due(5 * MINUTE_MS).length, 0);
+    one.expire(1e10, () => false, String);
+    assert.deepEqual(one.all.map(({ address }) => `${address}`).sort(), [
+      "198.18.0.2",
+      "198.18.0.3",
+    ]);
+  }
+});
+
+Deno.test("a target has the rules of the names that have led to it, for their TTL and five minutes", () => {
+  const names = new ResolvedNames();
+  answer(names, "_http._tcp.deb.example", [], 0, ["mirror.example"]);
+  answer(names, "mirror.example", [], 0, ["edge.example"]);
+  assert.deepEqual(names.originsOf("edge.example", 5.9 * MINUTE_MS), [
+    "edge.example",
+    "mirror.example",
+    "deb.example",
+  ]);
+  assert.deepEqual(names.originsOf("edge.example", 6.1 * MINUTE_MS), ["edge.example"]);
+});
+
+Deno.test("counts are bounded, and a scan pushes out no other workload's", () => {
+  const counts = new BorderCounts();
+  const kind = (
+    workload,
+    port,
+  ) => ["shop", {
+    workload,
+    direction: "egress",
+    destination: "192.0.2.1",
+    protocol: 6,
+    port,
+    count: 1,
+  }];
+  counts.add([kind("job", 1), kind("job", 1)]);
+  for (let port = 1; port < 20_000; port++) counts.add([kind("scan", port)]);
+  const { refused } = counts.of("shop");
+  assert(refused.length <= 4096);
+  assert.deepEqual([refused[0].workload, refused[0].count, refused.at(-1).port], [
+    "job",
+    2,
+    19_999,
+  ]);
 });

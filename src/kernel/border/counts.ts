@@ -1,75 +1,115 @@
-/** The kernel counts by the addresses that it sees. The leader knows a workload by its address on the network. */
+/** The kernel counts by the addresses that it sees, and those pass on. So its counts are soon taken out, and kept by names. */
 import { type Cidr, type Id, IpAddress } from "../../base/mod.ts";
-import type { NftElement, NftSetId } from "../../lib/netlink/mod.ts";
 import type { BorderDirection, RefusedConnections, RuleCounts } from "../../model/mod.ts";
-import {
-  BORDER_DIRECTIONS,
-  isOutsideName,
-  MAX_RULES,
-  UNKNOWN_ADDRESS,
-} from "../../protocol/mod.ts";
-import { listKinds } from "../rules/mod.ts";
+import { MAX_RULES, UNKNOWN_ADDRESS } from "../../protocol/mod.ts";
 import type { Subject } from "./lookups.ts";
-import type { ResolvedNames, WorkloadNames } from "./resolved_names.ts";
-import { refusedSet } from "./table.ts";
+import type { ResolvedNames } from "./resolved_names.ts";
 
-/** Maximum number of addresses whose counts outlast their workloads, so that jobs are listed. */
-const MAX_ENDED = 256;
+/** Maximum number of kinds on one host. Beyond it, the workloads with the most lose their oldest. */
+const MAX_KINDS = 4096;
+/** Maximum number of names under which one connection is listed. */
+const MAX_NAMES = 8;
 
-interface Holder {
-  readonly subject: Subject;
-  readonly names: ResolvedNames;
-}
+/** A kind of connection or query, and the network that lists it. */
+export type CountedKind = readonly [networkId: Id, kind: RefusedConnections];
 
-/** The last workload at each address of one table. */
+/** What no rule has allowed at the borders of this host's networks. It outlasts workloads, and the host's last one on a network. */
 export class BorderCounts {
-  /** Those that have ended first. */
-  readonly #holders = new Map<string, Holder>();
+  /** Whether it has changed since it was saved. */
+  hasChanged = false;
+  /** The latest last. */
+  readonly #kinds = new Map<string, CountedKind>();
 
-  /** Notes the present subjects. @returns the addresses whose counts have to go */
-  note(subjects: readonly Subject[], names: WorkloadNames): ReadonlySet<string> {
-    const passed = new Set<string>();
-    for (const subject of subjects) {
-      const address = `${subject.address}`;
-      const before = this.#holders.get(address)?.subject.workload;
-      const { id, title } = subject.workload;
-      if (before !== undefined && before.id !== id && before.title !== title) passed.add(address);
-      this.#holders.delete(address);
-      this.#holders.set(address, { subject, names: names.of(subject.workload) });
-    }
-    for (const address of [...this.#holders.keys()].slice(0, -subjects.length - MAX_ENDED)) {
-      this.#holders.delete(address);
-      passed.add(address);
-    }
-    return passed;
+  get isEmpty(): boolean {
+    return this.#kinds.size === 0;
   }
 
-  /** The connections and the DNS queries that no rule of a network has allowed. */
-  list(
-    networkId: Id,
-    proxies: readonly Cidr[],
-    read: (set: NftSetId) => readonly NftElement[],
-  ): readonly RefusedConnections[] {
-    const withQueries = new Set<ResolvedNames>();
-    return BORDER_DIRECTIONS.flatMap((direction) => {
-      const kinds = Map.groupBy(
-        listKinds([...read(refusedSet(direction, 4)), ...read(refusedSet(direction, 6))]),
-        ({ source }) => source,
-      );
-      return [...this.#holders].flatMap(([address, { subject, names }]) => {
-        const ip = addressOn(networkId, subject, direction);
-        if (ip === undefined) return [];
-        const own = kinds.get(address) ?? [];
-        if (direction === "ingress") return own.map((kind) => asIngress(kind, ip, proxies));
-        const queries = withQueries.has(names) ? [] : refusedQueries(names, ip);
-        withQueries.add(names);
-        return [...asEgress(own, ip, names), ...queries];
-      });
-    });
+  get all(): readonly CountedKind[] {
+    return [...this.#kinds.values()];
+  }
+
+  /** @param how `once`: a kind that is known may have these connections already */
+  add(added: readonly CountedKind[], how: "add" | "once" = "add"): void {
+    for (const [networkId, kind] of added) {
+      const key = keyOf(networkId, kind);
+      if (how === "once" && this.#kinds.has(key)) continue;
+      const count = (this.#kinds.get(key)?.[1].count ?? 0) + kind.count;
+      this.#kinds.delete(key);
+      this.#kinds.set(key, [networkId, { ...kind, count }]);
+      this.hasChanged = true;
+    }
+    if (this.#kinds.size <= MAX_KINDS) return;
+    const byWorkload = Map.groupBy(
+      this.#kinds,
+      ([, [networkId, kind]]) => `${networkId} ${workloadOf(kind)}`,
+    );
+    const ranked = [...byWorkload.values()].flatMap((own) =>
+      own.toReversed().map(([key], rank) => ({ key, rank }))
+    );
+    for (
+      const { key } of ranked.toReversed().sort((one, other) => one.rank - other.rank).slice(
+        MAX_KINDS * 3 / 4,
+      )
+    ) {
+      this.#kinds.delete(key);
+    }
+  }
+
+  /** Forgets the networks that this host knows to have no border. */
+  forget(isOpen: (networkId: Id) => boolean): void {
+    for (const [key, [networkId]] of this.#kinds) {
+      if (isOpen(networkId)) this.hasChanged = this.#kinds.delete(key);
+    }
+  }
+
+  /** Null: there is nothing. */
+  of(networkId: Id): RuleCounts | null {
+    const refused = this.all.flatMap(([id, kind]) => id === networkId ? [kind] : []);
+    const refusedCount = refused.reduce((sum, { count }) => sum + count, 0);
+    return refused.length === 0 ? null : { allowed: {}, refused, refusedCount };
   }
 }
 
-/** The sum of the tables of one host; null: there is none. */
+/**
+ * What the kernel has counted of one subject, for each network that lists it.
+ *
+ * @param kinds each has the subject as its source
+ * @param namesAt the names for which the workload has got an address, the latest last
+ */
+export function kindsOf(
+  subject: Subject,
+  direction: BorderDirection,
+  kinds: readonly RefusedConnections[],
+  { proxies, namesAt }: {
+    readonly proxies: readonly Cidr[];
+    readonly namesAt: (address: string) => readonly string[];
+  },
+): readonly CountedKind[] {
+  return subject.workload.endpoints.filter(({ networkId }) =>
+    subject[direction]?.networkIds.includes(networkId)
+  )
+    .flatMap(({ networkId, ip, ruleName }) =>
+      kinds.flatMap((kind) =>
+        direction === "ingress" ? asIngress(kind, ip, proxies) : asEgress(kind, ip, namesAt)
+      )
+        .map((
+          kind,
+        ): CountedKind => [networkId, {
+          ...kind,
+          ...(ruleName !== undefined && { workload: ruleName }),
+        }])
+    );
+}
+
+/** Takes a workload's refused queries. */
+export function takeQueries({ refused }: ResolvedNames): readonly RefusedConnections[] {
+  const query = { source: UNKNOWN_ADDRESS, destination: UNKNOWN_ADDRESS, protocol: 0, port: null };
+  const taken = [...refused].map(([name, count]) => ({ ...query, name, count }));
+  refused.clear();
+  return taken;
+}
+
+/** The sum of the counts of one host; null: there is none. */
 export function sumOfCounts(all: readonly (RuleCounts | null)[]): RuleCounts | null {
   const parts = all.filter((one) => one !== null);
   if (parts.length === 0) return null;
@@ -85,15 +125,6 @@ export function sumOfCounts(all: readonly (RuleCounts | null)[]): RuleCounts | n
   };
 }
 
-function addressOn(
-  networkId: Id,
-  subject: Subject,
-  direction: BorderDirection,
-): string | undefined {
-  if (!subject[direction]?.networkIds.includes(networkId)) return undefined;
-  return subject.workload.endpoints.find((one) => one.networkId === networkId)?.ip;
-}
-
 function asIngress(
   kind: RefusedConnections,
   ip: string,
@@ -104,23 +135,30 @@ function asIngress(
   return { ...kind, direction: "ingress", source, destination: ip };
 }
 
-/** Of several names with one address, the latest stands for it. */
+/** Nothing tells which of several names at an address was meant, and each needs its rule. */
 function asEgress(
-  kinds: readonly RefusedConnections[],
+  kind: RefusedConnections,
   ip: string,
-  names: ResolvedNames,
+  namesAt: (address: string) => readonly string[],
 ): readonly RefusedConnections[] {
-  if (kinds.length === 0) return [];
-  const byAddress = new Map(
-    names.all.filter(({ name }) => isOutsideName(name)).map((one) => [`${one.address}`, one.name]),
-  );
-  return kinds.map((kind) => {
-    const name = byAddress.get(kind.destination);
-    return { ...kind, direction: "egress", source: ip, ...(name !== undefined && { name }) };
-  });
+  const own = { ...kind, direction: "egress", source: ip } as const;
+  const names = namesAt(kind.destination).slice(-MAX_NAMES);
+  return names.length === 0 ? [own] : names.map((name) => ({ ...own, name }));
 }
 
-function refusedQueries({ refused }: ResolvedNames, source: string): readonly RefusedConnections[] {
-  const query = { source, destination: UNKNOWN_ADDRESS, protocol: 0, port: null };
-  return [...refused].map(([name, count]) => ({ ...query, direction: "egress", name, count }));
+function workloadOf({ workload, direction, source, destination }: RefusedConnections): string {
+  return workload ?? (direction === "ingress" ? destination : source);
+}
+
+/** The addresses of a name change, and the latest stands for all. */
+function keyOf(networkId: Id, kind: RefusedConnections): string {
+  const { direction, source, destination, name, protocol, port } = kind;
+  return [
+    networkId,
+    workloadOf(kind),
+    direction,
+    name ?? (direction === "ingress" ? source : destination),
+    protocol,
+    port,
+  ].join(" ");
 }

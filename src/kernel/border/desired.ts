@@ -16,6 +16,7 @@ import {
   hasBorder,
   ingressOf,
   ipv6AddressOf,
+  lastingNameOf,
   ruleNamesOf,
   type RuleParty,
 } from "../../protocol/mod.ts";
@@ -99,10 +100,34 @@ function buildWorkload(members: readonly Member[], groups: Groups): GuardedWorkl
     const { id, networkId, ip } = member.endpoint;
     // A port of Docker belongs to no endpoint.
     const ingress = buildIngress(isOfDocker(first) ? members : [member], groups);
-    return { id, networkId, ip, addresses: routedAddressesOf(member.endpoint), ingress };
+    const ruleName = ruleNameOf(member);
+    return {
+      id,
+      networkId,
+      ip,
+      ...(ruleName && { ruleName }),
+      addresses: routedAddressesOf(member.endpoint),
+      ingress,
+    };
   });
   if (egress === null && endpoints.every(({ ingress }) => ingress === null)) return null;
-  return { id: first.id, title: first.name ?? first.ip, target: first.target, endpoints, egress };
+  const guardsBridges = isOfDocker(first) &&
+    members.some(({ network }) => hasBorder(network) && network.guardsBridges);
+  return {
+    id: first.id,
+    title: first.name ?? first.ip,
+    target: first.target,
+    endpoints,
+    egress,
+    ...(guardsBridges && { guardsBridges }),
+  };
+}
+
+function ruleNameOf({ endpoint, network: { endpoints } }: Member): string | undefined {
+  const projected = findOrdered(endpoints, ({ id }) => id, endpoint.id);
+  const countOf = (name: string): number =>
+    endpoints.filter((one) => ruleNamesOf(one).includes(name)).length;
+  return projected ? lastingNameOf({ ...projected, ...projected.givenNames }, countOf) : undefined;
 }
 
 function buildIngress(members: readonly Member[], groups: Groups): BorderPolicy | null {
@@ -129,7 +154,7 @@ function buildServices(
     const both = [ip, (network && ipv6AddressOf(network, ip)) ?? []].flat();
     const parties = both.map((one) => ({ address: IpAddress.parse(one), names: [name] }));
     const ingress = { action, networkIds: [id], groups: groups.ofParties(id, parties, "ingress") };
-    const endpoints = [{ id, networkId: id, ip, addresses: both, ingress }];
+    const endpoints = [{ id, networkId: id, ip, ruleName: name, addresses: both, ingress }];
     return { id, title: name, target, endpoints, egress: null, isService: true };
   });
 }

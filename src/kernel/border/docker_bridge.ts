@@ -1,4 +1,4 @@
-import { type Cancel, Cidr, IpAddress, messageOf } from "../../base/mod.ts";
+import { type Cancel, Cidr, type Clock, IpAddress, messageOf } from "../../base/mod.ts";
 import {
   changeNftTable,
   Connection,
@@ -22,6 +22,7 @@ import { formatTarget, inTarget } from "../networks/mod.ts";
 import type { GuardedWorkload } from "../round/mod.ts";
 import { isDenying } from "./desired.ts";
 import {
+  BESIDE,
   GUARDED,
   planHold,
   planPortsTable,
@@ -32,6 +33,7 @@ import {
 import { FlushGuard, type GuardedPort } from "./flush_guard.ts";
 import type { LiveBorder } from "./live_border.ts";
 import type { Subject } from "./lookups.ts";
+import { OtherBridges } from "./other_bridges.ts";
 import type { BorderScene } from "./table.ts";
 
 /** Docker's containers that have an endpoint. */
@@ -53,20 +55,23 @@ export function describeCutOffPorts(host: Host): string | null {
     new Connection(host.openTransport(namespace)),
     (one) => one.close(),
   );
-  const ports = readBridge(connection).links.filter(({ alias, up }) => alias === CUT_OFF && !up);
+  const ports = connection.dump(dumpLinks()).filter(({ alias, up }) => alias === CUT_OFF && !up);
   if (ports.length === 0) return null;
   const names = ports.map(({ name }) => name).join(", ");
-  return `Docker's containers that had a border stay cut off: their ports on ${DOCKER_WAY_OUT} are down (${names}). ` +
+  return `Docker's containers that had a border stay cut off: their ports on ${DOCKER_WAY_OUT} and its other bridges are down (${names}). ` +
     "Remove these containers with `docker rm -f`, and the ports go too";
 }
 
-/** Finds Docker's containers on `docker_gwbridge`. The kernel says whose a port is, so dockerd need not answer. */
+/** Finds Docker's containers on `docker_gwbridge`, and on its other bridges. The kernel says whose a port is, so dockerd need not answer. */
 export class DockerBridge {
   readonly #host: Host;
   readonly #connection: Connection;
   readonly #cancelWatch: Cancel;
   /** By container: whether dockerd's resolver is closed there. */
   #resolvers = new Map<string, boolean>();
+  /** The containers in which it was closed. They may leave all networks, and go on running. */
+  readonly #closed = new Map<string, WorkloadTarget>();
+  readonly #beside: OtherBridges;
   /** The ports that must not be up without the tables. */
   #guarded: readonly (Link & GuardedPort)[] = [];
   #bridge: Link | null = null;
@@ -74,7 +79,12 @@ export class DockerBridge {
   readonly #takenDown = new Set<number>();
 
   /** @param onNews called when a link or an address has changed, on the host or in a container */
-  constructor(host: Host, namespace: Namespace, onNews: () => void) {
+  constructor(
+    { host, clock }: { readonly host: Host; readonly clock: Clock },
+    namespace: Namespace,
+    onNews: () => void,
+  ) {
+    this.#beside = new OtherBridges(clock);
     this.#host = host;
     this.#connection = new Connection(host.openTransport(namespace));
     this.#flushGuard = new FlushGuard(this.#connection);
@@ -92,6 +102,11 @@ export class DockerBridge {
     const { bridge, links } = readBridge(this.#connection);
     this.#bridge = bridge;
     const found = workloads.map((one) => ({ one, ports: this.#portsOf(one.target, links) }));
+    const others = this.#beside.look(
+      this.#connection,
+      workloads,
+      (target, among) => this.#portsOf(target, among),
+    );
     const denying = found.filter(({ one }) => isDenying(one));
     const guarded = new Set(denying.flatMap(({ ports }) => ports));
     this.#guarded = [...guarded].map((link) => ({ ...link, mac: null }));
@@ -103,27 +118,45 @@ export class DockerBridge {
     const freed = left.length === 0
       ? []
       : containers.open.flatMap((one) => this.#portsOf(one, left));
-    const senders = this.#sendersOf(found, before.elementsOf(PORTS_TABLE, SENDERS));
+    const senders = this.#sendersOf(
+      [...found, ...others.found],
+      before.elementsOf(PORTS_TABLE, SENDERS),
+    );
     this.#guarded = [...guarded, ...left.filter((link) => !freed.includes(link))]
       .map((link) => ({ ...link, mac: senders.get(link.name)?.[1]?.toString() ?? null }));
+    const ofWayOut = this.#guarded.map(({ name }) => name);
+    const beside = others.found.filter(({ one }) => isDenying(one)).flatMap(({ ports }) => ports);
+    this.#guarded = this.#guarded.concat(beside.map((link) => (
+      {
+        ...link,
+        mac: senders.get(link.name)?.[1]?.toString() ?? null,
+        otherBridge: link.master ?? 0,
+      }
+    )));
+    const holding = [
+      ...denying.some(({ ports }) => ports.length === 0) ? [DOCKER_WAY_OUT] : [],
+      ...others.holding,
+    ];
 
-    const seen = links.filter((link) =>
+    const seen = [...links, ...others.heldPorts].filter((link) =>
       link.linkNamespaceId !== null || link.info?.kind !== "veth"
     );
     const ports = {
-      guarded: this.#guarded.map(({ name }) => name),
+      guarded: ofWayOut,
+      beside: beside.map(({ name }) => name),
+      holding,
       senders: [...senders.values()],
-      seen: denying.some(({ ports }) => ports.length === 0) ? seen.map(({ name }) => name) : null,
+      seen: holding.length > 0 ? seen.map(({ name }) => name) : null,
     };
-    const own = bridge === null
-      ? []
-      : this.#connection.dump(dumpAddresses({ family: 4, index: bridge.index }));
+    const own = [bridge ?? [], others.bridges].flat()
+      .flatMap(({ index }) => this.#connection.dump(dumpAddresses({ family: 4, index })));
     return {
       hooks: [HOOKS.border.input, HOOKS.border.forward, HOOKS.border.output],
-      subjects: found.flatMap(({ one, ports }) =>
+      subjects: [...found, ...others.found].flatMap(({ one, ports }) =>
         ports.flatMap(({ name }) => subjectOf(one, senders.get(name)))
       ),
       closed: [],
+      ...(others.bridges.length > 0 && { openBridges: others.bridges.map(({ name }) => name) }),
       keepsVerdicts: false,
       // `docker-proxy` connects from there.
       proxies: own.map(({ address }) => Cidr.containing(address, 32)),
@@ -135,6 +168,11 @@ export class DockerBridge {
   /** Whether the last look has found a port that needs the tables. */
   get guardsPorts(): boolean {
     return this.#guarded.length > 0;
+  }
+
+  /** Whether the last look has left bridges holding their new ports for a while. */
+  get holdsBridges(): boolean {
+    return this.#beside.isHolding;
   }
 
   /** Whether the kernel has filters that need the tables. */
@@ -182,7 +220,11 @@ export class DockerBridge {
   cutPortsOff(before: Pick<LiveBorder, "elementsOf">): void {
     this.look([], { open: [], internal: [] }, before);
     this.#takenDown.clear();
-    for (const { index } of this.#guarded) {
+    const beside = new Set(before.elementsOf(PORTS_TABLE, BESIDE).flat());
+    const others = beside.size === 0
+      ? []
+      : this.#connection.dump(dumpLinks()).filter(({ name }) => beside.has(name));
+    for (const { index } of [...this.#guarded, ...others]) {
       try {
         this.#connection.request(setLink(index, { up: false, alias: CUT_OFF }));
       } catch (error) {
@@ -203,8 +245,13 @@ export class DockerBridge {
     const before = this.#resolvers;
     this.#resolvers = new Map();
     // With a port, such a container has lost the network that gave it egress. Its resolver stays as it was.
-    const links = internal.length === 0 ? [] : readBridge(this.#connection).links;
-    const portless = internal.filter((one) => this.#portsOf(one, links).length === 0);
+    const present = new Set([...open, ...internal].map(formatTarget));
+    const others = [
+      ...internal,
+      ...[...this.#closed].flatMap(([key, one]) => present.has(key) ? [] : [one]),
+    ];
+    const links = others.length === 0 ? [] : readBridge(this.#connection).links;
+    const portless = others.filter((one) => this.#portsOf(one, links).length === 0);
     return [...open, ...portless].flatMap((target) => {
       const key = formatTarget(target);
       const isClosed = denied.has(key);
@@ -212,6 +259,8 @@ export class DockerBridge {
         if (before.get(key) === isClosed || this.#setResolver(target, { isClosed })) {
           this.#resolvers.set(key, isClosed);
         }
+        if (isClosed) this.#closed.set(key, target);
+        else this.#closed.delete(key);
         return [];
       } catch (error) {
         return [`dockerd's resolver in ${key}: ${messageOf(error)}`];

@@ -10,6 +10,8 @@
  * | the bridge's ingress | frames that still have such a container's source: the stamp replaces it |
  * | a port's egress      | frames without the stamp's mark, which the veth then clears             |
  *
+ * On a bridge other than `docker_gwbridge`, frames for other ports pass.
+ *
  * What a container sends takes two filters, because a port's ingress comes before nftables, and the bridge's knows no port.
  */
 import { type MacText, parseMac } from "../../base/mod.ts";
@@ -21,7 +23,6 @@ import {
   encodeFrameProgram,
   ensureClsact,
   ETH_P,
-  findLinkAt,
   type FrameFilterId,
   type FrameStep,
   type Link,
@@ -38,6 +39,8 @@ export const FLUSH_GUARD_PRIORITY = 167;
 export interface GuardedPort {
   readonly index: number;
   readonly mac: MacText | null;
+  /** The ifindex of its bridge, if that is not `docker_gwbridge`. */
+  readonly otherBridge?: number;
 }
 
 interface Filter extends FrameFilterId {
@@ -78,7 +81,14 @@ export class FlushGuard {
     const installed = this.#installed;
     const wanted = new Map(planFilters(bridge, ports).map((one) => [keyOf(one), one]));
     const failures: string[] = [];
-    for (const [key, id] of new Map([...installed, ...wanted])) {
+    // The filter of a bridge goes last, because it shows where the others are.
+    const isLast = ([key, { index }]: readonly [string, Filter]): boolean =>
+      !wanted.has(key) && !installed.has(keyOf({ index, at: "egress" }));
+    for (
+      const [key, id] of [...new Map([...installed, ...wanted])].sort((one, other) =>
+        +isLast(one) - +isLast(other)
+      )
+    ) {
       const [before, after] = [installed.get(key), wanted.get(key)];
       if (`${before?.program}` === `${after?.program}`) continue;
       try {
@@ -104,24 +114,37 @@ export class FlushGuard {
   }
 }
 
-function planFilters(bridge: Link | null, ports: readonly GuardedPort[]): readonly Filter[] {
-  if (!bridge?.address || ports.length === 0) return [];
-  const own = tailOf(bridge.address);
+function planFilters(wayOut: Link | null, all: readonly GuardedPort[]): readonly Filter[] {
+  return [...Map.groupBy(all, ({ otherBridge }) => otherBridge)].flatMap(([index, ports]) => {
+    if (index !== undefined) return filtersOf(index, ports, []);
+    if (!wayOut?.address) return [];
+    return filtersOf(wayOut.index, ports, [
+      DESTINATION,
+      { is: tailOf(wayOut.address), verdict: "pass" },
+      ETHER_TYPE,
+      { isNot: ETH_P.arp, verdict: "drop" },
+    ]);
+  });
+}
+
+/** @param destinations what a port's ingress does after it has checked the source */
+function filtersOf(
+  bridge: number,
+  ports: readonly GuardedPort[],
+  destinations: readonly FrameStep[],
+): readonly Filter[] {
   const filter = (index: number, at: Filter["at"], steps: readonly FrameStep[]): Filter => (
     { index, at, priority: FLUSH_GUARD_PRIORITY, program: encodeFrameProgram(steps) }
   );
   const onlyFrom = (mac: MacText): readonly FrameStep[] => [
     SOURCE,
     { isNot: tailOf(mac), verdict: "drop" },
-    DESTINATION,
-    { is: own, verdict: "pass" },
-    ETHER_TYPE,
-    { isNot: ETH_P.arp, verdict: "drop" },
+    ...destinations,
   ];
   const unstamped = ports.flatMap(({ mac }) => mac ?? []).sort()
     .map((mac): FrameStep => ({ is: tailOf(mac), verdict: "drop" }));
   return [
-    filter(bridge.index, "ingress", [
+    filter(bridge, "ingress", [
       SOURCE,
       { is: tailOf(STAMP.source), verdict: "pass" },
       ...unstamped,
@@ -138,15 +161,17 @@ function planFilters(bridge: Link | null, ports: readonly GuardedPort[]): readon
 }
 
 function readFilters(connection: Connection): readonly Filter[] {
-  const bridge = findLinkAt(connection, DOCKER_WAY_OUT);
-  if (bridge === null) return [];
-  return [bridge, ...connection.dump(dumpLinks({ master: bridge.index }))].flatMap(({ index }) =>
+  const read = ({ index }: Link): readonly Filter[] =>
     (["ingress", "egress"] as const).flatMap((at) =>
       connection.dump(dumpTcFilters(index, at)).flatMap(({ priority, program }) =>
         priority === FLUSH_GUARD_PRIORITY && program ? [{ index, at, priority, program }] : []
       )
-    )
-  );
+    );
+  return connection.dump(dumpLinks({ kind: "bridge" })).flatMap((bridge) => {
+    const own = read(bridge);
+    if (own.length === 0 && bridge.name !== DOCKER_WAY_OUT) return [];
+    return [...own, ...connection.dump(dumpLinks({ master: bridge.index })).flatMap(read)];
+  });
 }
 
 function keyOf({ index, at }: Pick<Filter, "index" | "at">): string {

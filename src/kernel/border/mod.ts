@@ -14,9 +14,9 @@
  *
  * @module
  */
-export { BorderPart } from "./border_part.ts";
+export { type BorderFile, BorderPart } from "./border_part.ts";
 export { buildBorder } from "./desired.ts";
 export { describeCutOffPorts } from "./docker_bridge.ts";
 export { FLUSH_GUARD_PRIORITY } from "./flush_guard.ts";
 export type { NameGate } from "./name_gate.ts";
-export { MAX_TTL_SECONDS, type ResolvedAddress } from "./resolved_names.ts";
+export { MAX_TTL_SECONDS, type OutsideAnswer, type ResolvedAddress } from "./resolved_names.ts";

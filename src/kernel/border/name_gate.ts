@@ -1,17 +1,17 @@
-import { type Clock, type Id, type IpAddress, pause } from "../../base/mod.ts";
+import { type Clock, type Id, pause } from "../../base/mod.ts";
 import { coversName, isOutsideName } from "../../protocol/mod.ts";
 import type { DesiredBorder, GuardedWorkload } from "../round/mod.ts";
 import { isOfDocker, NO_BORDER } from "./desired.ts";
 import type { LiveBorder } from "./live_border.ts";
 import { permitsOfName } from "./lookups.ts";
-import { mayOpenByName, type ResolvedAddress, type WorkloadNames } from "./resolved_names.ts";
+import { mayOpenByName, type OutsideAnswer, type WorkloadNames } from "./resolved_names.ts";
 
-/** What a name server asks about a workload whose egress is judged. It names the workload by one of its endpoints. */
+/** What a name server asks and tells about outside names. It names a workload by one of its endpoints. */
 export interface NameGate {
-  /** Whether a name may be asked outside; null: the workload's rules are not known. */
+  /** Whether a workload whose egress is denied may ask for a name outside; null: its rules are not known. */
   admits(endpointId: Id, name: string): Promise<boolean | null>;
-  /** Resolves when the kernel has the addresses, as far as rules allow the name. Rejects when it does not. */
-  open(endpointId: Id, name: string, addresses: readonly ResolvedAddress[]): Promise<void>;
+  /** Takes an answer for any workload. Resolves when the kernel has the addresses, as far as rules allow. Rejects when it does not. */
+  open(endpointId: Id, answer: OutsideAnswer): Promise<void>;
 }
 
 /** What a {@linkcode BorderNames} works with. */
@@ -23,7 +23,6 @@ export interface BorderNamesOptions {
     workload: GuardedWorkload,
     action: (live: LiveBorder | null) => Promise<void>,
   ) => Promise<void>;
-  readonly isOfHost: (address: IpAddress) => boolean;
 }
 
 /** How long a query waits for the rules of its workload. A C library asks again after 5 s. */
@@ -35,7 +34,7 @@ const MAX_WAITING = 256;
 /** How long after its start a container of Docker may still get aliases. */
 const NAMING_MS = 10_000;
 
-/** Egress by name. */
+/** Egress by name. `deny` and `count` have one judgement: the first refuses a query, and the second lists it. */
 export class BorderNames implements NameGate {
   readonly #options: BorderNamesOptions;
   #border = NO_BORDER;
@@ -73,38 +72,53 @@ export class BorderNames implements NameGate {
       verdict = this.#judge(endpointId, name);
     }
     if (verdict === "unknown") return null;
+    // Many programs ask for the name of each address, and do without it.
     const isListed = isOutsideName(name) && !/\.(in-addr|ip6)\.arpa$/.test(name);
     if (verdict !== true && isListed) names.of({ id: endpointId }).refuse(name);
     return verdict === true;
   }
 
-  async open(endpointId: Id, name: string, addresses: readonly ResolvedAddress[]): Promise<void> {
-    const { clock, names, withTables, isOfHost } = this.#options;
-    const workload = this.#byEndpoint.get(endpointId)?.workload;
-    const open = addresses.filter(({ address }) => mayOpenByName(address) && !isOfHost(address));
-    if (workload === undefined || open.length === 0) return;
-    await withTables(workload, async (live) => {
-      const own = names.of(workload);
-      for (const one of open) {
+  async open(endpointId: Id, answer: OutsideAnswer): Promise<void> {
+    const { clock, names, withTables } = this.#options;
+    const { name: asked, hasRecords } = answer;
+    const [workload, own] = [
+      this.#byEndpoint.get(endpointId)?.workload,
+      names.of({ id: endpointId }),
+    ];
+    const isRefusable = workload?.egress?.action === "count" && hasRecords && isOutsideName(asked);
+    if (isRefusable && this.#judge(endpointId, asked) !== true) own.refuse(asked);
+    const open = answer.addresses.filter(({ address }) => mayOpenByName(address));
+    const origins = own.originsOf(asked, clock.monotonicMs());
+    own.beginAnswer(answer, clock.monotonicMs());
+    if (open.length === 0) return;
+    const note = async (live: LiveBorder | null): Promise<void> => {
+      for (
+        const [name, one] of origins.flatMap((name) => open.map((one) => [name, one] as const))
+      ) {
         if (own.isFull) await live?.tidy();
-        if (!own.add(name, one, clock.monotonicMs())) {
+        if (own.isFull && live === null) own.expire(clock.monotonicMs(), () => false, String);
+        if (!own.add(name, one, clock.monotonicMs(), { asked, isLatest: true })) {
           throw new Error("Too many addresses are in use");
         }
       }
-      await live?.open(workload, name, open.map(({ address }) => address));
-    });
+      if (workload) await live?.open(workload, origins, open.map(({ address }) => address));
+    };
+    await (workload?.egress ? withTables(workload, note) : note(null));
   }
 
   #judge(endpointId: Id, name: string): boolean | "unknown" | "unnamed" {
     const { workload, sinceMs = 0 } = this.#byEndpoint.get(endpointId) ?? {};
     if (!workload?.egress) return "unknown";
     const [egress, { groups, names }] = [workload.egress, this.#border];
-    if (permitsOfName(groups, egress, name).length > 0) return true;
+    const nowMs = this.#options.clock.monotonicMs();
+    const origins = this.#options.names.of(workload).originsOf(name, nowMs);
+    if (origins.some((one) => permitsOfName(groups, egress, one).length > 0)) return true;
     // Who may go everywhere on some port needs all names for that.
     const isEverywhere = (key: string) => groups[key]?.some(({ end }) => !end.name && !end.prefix);
     if (egress.groups.some(isEverywhere)) return true;
-    const isNew = isOfDocker(workload) && this.#options.clock.monotonicMs() - sinceMs < NAMING_MS;
-    const hasRule = (id: Id) => names[id]?.some((pattern) => coversName(pattern, name));
+    const isNew = isOfDocker(workload) && nowMs - sinceMs < NAMING_MS;
+    const hasRule = (id: Id) =>
+      names[id]?.some((pattern) => origins.some((one) => coversName(pattern, one)));
     return isNew && egress.networkIds.some(hasRule) ? "unnamed" : false;
   }
 }

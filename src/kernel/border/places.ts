@@ -144,7 +144,6 @@ export class GatewayPlace extends BorderPlace {
       )
     );
     const closed = this.swept === desired ? [] : findEnded(desired, live);
-    // The table has the counts of jobs that have ended.
     if (desired.border === undefined && closed.length === 0) return null;
     const proxies = [LINK_LOCAL, LINK_LOCAL6, Cidr.parse(GATEWAY_PREFIX6)];
     return {
@@ -190,6 +189,11 @@ export class DockerPlace extends BorderPlace {
 
   workloadsOf({ border = NO_BORDER }: Desired): readonly GuardedWorkload[] {
     return border.workloads.filter(isOfDocker);
+  }
+
+  /** Whether it has to look again soon. */
+  get holdsBridges(): boolean {
+    return this.#bridge?.holdsBridges ?? false;
   }
 
   override readAgain(): void {
@@ -241,7 +245,7 @@ export class DockerPlace extends BorderPlace {
   }
 
   #bridgeOf({ namespace }: LiveBorder): DockerBridge {
-    return this.#bridge ??= new DockerBridge(this.options.host, namespace, this.#onLinks);
+    return this.#bridge ??= new DockerBridge(this.options, namespace, this.#onLinks);
   }
 }
 

@@ -1,4 +1,4 @@
-import { Cidr, type Id, type IpAddress } from "../../base/mod.ts";
+import { Cidr, type Id, IpAddress, type IpFamily } from "../../base/mod.ts";
 import { LINK_LOCAL, METADATA } from "../gateway/mod.ts";
 
 /** Maximum TTL of an answer that opens an address. Workloads are told no longer one. */
@@ -7,8 +7,12 @@ export const MAX_TTL_SECONDS = 3600;
 const GRACE_MS = 5 * 60_000;
 /** Maximum number of pairs of a name and an address for one workload. */
 const MAX_RESOLVED = 4096;
-/** Maximum number of refused names that are kept for one workload. */
-const MAX_REFUSED = 64;
+/** Maximum number of refused names that wait to be counted, for one workload. */
+const MAX_REFUSED = 256;
+/** Maximum number of names to which answers have led one workload, and of the names that have led to one. */
+const MAX_LEADS = { targets: 1024, origins: 16 };
+/** The labels with which the name of an SRV record begins (RFC 2782). */
+const SERVICE = /^_[^.]+\._(tcp|udp)\./;
 
 /** No name opens these: this host, links, groups, and the metadata of Alibaba, Azure, Oracle and other clouds. */
 const NEVER_BY_NAME: readonly Cidr[] = [
@@ -22,12 +26,36 @@ export interface ResolvedAddress {
   readonly ttlSeconds: number;
 }
 
-/** An address that a workload has got for a name. */
-export interface Resolution {
-  /** After a restart of the agent, it is the pattern of the rule. */
+/** What a name server outside has answered. */
+export interface OutsideAnswer {
+  /** That of the question. */
   readonly name: string;
+  /** Null: the question was not for an address. */
+  readonly family: IpFamily | null;
+  /** Also those at the end of its CNAMEs. */
+  readonly addresses: readonly ResolvedAddress[];
+  /** The names to which its records of CNAME, SRV and MX lead. */
+  readonly targets: readonly { readonly name: string; readonly ttlSeconds: number }[];
+  readonly hasRecords: boolean;
+}
+
+/** An address that a workload has got. */
+export interface Resolution {
+  /** The name whose rules open it. If only the kernel has told, it is the pattern of the rule. */
+  readonly name: string;
+  /** The name that was asked for: the same, or one to which that has led. */
+  readonly asked: string;
   readonly address: IpAddress;
   readonly untilMs: number;
+  /** It is in the latest answer, and so does not expire: many programs ask only once. */
+  readonly isLatest: boolean;
+}
+
+/** {@linkcode ResolvedNames} as JSON. Each number is a time that is left, in milliseconds. */
+export interface SavedNames {
+  readonly resolved:
+    readonly (readonly [name: string, asked: string, address: string, number, isLatest: boolean])[];
+  readonly leads: readonly (readonly [target: string, origin: string, number])[];
 }
 
 /** Whether an answer of DNS may open this address on any host. */
@@ -37,10 +65,16 @@ export function mayOpenByName(address: IpAddress): boolean {
 
 /** What one workload has asked for. Names without a rule are kept too: counts show them, and a new rule opens them at once. */
 export class ResolvedNames {
-  /** How often each name was refused, the latest last. */
+  /** How often each name was refused, or would have been, since that was last counted. */
   readonly refused = new Map<string, number>();
-  /** By name and address, the latest last. */
+  /** Whether it has got or lost something since it was saved. */
+  hasChanged = false;
+  /** By {@linkcode keyOf}, the latest last. */
   readonly #resolved = new Map<string, Resolution>();
+  /** The keys of the latest answer, by its name and family. */
+  readonly #latest = new Map<string, Set<string>>();
+  /** By target and origin: until when the first has the rules of the second. The latest come last. */
+  readonly #leads = new Map<string, Map<string, number>>();
 
   get all(): readonly Resolution[] {
     return [...this.#resolved.values()];
@@ -51,22 +85,56 @@ export class ResolvedNames {
     return this.#resolved.size >= MAX_RESOLVED;
   }
 
+  /** The names whose rules count for a name: itself, the domain of an SRV record, and those whose answers have led to it. */
+  originsOf(name: string, nowMs: number): readonly string[] {
+    const leading = [...this.#leads.get(name) ?? []].filter(([, untilMs]) => untilMs > nowMs);
+    return [...new Set([name, name.replace(SERVICE, ""), ...leading.map(([origin]) => origin)])];
+  }
+
+  /** Notes where an answer leads. The addresses of the one before it can expire from now on. */
+  beginAnswer({ name, family, addresses, targets }: OutsideAnswer, nowMs: number): void {
+    const staying = new Set(addresses.map(({ address }) => `${address}`));
+    for (const key of this.#latest.get(`${name} ${family}`) ?? []) {
+      const one = this.#resolved.get(key);
+      if (one !== undefined && !staying.has(`${one.address}`)) {
+        this.#put({ ...one, isLatest: false });
+      }
+    }
+    // A rule for the name of an SRV record is one for that query alone.
+    const origins = this.originsOf(name, nowMs).filter((one) => !SERVICE.test(one));
+    for (const { name: target, ttlSeconds } of targets) {
+      for (const origin of origins) {
+        this.#lead(target, origin, nowMs + ttlSeconds * 1000 + GRACE_MS);
+      }
+    }
+  }
+
   /** A later answer never shortens an earlier one. @returns false: there is no room */
-  add(name: string, { address, ttlSeconds }: ResolvedAddress, nowMs: number): boolean {
-    const key = `${name} ${address}`;
-    const beforeMs = this.#resolved.get(key)?.untilMs ?? -Infinity;
-    if (!this.#resolved.delete(key) && this.isFull) return false;
-    const untilMs = Math.max(beforeMs, nowMs + ttlSeconds * 1000 + GRACE_MS);
-    this.#resolved.set(key, { name, address, untilMs });
+  add(
+    name: string,
+    { address, ttlSeconds }: ResolvedAddress,
+    nowMs: number,
+    { asked = name, isLatest = false }: Partial<Pick<Resolution, "asked" | "isLatest">> = {},
+  ): boolean {
+    const one = { name, asked, address, untilMs: nowMs + ttlSeconds * 1000 + GRACE_MS, isLatest };
+    const before = this.#resolved.get(keyOf(one));
+    if (before === undefined && this.isFull) return false;
+    this.#put({ ...one, untilMs: Math.max(before?.untilMs ?? -Infinity, one.untilMs) });
     return true;
   }
 
   refuse(name: string): void {
-    const count = this.refused.get(name) ?? 0;
-    this.refused.delete(name);
-    this.refused.set(name, count + 1);
-    const [oldest = name] = this.refused.keys();
-    if (this.refused.size > MAX_REFUSED) this.refused.delete(oldest);
+    const count = this.refused.get(name);
+    if (count !== undefined || this.refused.size < MAX_REFUSED) {
+      this.refused.set(name, (count ?? 0) + 1);
+    }
+  }
+
+  /** The addresses that {@linkcode expire} may ask about. */
+  due(nowMs: number): readonly IpAddress[] {
+    return this.all.filter((one) => this.isFull || hasExpired(one, nowMs)).map(({ address }) =>
+      address
+    );
   }
 
   /**
@@ -85,33 +153,137 @@ export class ResolvedNames {
     const most = this.isFull ? MAX_RESOLVED * 3 / 4 : size;
     const kept = new Map<string, string>();
     for (const [key, one] of this.#resolved) {
-      if (one.untilMs > nowMs && this.#resolved.size <= most) continue;
+      if (!hasExpired(one, nowMs) && this.#resolved.size <= most) continue;
       if (isInUse(one.address)) {
         const right = `${one.address} ${rulesOf(one.name)}`;
-        this.#resolved.delete(kept.get(right) ?? "");
+        this.#delete(kept.get(right) ?? "");
         kept.set(right, key);
         this.#resolved.set(key, { ...one, untilMs: Math.max(one.untilMs, nowMs + GRACE_MS) });
-      } else this.#resolved.delete(key);
+      } else this.#delete(key);
     }
     return this.#resolved.size < size;
   }
+
+  save(nowMs: number): SavedNames {
+    this.hasChanged = false;
+    const left = (untilMs: number): number => Math.max(0, Math.round(untilMs - nowMs));
+    return {
+      resolved: this.all.map((
+        one,
+      ) => [one.name, one.asked, `${one.address}`, left(one.untilMs), one.isLatest]),
+      leads: [...this.#leads].flatMap(([target, origins]) =>
+        [...origins].map(([origin, untilMs]) => [target, origin, left(untilMs)] as const)
+      ),
+    };
+  }
+
+  /** A repeated answer is not saved, so each gets its grace again. */
+  restore({ resolved, leads }: SavedNames, nowMs: number): void {
+    for (const [name, asked, address, leftMs, isLatest] of resolved) {
+      this.#put({
+        name,
+        asked,
+        address: IpAddress.parse(address),
+        untilMs: nowMs + Math.max(leftMs, GRACE_MS),
+        isLatest,
+      });
+    }
+    for (const [target, origin, leftMs] of leads) this.#lead(target, origin, nowMs + leftMs);
+    this.hasChanged = false;
+  }
+
+  #put(one: Resolution): void {
+    const [key, hadChanged] = [keyOf(one), this.hasChanged];
+    const isSame = this.#resolved.get(key)?.isLatest === one.isLatest;
+    this.#delete(key);
+    this.#resolved.set(key, one);
+    if (one.isLatest) {
+      this.#latest.set(
+        questionOf(one),
+        (this.#latest.get(questionOf(one)) ?? new Set<string>()).add(key),
+      );
+    }
+    this.hasChanged = hadChanged || !isSame;
+  }
+
+  #delete(key: string): void {
+    const one = this.#resolved.get(key);
+    if (one === undefined) return;
+    this.#resolved.delete(key);
+    const others = this.#latest.get(questionOf(one));
+    if (others?.delete(key) && others.size === 0) this.#latest.delete(questionOf(one));
+    this.hasChanged = true;
+  }
+
+  #lead(target: string, origin: string, untilMs: number): void {
+    const origins = this.#leads.get(target) ?? new Map<string, number>();
+    this.hasChanged ||= !origins.has(origin);
+    setLatest(
+      origins,
+      origin,
+      Math.max(untilMs, origins.get(origin) ?? -Infinity),
+      MAX_LEADS.origins,
+    );
+    setLatest(this.#leads, target, origins, MAX_LEADS.targets);
+  }
 }
 
-/** The names of all workloads. They follow a workload that joins and leaves networks. */
+/** The names of all workloads, also of those without a border: a later `deny` must not cut their connections. They follow a workload that joins and leaves networks. */
 export class WorkloadNames {
-  #byEndpoint = new Map<Id, ResolvedNames>();
+  readonly #byEndpoint = new Map<Id, ResolvedNames>();
 
-  /** Forgets all other workloads. */
+  get isEmpty(): boolean {
+    return this.#byEndpoint.size === 0;
+  }
+
+  /** Gives all endpoints of each workload the same names. */
   keep(workloads: readonly { readonly endpoints: readonly { readonly id: Id }[] }[]): void {
-    this.#byEndpoint = new Map(workloads.flatMap(({ endpoints }) => {
+    for (const { endpoints } of workloads) {
       const [names = new ResolvedNames()] = endpoints.flatMap(({ id }) =>
         this.#byEndpoint.get(id) ?? []
       );
-      return endpoints.map(({ id }) => [id, names] as const);
-    }));
+      for (const { id } of endpoints) this.#byEndpoint.set(id, names);
+    }
+  }
+
+  /** Forgets all other endpoints. */
+  retain(endpointIds: ReadonlySet<Id>): void {
+    for (const id of this.#byEndpoint.keys()) if (!endpointIds.has(id)) this.#byEndpoint.delete(id);
   }
 
   of({ id }: { readonly id: Id }): ResolvedNames {
-    return this.#byEndpoint.get(id) ?? new ResolvedNames();
+    const names = this.#byEndpoint.get(id) ?? new ResolvedNames();
+    this.#byEndpoint.set(id, names);
+    return names;
   }
+
+  /** Each workload once, by one of its endpoints. @param only absent: all */
+  save(
+    nowMs: number,
+    only?: readonly { readonly id: Id }[],
+  ): readonly (readonly [Id, SavedNames])[] {
+    const all = only?.map((one) => [one.id, this.of(one)] as const) ?? [...this.#byEndpoint];
+    const ids = new Map(all.toReversed().map(([id, names]) => [names, id]));
+    return [...ids].map(([names, id]) => [id, names.save(nowMs)]);
+  }
+}
+
+function keyOf({ name, asked, address }: Resolution): string {
+  return `${name} ${asked} ${address}`;
+}
+
+function questionOf({ asked, address }: Resolution): string {
+  return `${asked} ${address.family}`;
+}
+
+function hasExpired({ isLatest, untilMs }: Resolution, nowMs: number): boolean {
+  return !isLatest && untilMs <= nowMs;
+}
+
+/** Puts an entry last, and drops the first if there are too many. */
+function setLatest<Value>(map: Map<string, Value>, key: string, value: Value, most: number): void {
+  map.delete(key);
+  map.set(key, value);
+  const [oldest = key] = map.keys();
+  if (map.size > most) map.delete(oldest);
 }

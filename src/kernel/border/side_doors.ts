@@ -9,7 +9,7 @@ import type { GuardedWorkload } from "../round/mod.ts";
 const ARPHRD_ETHER = 1;
 
 /**
- * A fault if a workload has a default route that the border does not see, such as by a bridge of its runtime.
+ * A fault if a workload has a default route or a link out of its namespace that the border does not see. An internal bridge leads to the host.
  *
  * @param ownMacs of the interfaces that lead to networks, or to guarded ports
  */
@@ -21,8 +21,11 @@ export function findSideDoor(
   const door = inTarget(host, target, (inside) => {
     const hops = inside.dump(dumpRoutes()).filter((one) => one.destination.prefixLength === 0)
       .flatMap(({ nextHops }) => nextHops.map(({ index }) => index));
-    return inside.dump(dumpLinks()).find(({ index, name, address, deviceType }) =>
-      hops.includes(index) && deviceType === ARPHRD_ETHER && name !== WORKLOAD_LINK &&
+    return inside.dump(dumpLinks()).find((
+      { index, name, address, deviceType, up, linkNamespaceId },
+    ) =>
+      (hops.includes(index) || (up && linkNamespaceId !== null && name.startsWith("eth"))) &&
+      deviceType === ARPHRD_ETHER && name !== WORKLOAD_LINK &&
       !ownMacs.has(address)
     );
   });

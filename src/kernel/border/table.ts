@@ -25,6 +25,7 @@ import {
 import type { BorderDirection } from "../../model/mod.ts";
 import { BORDER_DIRECTIONS } from "../../protocol/mod.ts";
 import { HAS_VERDICT, VERDICT_MARKS } from "../gateway/mod.ts";
+import { from, to } from "../host_namespace/mod.ts";
 import { IS_FIRST, kindsSet } from "../rules/mod.ts";
 import type { BorderPolicy } from "../round/mod.ts";
 import { type BorderLookups, CLEAR, ENDS, type Subject } from "./lookups.ts";
@@ -40,6 +41,8 @@ export interface BorderScene {
   readonly closed: readonly IpAddress[];
   /** Sources that stand in for the clients of published ports. */
   readonly proxies: readonly Cidr[];
+  /** Bridges whose ports reach each other. Bridge netfilter shows the table those frames, too. */
+  readonly openBridges?: readonly string[];
   /** Whether it is the gateway. On the host, the marks of connections belong to other programs. */
   readonly keepsVerdicts: boolean;
   /** What the namespace needs beside that: chains of this table, and a table of the family `bridge`. */
@@ -116,10 +119,15 @@ function baseChainsOf(scene: BorderScene, mark: number): readonly NftChain[] {
     field: ctState,
     hasAnyOf: conntrackState.established,
   }, "accept"];
+  const within = (scene.openBridges ?? []).map((name): NftRule => [from(name), to(name), "accept"]);
   return scene.hooks.flatMap((hook) =>
     scene.keepsVerdicts
       ? [{ ...hook, rules: [known, ...parts.flatMap(({ rules }) => rules)] }]
-      : parts.map(({ direction, rules }) => ({ ...hook, name: `${direction}_${hook.name}`, rules }))
+      : parts.map(({ direction, rules }) => ({
+        ...hook,
+        name: `${direction}_${hook.name}`,
+        rules: [...hook.hook === "forward" ? within : [], ...rules],
+      }))
   );
 }
 

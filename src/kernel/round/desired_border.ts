@@ -29,6 +29,8 @@ export interface GuardedEndpoint {
   readonly id: Id;
   readonly networkId: Id;
   readonly ip: string;
+  /** How a rule would name the workload on this network. Absent: it has no name. */
+  readonly ruleName?: string;
   /** In both families. */
   readonly addresses: readonly string[];
   /** Null: everybody may come in. All endpoints of a container of Docker have the same. */
@@ -45,6 +47,8 @@ export interface GuardedWorkload {
   readonly endpoints: readonly GuardedEndpoint[];
   /** Null: it may go everywhere. */
   readonly egress: BorderPolicy | null;
+  /** Its ports on Docker's own bridges are judged, too. */
+  readonly guardsBridges?: true;
   /** It is the virtual IP of a published service. */
   readonly isService?: true;
 }

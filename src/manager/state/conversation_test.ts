@@ -464,9 +464,10 @@ export function certificate(key: string) {
 
 /** `ipv6=yes`, `subnet6=PREFIX`, `multicast=RATE` or `none`, `default=deny`, `range=PREFIX` or `none`. */
 function extensionsOf(
-  { ipv6, subnet6, multicast, default: defaultAction, range }: Options,
+  { ipv6, subnet6, multicast, default: defaultAction, range, egress }: Options,
 ): object {
   return {
+    ...(egress !== undefined && { egress }),
     ...(range !== undefined && { ipRange: range === "none" ? null : range }),
     ...(ipv6 !== undefined && { ipv6: ipv6 === "yes" }),
     ...(subnet6 !== undefined && { subnet6 }),

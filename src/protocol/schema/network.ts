@@ -85,6 +85,10 @@ const askedOptions = {
     z.boolean().optional(),
     "Whether Docker Compose makes its Docker network on each host, in place of the agent. False at first.",
   ],
+  guardsBridges: [
+    z.boolean().optional(),
+    "Whether `egress` and `ingress` also hold for a container's ports on Docker's own bridges. It becomes true when the network gets its first border.",
+  ],
 } as const satisfies OptionFields & { readonly ipv6: unknown };
 
 /** The options in an answer. */
@@ -117,6 +121,10 @@ const shownOptions = {
   compose: [
     z.boolean().optional(),
     "Whether Docker Compose makes its Docker network on each host. Absent: the agent does.",
+  ],
+  guardsBridges: [
+    z.boolean().optional(),
+    "Whether `egress` and `ingress` also hold on Docker's own bridges. Absent: no.",
   ],
 } as const satisfies OptionFields;
 

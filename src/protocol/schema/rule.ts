@@ -1,7 +1,7 @@
 import * as z from "zod";
 import { IpAddress } from "../../base/mod.ts";
 import type { CountReport } from "../../model/mod.ts";
-import { isOutsideName, MAX_RULES, RULE_ID } from "../mod.ts";
+import { isOutsideName, isRuleName, MAX_RULES, RULE_ID } from "../mod.ts";
 import { id, labels, lineOfText, listOf, recordOf, reference, wholeNumber } from "./parts.ts";
 import { modelShape, named, shape } from "./shape.ts";
 import { takingBack } from "./write_back.ts";
@@ -140,7 +140,7 @@ const refusedView = named(
     to: [z.string(), TO],
     protocol: [
       z.string(),
-      "`tcp`, `udp`, `icmp`, or the number of a different protocol. `dns`: the query for the name was refused.",
+      "`tcp`, `udp`, `icmp`, or the number of a different protocol. `dns`: the query for the name was refused, or would be.",
     ],
     port: [wholeNumber.nullable(), "Of the destination; null: the protocol has none."],
     lastPort: [
@@ -205,6 +205,8 @@ export const countReport: z.ZodType<CountReport> = modelShape("CountReport", {
         count: wholeNumber,
         direction: direction.exactOptional(),
         name: z.string().refine(isOutsideName, { error: "This is no name of DNS" }).exactOptional(),
+        workload: z.string().max(400).refine(isRuleName, { error: "This is no name of a workload" })
+          .exactOptional(),
       }),
       0,
       MAX_RULES.refusedKinds,

@@ -32,7 +32,12 @@ function traceIngress(request: TraceRequest, world: TraceWorld): Trace | null {
   const traces = targets.filter(({ network }) => (network.ingress ?? "allow") !== "allow").map(
     (to) => {
       const { network } = to;
-      const from: ProbeEnd = { kind: "outside", label: `${address}`, network, address };
+      const from: ProbeEnd = {
+        kind: "outside",
+        label: `${address}`,
+        network,
+        address: arrivesFrom(address),
+      };
       return judge({ world, network, from, to, service: serviceOf(request) });
     },
   );
@@ -42,6 +47,11 @@ function traceIngress(request: TraceRequest, world: TraceWorld): Trace | null {
   const scope =
     "That holds for the ports of its endpoint on that network, and for those of Docker.";
   return { ...refused, summary: `${refused.summary} ${scope}` };
+}
+
+/** A client of the loopback address gets one of the host, which no prefix covers. */
+function arrivesFrom(client: IpAddress): IpAddress {
+  return /^(127\.|::1$)/.test(`${client}`) ? IpAddress.parse(UNKNOWN_ADDRESS) : client;
 }
 
 function traceName(request: TraceRequest, world: TraceWorld): Trace | null {

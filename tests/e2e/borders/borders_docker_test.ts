@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { startDocker, withRuntimeHosts } from "../../containers/runtimes.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 import { Talks } from "../../lab/traffic/talks.ts";
+import { holdsOnBridges } from "./bridges.ts";
 import { judgesFirstPackets, runContainer } from "./containers.ts";
 import { outlastsFlush } from "./flush.ts";
 import { keepsPromises } from "./promises.ts";
@@ -47,7 +48,13 @@ Deno.test("the border of a network holds for Docker's containers", (t) =>
       () => outlastsFlush(scene, { pay, job }, bystanders),
     );
 
-    await t.step("doctor names a container that is also on Docker's bridge", async () => {
+    await t.step(
+      "on a bridge of its project, a container reaches the others and nothing else",
+      () => holdsOnBridges(scene),
+    );
+
+    await t.step("doctor names a container on a bridge that the network ignores", async () => {
+      await scene.change("network update shop --bridges ignore");
       await host.sh("docker network connect bridge job");
       await scene.prints("doctor", /job on host1 has a way round the border/);
     });

@@ -102,21 +102,29 @@ async function forged(scene: Scene): Promise<void> {
 
 async function byName(scene: Scene, { pay, job }: Pair): Promise<void> {
   const { world, host } = scene;
-  await scene.change("rule add shop --from pay --to outside:*.example.com --port 443");
+  await scene.change(
+    "rule add shop --from pay --to outside:*.example.com --port 443",
+    "rule add shop --from pay --to outside:*.all.example.net",
+  );
   const capture = await scene.capture();
   assert.match(await scene.dig(pay, "203-0-113-70.cdn.example.com"), /\sA\s+203.0.113.70/);
   assert.match(await scene.dig(pay, "203-0-113-71.secret.example.org"), /NXDOMAIN/);
   assert.match(await scene.dig(job, "203-0-113-71.secret.example.com"), /NXDOMAIN/);
   assert.match(await scene.dig(job, "pay"), /\sA\s+10\.64\.0\./);
-  await scene.dig(pay, `${host.address.replaceAll(".", "-")}.example.com`);
+  for (const domain of ["example.com", "all.example.net"]) {
+    await scene.dig(pay, `${host.address.replaceAll(".", "-")}.${domain}`);
+  }
   using talks = new Talks();
   await talks.expect({
-    pass: [talks.open(pay, world, "203.0.113.70", 443)],
+    pass: [
+      talks.open(pay, world, "203.0.113.70", 443),
+      talks.open(pay, partyOf(host), host.address, 443),
+    ],
     stop: [
       talks.open(pay, world, "203.0.113.70", 80),
       talks.open(job, world, "203.0.113.70", 443),
       talks.open(pay, world, "203.0.113.71", 443),
-      talks.open(pay, partyOf(host), host.address, 443),
+      talks.open(pay, partyOf(host), host.address, 2222),
     ],
   });
   assert.deepEqual(await scene.arrived(capture, "port 80 or host 203.0.113.71"), []);

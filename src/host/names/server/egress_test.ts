@@ -35,8 +35,8 @@ function ask(gate: object | undefined, reply: () => Uint8Array) {
 
 async function opened(reply: Uint8Array): Promise<string> {
   let text = "not asked";
-  const open = (_id, _name, all) =>
-    text = all.map((one) => `${one.address} ${one.ttlSeconds}`).join();
+  const open = (_id, { addresses }) =>
+    text = addresses.map((one) => `${one.address} ${one.ttlSeconds}`).join();
   await ask({ admits: () => true, open }, () => reply);
   return text;
 }
@@ -63,4 +63,18 @@ Deno.test("a query is not passed on while the rules are unknown, and no answer c
   }
   const failing = { admits: () => true, open: () => Promise.reject(new Error("refused")) };
   assert.equal(responseCodeOf(await ask(failing, replyWith)), 2);
+});
+
+Deno.test("an answer leads to the targets of its own records of CNAME, MX and SRV", async () => {
+  const [own, other] = [[0xc0, 12], [...encodeName(["other", "example"])]];
+  const reply = replyWith(
+    record(own, 5, EDGE),
+    record(EDGE, 15, [0, 1, ...encodeName(["MX", "example"])]),
+    record(EDGE, 33, [0, 1, 0, 1, 0, 80, ...encodeName(["srv", "example"])]),
+    record(EDGE, 15, [0, 1, ...encodeName(["dot.in", "example"])]),
+    record(other, 5, [...encodeName(["stray", "example"])]),
+  );
+  let targets;
+  await ask({ admits: () => true, open: (_, answer) => targets = answer.targets }, () => reply);
+  assert.deepEqual(targets.map(({ name }) => name), ["edge.example", "mx.example", "srv.example"]);
 });

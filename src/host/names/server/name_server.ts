@@ -71,7 +71,7 @@ export interface NameServerOptions {
 export class NameServer {
   /** The names of workloads that have ended. */
   readonly former: FormerNames;
-  /** Judges the outside names of workloads whose egress is counted or denied. */
+  /** Judges the outside names of workloads, and learns their answers. */
   gate: NameGate | undefined;
   readonly #options: NameServerOptions;
   readonly #upstream: Upstream;
@@ -132,6 +132,17 @@ export class NameServer {
    */
   inFrontOf(path: string, runtime: RuntimeNames, resolver: Resolver): ContainerServer {
     const upstream = new Upstream(resolver, this.#options.clock, this.#options.random);
+    const ofHost = this.#options.resolver;
+    // The host's servers come last, because it cannot reach one on a network of the container.
+    const chosen = new Upstream(
+      {
+        servers:
+          () => [...new Set([...runtime.chosenServers?.().slice(0, 2) ?? [], ...ofHost.servers()])],
+        ask: (question) => ofHost.ask(question),
+      },
+      this.#options.clock,
+      this.#options.random,
+    );
     this.#runtimes.set(path, runtime);
     let awaiting = 0;
     const answer = (message: Bytes, transport: DnsTransport): DnsReply => {
@@ -145,12 +156,16 @@ export class NameServer {
         }
         const ask = () => this.#forwarder.forward(upstream, query, transport, path);
         if (client === null) return ask();
-        return egressOf(client.networks) === "deny"
-          ? this.#answerForRuntime({ query, transport, client }, runtime)
-          : askAcrossBorder(this.gate, { query, transport, client }, ask);
+        const action = egressOf(client.networks);
+        if (action === "deny") {
+          return this.#answerForRuntime({ query, transport, client }, runtime, chosen);
+        }
+        const isInside = action === "count" &&
+          (isInDomainOf(runtime, query) || runtimeHas(runtime, query.name));
+        return isInside ? ask() : askAcrossBorder(this.gate, { query, transport, client }, ask);
       };
       if (client === null) return passOn();
-      const isInDomain = runtime.domain !== undefined && query.name.endsWith(`.${runtime.domain}`);
+      const isInDomain = isInDomainOf(runtime, query);
       // The search list has the runtime's domain and ours in any order. So the cluster's names win in both.
       const name = isInDomain ? query.name.slice(0, -`.${runtime.domain}`.length) : query.name;
       const found = this.#find({ ...query, name }, client);
@@ -232,15 +247,16 @@ export class NameServer {
   async #answerForRuntime(
     { query, transport, client }: OutsideQuery,
     runtime: RuntimeNames,
+    upstream: Upstream,
   ): Promise<Bytes> {
     const suffix = `.${runtime.domain}`;
     const name = runtime.domain && query.name.endsWith(suffix)
       ? query.name.slice(0, -suffix.length)
       : query.name;
-    if (!name.includes(".")) await runtime.refresh?.();
+    if (!name.includes(".") || runtime.neighbours().length === 0) await runtime.refresh?.();
     const holders = runtimeHolders(runtime, name).filter(({ ip }) => ip !== "");
     if (holders.length === 0 && name === query.name) {
-      return await this.#askHost(query, transport, client);
+      return await this.#askHost(query, transport, client, upstream);
     }
     const records = holders.map(({ ip }) => addressRecord(ip)).filter(({ type }) =>
       type === query.type
@@ -248,7 +264,12 @@ export class NameServer {
     return writeAnswer(query, transport, holders.length > 0 ? NOERROR : NXDOMAIN, records);
   }
 
-  async #askHost(query: DnsQuery, transport: DnsTransport, client: NameClient): Promise<Bytes> {
+  async #askHost(
+    query: DnsQuery,
+    transport: DnsTransport,
+    client: NameClient,
+    upstream: Upstream = this.#upstream,
+  ): Promise<Bytes> {
     // The host's resolver would carry data out of these networks in the names that it is asked for.
     const hasWayOut = client.networks.some(({ internal }) => !internal);
     if (hasWayOut && this.#isOfHostsNetwork(query)) {
@@ -258,7 +279,7 @@ export class NameServer {
       ? await askAcrossBorder(
         this.gate,
         { query, transport, client },
-        () => this.#forwarder.forward(this.#upstream, query, transport, client.id),
+        () => this.#forwarder.forward(upstream, query, transport, client.id),
       )
       : writeFailure(query, REFUSED);
     // Many servers, such as systemd-resolved, refuse an address of a single label. A mistyped name is not a failure.
@@ -266,4 +287,8 @@ export class NameServer {
     const isUnknown = isShort && ![NOERROR, NXDOMAIN].includes(responseCodeOf(reply));
     return isUnknown ? writeAnswer(query, transport, NXDOMAIN, []) : reply;
   }
+}
+
+function isInDomainOf({ domain }: RuntimeNames, { name }: DnsQuery): boolean {
+  return domain !== undefined && name.endsWith(`.${domain}`);
 }

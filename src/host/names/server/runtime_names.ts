@@ -16,6 +16,8 @@ export interface RuntimeNames {
   readonly isClosed?: boolean;
   /** The containers that share a network with it, itself too, as they were last seen. */
   neighbours(): readonly RuntimeContainer[];
+  /** The name servers that its user has chosen in place of the host's. */
+  chosenServers?(): readonly string[];
   /** Looks at them again, if they can be outdated. It never rejects, and takes a few seconds at most. */
   refresh?(): Promise<void>;
 }

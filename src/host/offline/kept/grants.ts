@@ -43,6 +43,7 @@ const NETWORK: Rows<ProjectedNetwork> = {
   spare: "lazy",
   ipRange: "lazy",
   compose: "lazy",
+  guardsBridges: "urgent",
   spareHosts: "lazy",
   signers: "lazy",
   leftOut: "lazy",

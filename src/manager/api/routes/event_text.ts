@@ -20,6 +20,7 @@ const FIELD_WORDS: ReadonlyMap<string, string> = new Map([
   ["isSpare", "spare"],
   ["spare", "spare endpoints"],
   ["ipRange", "range of addresses"],
+  ["guardsBridges", "guards bridges"],
   ["isPods", "for pods"],
   ["level", "format level"],
 ]);

@@ -5,6 +5,7 @@ import {
   CLIENT_PORTS,
   formatRuleCommand,
   formatRuleEnd,
+  lastingNameOf,
   linkLocalOf,
   matcherOf,
   type RuleMatcher,
@@ -15,7 +16,6 @@ import {
 } from "../../../protocol/mod.ts";
 import type { RefusedView, RuleCountsView } from "../../../protocol/schema/mod.ts";
 import type { View } from "../control.ts";
-import { lastingNameOf } from "./lasting_name.ts";
 import { isLinkLocal, namesOf, RuleSubjects } from "./rule_subjects.ts";
 
 /** Maximum number of kinds that are compared with all rules, and of those in an answer. */
@@ -55,10 +55,12 @@ export function viewOfCounts(
   const tries: Try[] = [];
   let { refusedCount } = counts;
   for (const kind of counts.refused.slice(0, MAX_KINDS.compared)) {
-    const from = kind.direction === "ingress" ? outsider(kind.source) : partyOf(kind.source);
+    const from = kind.direction === "ingress"
+      ? outsider(kind.source)
+      : asCounted(partyOf(kind.source), kind);
     const to = kind.direction === "egress"
       ? outsider(kind.destination, kind.name)
-      : partyOf(kind.destination);
+      : asCounted(partyOf(kind.destination), kind);
     const service = { protocol: PROTOCOLS.get(kind.protocol), port: kind.port };
     const fitting = rules.filter(({ rule, fits }) =>
       fits(isQuery(kind) ? anyServiceOf(rule) : service, from, to)
@@ -70,7 +72,14 @@ export function viewOfCounts(
   }
   const answers = answersAmong(tries);
   const refused = new Map<string, RefusedView>();
+  const askerOf = ({ from, kind }: Try): string => JSON.stringify([from.end, kind.name]);
+  const connected = new Set(tries.filter(({ kind }) => !isQuery(kind)).map(askerOf));
   for (const one of tries) {
+    // The rule for the connection allows its query, too.
+    if (isQuery(one.kind) && connected.has(askerOf(one))) {
+      refusedCount -= one.kind.count;
+      continue;
+    }
     const line = lineOf(network, one, answers.has(one) ? CLIENT_PORTS : null, subjects.hostnameOf);
     // Both families of a pair are one line, and so are the replicas of a service.
     const key = JSON.stringify(line);
@@ -87,6 +96,15 @@ export function viewOfCounts(
     refusedCount: Math.max(0, refusedCount),
     uncountedNodes: counts.uncounted.map(subjects.hostnameOf).sort(),
   };
+}
+
+/** The workload that the host has counted, if a different one or none has its address by now. */
+function asCounted(party: Party, { workload: name }: Try["kind"]): Party {
+  if (name === undefined || (party.endpoint !== undefined && party.names.includes(name))) {
+    return party;
+  }
+  const names = party.names.includes(name) ? party.names : [name];
+  return { address: party.address, names, end: { kind: "name", name } };
 }
 
 /** A rule would name it as the workload does, because the addresses of a name change. */

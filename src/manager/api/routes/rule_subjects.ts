@@ -24,6 +24,8 @@ import type { View } from "../control.ts";
 const MAX_GUESSES = 8;
 /** Multicast groups, and the limited broadcast. */
 const GROUPS = ["224.0.0.0/4", "255.255.255.255/32", "ff00::/8"].map(Cidr.parse);
+/** Loopback, groups and links. */
+const NEVER_OUTSIDE = [...GROUPS, ...["127.0.0.0/8", "::1/128", "fe80::/10"].map(Cidr.parse)];
 /** What people write for `any`. */
 const EVERYBODY = ["all", "anywhere", "everyone", "everything"];
 
@@ -116,6 +118,14 @@ export class RuleSubjects {
       return `${name} is internal, so no rule gives it egress.`;
     }
     const range = prefix === undefined ? null : Cidr.parse(prefix);
+    if (
+      range !== null &&
+      NEVER_OUTSIDE.some((one) => one.overlaps(range) && one.prefixLength <= range.prefixLength)
+    ) {
+      return direction === "ingress"
+        ? `No client arrives from ${prefix}. Those of the host itself get an address of the host, so only outside:any allows them.`
+        : `No connection leaves for ${prefix}, so this allows nothing.`;
+    }
     const isInside = range !== null &&
       this.#prefixes.some((one) => one.overlaps(range) && one.prefixLength <= range.prefixLength);
     return isInside

@@ -37,6 +37,7 @@ export function specOf(
     // `agent apply` of release 0.4.0 refuses these fields.
     ipRange: network.ipRange,
     compose: network.compose,
+    guardsBridges: network.guardsBridges,
     allowedNodes: allowed === "any"
       ? allowed
       : { ids: allowed.ids.map(hostnameOf).sort(), labels: allowed.labels },

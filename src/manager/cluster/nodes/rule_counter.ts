@@ -1,7 +1,7 @@
 import { type Clock, type Id, newId, type Random } from "../../../base/mod.ts";
 import type { NetworkCounts, RefusedConnections, RuleCounts } from "../../../model/mod.ts";
-import { restrictionsOf } from "../../../protocol/mod.ts";
-import type { ClusterState } from "../../state/mod.ts";
+import { Level, restrictionsOf } from "../../../protocol/mod.ts";
+import { type ClusterState, isAllowed } from "../../state/mod.ts";
 import { type HostQuestions, patienceForAll } from "./host_questions.ts";
 
 /** Minimum number of hosts at which one count also answers later requests. */
@@ -25,7 +25,7 @@ interface SeenCount {
 export interface RuleCounterOptions {
   readonly clock: Clock;
   readonly random: Random;
-  readonly state: () => Pick<ClusterState, "networks" | "nodesOfNetwork" | "rules">;
+  readonly state: () => Pick<ClusterState, "networks" | "nodes" | "nodesOfNetwork" | "rules">;
   /** Whether an order would reach the node. */
   readonly isReachable: (nodeId: Id) => boolean;
   readonly questions: HostQuestions;
@@ -51,12 +51,13 @@ export class RuleCounter {
     const state = this.#options.state();
     const isOpen = restrictionsOf(state.networks.get(networkId) ?? {}).length === 0;
     const hosts = isOpen ? [] : state.nodesOfNetwork(networkId);
-    const counts = this.#ask(networkId, hosts);
+    const asked = [...new Set([...hosts, ...this.#formerHosts(networkId)])];
+    const counts = this.#ask(networkId, hosts, asked);
     this.#newest.set(networkId, counts);
     void counts.then(() => {
       const forget = () => void this.#newest.delete(networkId);
-      if (hosts.length < MANY_HOSTS) forget();
-      else this.#schedule(hosts.length * REUSE_PER_HOST_MS, forget);
+      if (asked.length < MANY_HOSTS) forget();
+      else this.#schedule(asked.length * REUSE_PER_HOST_MS, forget);
     });
     return counts;
   }
@@ -66,11 +67,22 @@ export class RuleCounter {
     for (const cancel of this.#timers) cancel();
   }
 
-  async #ask(networkId: Id, hosts: readonly Id[]): Promise<NetworkCounts> {
+  /** A host on which a nightly job has run is no longer on the network, and still has its counts. */
+  #formerHosts(networkId: Id): readonly Id[] {
+    const state = this.#options.state();
+    const network = state.networks.get(networkId);
+    if (network?.egress !== "count" && network?.ingress !== "count") return [];
+    return [...state.nodes.values()]
+      .filter((node) =>
+        node.facts.featureLevel >= Level.spokes && isAllowed(network.allowedNodes, node)
+      ).map(({ id }) => id);
+  }
+
+  async #ask(networkId: Id, hosts: readonly Id[], asked: readonly Id[]): Promise<NetworkCounts> {
     const { random, state, isReachable, questions } = this.#options;
-    const nodeIds = hosts.filter(isReachable);
+    const nodeIds = asked.filter(isReachable);
     const tally = new Tally(state().rules(networkId).map(({ id }) => id), hosts);
-    const order = { orderId: newId(random), networkId };
+    const order = { orderId: newId(random), networkId, takesWorkloads: true };
     await questions.ask("count", {
       nodeIds,
       orderFor: () => order,
@@ -143,9 +155,9 @@ class Tally {
 }
 
 function keyOf(
-  { source, destination, protocol, port, direction, name }: RefusedConnections,
+  { source, destination, protocol, port, direction, name, workload }: RefusedConnections,
 ): string {
-  return `${source} ${destination} ${protocol} ${port} ${direction} ${name}`;
+  return `${source} ${destination} ${protocol} ${port} ${direction} ${name} ${workload}`;
 }
 
 function plus(one: number, other: number): number {

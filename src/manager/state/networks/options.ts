@@ -1,7 +1,7 @@
 /** How commands change the options of a network. */
 import { Cidr, isSameJson } from "../../../base/mod.ts";
 import type { CommandBodies, Network, NetworkOptions } from "../../../model/mod.ts";
-import { MAX_SPARES, optionChangesOf, optionsOf } from "../../../protocol/mod.ts";
+import { hasBorder, Level, MAX_SPARES, optionChangesOf, optionsOf } from "../../../protocol/mod.ts";
 import { type Check, flag, integer, nullable } from "../check.ts";
 import { OPTIONS } from "../levels.ts";
 import { rejectValue } from "../rejected.ts";
@@ -23,6 +23,7 @@ export const optionChecks: {
   ingress: defaultAction,
   ipRange: subnet(8, 32),
   compose: flag,
+  guardsBridges: flag,
 };
 
 /** The same in a change. */
@@ -38,9 +39,12 @@ export function optionsAfter(
   before: NetworkOptions & Pick<Network, "name" | "subnet" | "kubernetes">,
   body: Pick<CommandBodies["network.update"], "ipv6" | keyof NetworkOptions>,
 ): NetworkOptions {
+  const changes = optionChangesOf(body);
+  const getsBorder = !hasBorder(before) && hasBorder(changes) && tables.level >= Level.spokes;
   const after = optionsOf({
     ...before,
-    ...optionChangesOf(body),
+    ...(getsBorder && { guardsBridges: true }),
+    ...changes,
     subnet6: subnet6After(tables, before, body),
   });
   const asked = OPTIONS.find((one) => one.isIn(after));

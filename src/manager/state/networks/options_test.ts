@@ -132,3 +132,18 @@ Deno.test("automatic addresses come from the range, and from below it once that 
   assertRefused(talk, "change mail_back range=10.1.0.0/31", /only reserved/);
   assertRefused(cluster(), "network mail_back", /underscore/);
 });
+
+Deno.test("a new border holds on Docker's bridges, and one from before the upgrade does not", () => {
+  const talk = new StateConversation();
+  assertDone(
+    talk,
+    "init host1 level=10",
+    "network old egress=count",
+    "network open",
+    "describe host1 level=11",
+    "raise 11",
+  );
+  assertDone(talk, "change old egress=deny", "change open egress=count", "network new egress=deny");
+  const guards = (name) => talk.state.networks.get(idOf(name)).guardsBridges;
+  assert.deepEqual(["old", "open", "new"].map(guards), [undefined, true, true]);
+});

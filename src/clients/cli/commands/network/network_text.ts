@@ -40,6 +40,9 @@ export function formatNetwork(network: NetworkView, names: Names): string {
     ...(defaultAction === undefined ? [] : [["Default action", defaultAction] as const]),
     ...(network.egress === undefined ? [] : [["Egress", network.egress] as const]),
     ...(network.ingress === undefined ? [] : [["Ingress", network.ingress] as const]),
+    ...((network.egress ?? network.ingress) !== undefined
+      ? [["Docker's bridges", network.guardsBridges ? "guarded" : "ignored"] as const]
+      : []),
     ...(network.spare === undefined
       ? []
       : [["Spare endpoints", `${network.spare} on each host`] as const]),

@@ -15,7 +15,7 @@ import {
 } from "../../command.ts";
 import { CommandError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
-import { client, duration, integer, labelOptions, reference, text } from "../../options.ts";
+import { choice, client, duration, integer, labelOptions, reference, text } from "../../options.ts";
 import { print } from "../../print.ts";
 import { namesOf } from "./endpoint_rows.ts";
 import { extensionOptions, extensionsOf } from "./network_extensions.ts";
@@ -55,6 +55,11 @@ const parameters = {
   ),
   ...extensionOptions,
   noMulticast: flag("--no-multicast", "Have it carry no more multicast and broadcast."),
+  bridges: option(
+    "--bridges",
+    choice("WAY", ["guard", "ignore"]),
+    "Whether --egress and --ingress also hold for a container's ports on Docker's own bridges: guard (as with a new border) or ignore.",
+  ),
   addedNodes: repeatedOption(
     "--allow-node",
     reference("NODE"),
@@ -115,6 +120,7 @@ export const update = command("update", {
         rotationIntervalMs,
         ...extensions,
         ...(options.noMulticast && { multicast: null }),
+        ...(options.bridges && { guardsBridges: options.bridges === "guard" }),
         ...lists,
       }, isFromBefore ? { ifRevision: before.revision } : {});
     });

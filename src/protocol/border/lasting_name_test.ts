@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { oneOffAliasOf } from "../../../protocol/mod.ts";
+import { oneOffAliasOf } from "../mod.ts";
 import { lastingNameOf } from "./lasting_name.ts";
 
 Deno.test("an offered rule names the service of an instance, and no wider group", () => {

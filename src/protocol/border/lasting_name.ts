@@ -1,6 +1,7 @@
 /** Which of a workload's names a rule should have, so that it also holds for the next replica. */
-import type { EndpointNames } from "../../../model/mod.ts";
-import { ruleNamesOf, spokeRuleName } from "../../../protocol/mod.ts";
+import type { EndpointNames } from "../../model/mod.ts";
+import { ruleNamesOf } from "../rules.ts";
+import { spokeRuleName } from "../spokes/spokes.ts";
 
 /** Docker and Podman give each container the start of its id as an alias. */
 const SHORT_ID = /^[0-9a-f]{12}$/;
