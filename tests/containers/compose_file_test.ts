@@ -1,4 +1,4 @@
-// needs: root vxlan nft
+// needs: root vxlan nft by-name
 import assert from "node:assert/strict";
 import { waitFor } from "../lab/cluster/wait.ts";
 import { COMPOSE, prints, serve, wget } from "./docker_scene.ts";
