@@ -10,9 +10,9 @@ const documents = ["README.md", "CONTRIBUTING.md", "CHANGELOG.md"].concat(
 /** A file of tests, and the quoted name of one of them. */
 const NAMED_TEST = /`((?:src|tests)\/\S+\.ts)`[^"`]{0,40}"([^"]+)"/g;
 /** These pages describe the source, in which a projection is one input of the desired state. */
-const ABOUT_PROJECTIONS = ["CONTRIBUTING.md", "docs/develop/architecture.md"];
-/** Maximum length of the guides, as `wc -w` counts. */
-const MAX_GUIDE_WORDS = 42_000;
+const ABOUT_PROJECTIONS = /^(CONTRIBUTING\.md|docs\/develop\/)/;
+/** Maximum length of the pages that are not generated, as `wc -w` counts. */
+const MAX_WORDS = 82_000;
 
 /** The paths of all files in a folder and below it. */
 function filesIn(folder: string): string[] {
@@ -50,15 +50,15 @@ for (const document of documents) {
   });
   Deno.test(`${document}: it has no retired word`, () => {
     const prose = read(document).replaceAll(NAMED_TEST, "").replaceAll(/\/v1[\w/]+/g, "");
-    const text = ABOUT_PROJECTIONS.includes(document) ? prose.replaceAll("projection", "") : prose;
+    const text = ABOUT_PROJECTIONS.test(document) ? prose.replaceAll("projection", "") : prose;
     assert.deepEqual(findRetiredWords(text), []);
   });
 }
 
-Deno.test(`the guides have at most ${MAX_GUIDE_WORDS} words`, () => {
-  const guides = documents.filter((path) => /^docs\/(?!reference\/|develop\/)/.test(path));
-  const words = guides.flatMap((path) => read(path).match(/\S+/g) ?? []).length;
-  assert(words <= MAX_GUIDE_WORDS, `${words} words`);
+Deno.test(`the manual has at most ${MAX_WORDS} words`, () => {
+  const pages = documents.filter((path) => /^docs\/(?!reference\/(api|cli)\.md)/.test(path));
+  const words = pages.flatMap((path) => read(path).match(/\S+/g) ?? []).length;
+  assert(words <= MAX_WORDS, `${words} words`);
 });
 
 Deno.test("the pictures of the documents have less than 300 KB in all", () => {
@@ -74,4 +74,16 @@ Deno.test("the index of the manual lists every page", () => {
   for (const page of filesIn("docs/").filter((path) => path.endsWith(".md"))) {
     assert(page === "docs/README.md" || index.includes(`](${page.slice("docs/".length)})`), page);
   }
+});
+
+Deno.test("the reference of metrics names each one", () => {
+  const source = filesIn("src/host/metrics/").filter((path) => path.endsWith("families.ts")).map(
+    read,
+  ).join("");
+  const names = [...source.matchAll(/family\(\s*"(\w+)"/g)].map(([, name]) => name);
+  assert(names.length > 30);
+  assert.deepEqual(
+    names.filter((name) => !read("docs/reference/metrics.md").includes(`\`${name}\``)),
+    [],
+  );
 });
