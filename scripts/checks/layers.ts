@@ -112,7 +112,7 @@ export const hostParts: readonly string[] = [
   "keys",
   "host_agent_options.ts",
   "leader",
-  "workloads spares",
+  "workloads",
   "identity",
   "offline",
   "report",

@@ -10,7 +10,7 @@ export const pureFiles: readonly RegExp[] = [
   /(^|\/)src\/lib\/netlink\//,
   /(^|\/)src\/manager\/state\//,
   /(^|\/)src\/host\/offline\/(keys\/|statement\/|names\/|merge\/|signed_datagram|kept\/after_boot)/,
-  /(^|\/)src\/host\/spares\/(?!host_spares|spare_keeper|spares)/,
+  /(^|\/)src\/host\/workloads\/spares\/(?!host_spares|spare_keeper|spares)/,
   /(^|\/)src\/host\/names\/server\//,
   /(^|\/)src\/host\/trace\/(packets|table|passages|net_files)\.ts$/,
   /(^|\/)src\/host\/metrics\//,

@@ -10,7 +10,7 @@ import type {
   PathFacts,
   PlaceUses,
 } from "../ports.ts";
-import type { Spare } from "../spares/spare.ts";
+import type { Spare } from "../workloads/spares/spare.ts";
 import type { AttachmentStore } from "../workloads/attachment_store.ts";
 import { HostConnection } from "./connection.ts";
 import { KeptProjection } from "./kept/kept_projection.ts";

@@ -25,7 +25,7 @@ import type {
   Overlay,
   RunFiles,
 } from "../ports.ts";
-import type { SpareNames } from "../spares/spare.ts";
+import type { SpareNames } from "../workloads/spares/spare.ts";
 import { exchangeFaults } from "./keys/exchange_faults.ts";
 import { KeyExchange } from "./keys/key_exchange.ts";
 import { exchangedKeysOf } from "./keys/peers.ts";

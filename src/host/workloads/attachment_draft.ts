@@ -8,7 +8,7 @@ import type {
 } from "../../model/mod.ts";
 import { HostError } from "../host_error.ts";
 import type { WantedEndpoint } from "../leader/leader_requests.ts";
-import type { Spare } from "../spares/spare.ts";
+import type { Spare } from "./spares/spare.ts";
 import { type AttachedEndpoint, type AttachmentRecord, isOfHost } from "./attachment_store.ts";
 import { linkNameOf } from "./host_interface_rules.ts";
 

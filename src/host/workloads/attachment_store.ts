@@ -10,7 +10,7 @@ import {
 import type { PublishedPort } from "../../model/mod.ts";
 import { HostError } from "../host_error.ts";
 import type { LocatedWorkload, PlaceUse } from "../ports.ts";
-import type { Spare } from "../spares/spare.ts";
+import type { Spare } from "./spares/spare.ts";
 import type { AttachmentPhase } from "./endpoint_life.ts";
 
 /** Version of the records. A later layout of the tables has to set SQLite's `user_version` above it. */

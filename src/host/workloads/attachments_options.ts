@@ -2,7 +2,7 @@ import type { Clock, Id, Random } from "../../base/mod.ts";
 import type { AttachmentRequest, HostTarget } from "../../model/mod.ts";
 import type { NewestProjection } from "../leader/newest_projection.ts";
 import type { ConnectionState, MergedProjection, Overlay, Workloads } from "../ports.ts";
-import type { Spare } from "../spares/spare.ts";
+import type { Spare } from "./spares/spare.ts";
 import type { WantedEndpoint } from "../leader/leader_requests.ts";
 import type { AttachmentRecords } from "./attachment_records.ts";
 import type { RequestKey } from "./once_by_request.ts";

@@ -12,8 +12,8 @@ import { isSamePort, projectedRoutersOf, publishedPortOf } from "../../protocol/
 import { HostError } from "../host_error.ts";
 import type { WantedEndpoint } from "../leader/leader_requests.ts";
 import type { PlaceUse } from "../ports.ts";
-import { requireFreeNames, requireFreePorts, type SpareFacts } from "../spares/choose_spare.ts";
-import { rightsOf } from "../spares/spare.ts";
+import { requireFreeNames, requireFreePorts, type SpareFacts } from "./spares/choose_spare.ts";
+import { rightsOf } from "./spares/spare.ts";
 import type { AttachedEndpoint, AttachmentRecord } from "./attachment_store.ts";
 
 /** An endpoint of a record, with what a projection says of it. */

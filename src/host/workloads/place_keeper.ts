@@ -4,7 +4,7 @@ import { MAX_KEPT_PLACES } from "../../protocol/mod.ts";
 import { HostError } from "../host_error.ts";
 import type { LeaderRequests } from "../leader/leader_requests.ts";
 import type { PlaceUse } from "../ports.ts";
-import { publishOf, withoutRefused } from "../spares/claim.ts";
+import { publishOf, withoutRefused } from "./spares/claim.ts";
 import type { AttachmentRecords } from "./attachment_records.ts";
 import type { DesiredPort } from "./attachments_options.ts";
 import {

@@ -2,7 +2,7 @@
 import type { Id } from "../../../base/mod.ts";
 import type { PeerLiveness, WorkloadVerdict } from "../../../model/mod.ts";
 import type { LeaderProjection, MergedProjection, PlaceUses } from "../../ports.ts";
-import type { SpareNames } from "../../spares/spare.ts";
+import type { SpareNames } from "../../workloads/spares/spare.ts";
 import { type Statements, withStatements } from "../keys/statements.ts";
 import type { HostStatements } from "../statement/statement.ts";
 import { type OwnMove, withAddresses } from "./addresses.ts";

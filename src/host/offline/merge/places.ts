@@ -6,7 +6,7 @@ import type { Id } from "../../../base/mod.ts";
 import type { ProjectedEndpoint, ProjectedNetwork, Projection } from "../../../model/mod.ts";
 import { isSamePort, reachIn, takenNames } from "../../../protocol/mod.ts";
 import type { PlaceUse, PlaceUses } from "../../ports.ts";
-import type { SpareNames } from "../../spares/spare.ts";
+import type { SpareNames } from "../../workloads/spares/spare.ts";
 import { signersOf } from "../statement/peers.ts";
 import { type HostStatements, statedUse } from "../statement/statement.ts";
 

@@ -27,7 +27,7 @@ import { DEFAULT_SETTINGS, reachIn } from "../../../protocol/mod.ts";
 import { SenderCheck, type SigningPeer } from "../signed_datagram.ts";
 import { signersOf } from "../statement/peers.ts";
 import { decodeNames, encodeNames, type NamesTold, type NamesWanted } from "./name_message.ts";
-import { namesOf, type Spare, type SpareNames } from "../../spares/spare.ts";
+import { namesOf, type Spare, type SpareNames } from "../../workloads/spares/spare.ts";
 
 /** How long a host waits for an answer. The pause doubles. */
 const PAUSES = {

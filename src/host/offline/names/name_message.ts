@@ -9,7 +9,7 @@ import {
   MAX_ALIASES,
 } from "../../../base/mod.ts";
 import type { NodeSigner } from "../../../lib/ca/mod.ts";
-import type { SpareNames } from "../../spares/spare.ts";
+import type { SpareNames } from "../../workloads/spares/spare.ts";
 import {
   type Addressed,
   decodeSigned,

@@ -39,7 +39,7 @@ import {
 } from "../../../lib/esp/mod.ts";
 import type { Projection, WorkloadVerdict } from "../../../model/mod.ts";
 import type { DatagramSource, PlaceUses } from "../../ports.ts";
-import type { Spare } from "../../spares/spare.ts";
+import type { Spare } from "../../workloads/spares/spare.ts";
 import type { OwnMove } from "../merge/addresses.ts";
 import { MessageParts } from "../message_parts.ts";
 import { type PeerTarget, SenderCheck } from "../signed_datagram.ts";

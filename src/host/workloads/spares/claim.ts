@@ -1,7 +1,7 @@
 /** A claim tells the leader which names and ports a workload has got from its host. All pure. */
-import type { PublishedPort, PublishRequest } from "../../model/mod.ts";
-import type { HostError } from "../host_error.ts";
-import type { PlaceUse } from "../ports.ts";
+import type { PublishedPort, PublishRequest } from "../../../model/mod.ts";
+import type { HostError } from "../../host_error.ts";
+import type { PlaceUse } from "../../ports.ts";
 
 /** Ports as a request has them. */
 export function publishOf(ports: readonly PublishedPort[]): readonly PublishRequest[] {

@@ -5,12 +5,12 @@ import {
   newId,
   type Random,
   RepeatingTask,
-} from "../../base/mod.ts";
-import type { KnownFault, ProjectedNetwork, Projection } from "../../model/mod.ts";
-import { HostError } from "../host_error.ts";
-import type { LeaderRequests } from "../leader/leader_requests.ts";
-import type { NewestProjection } from "../leader/newest_projection.ts";
-import type { AttachmentRecords } from "../workloads/attachment_records.ts";
+} from "../../../base/mod.ts";
+import type { KnownFault, ProjectedNetwork, Projection } from "../../../model/mod.ts";
+import { HostError } from "../../host_error.ts";
+import type { LeaderRequests } from "../../leader/leader_requests.ts";
+import type { NewestProjection } from "../../leader/newest_projection.ts";
+import type { AttachmentRecords } from "../attachment_records.ts";
 import { publishOf, withoutRefused } from "./claim.ts";
 import { isFree, ownSparesOn, wantedOn } from "./spare.ts";
 import type { Spares } from "./spares.ts";

@@ -1,16 +1,16 @@
 /** Decides in the leader's place which spare a workload gets, and whether its names and ports are free. All pure. */
-import { type Id, quote } from "../../base/mod.ts";
+import { type Id, quote } from "../../../base/mod.ts";
 import type {
   EndpointNames,
   ProjectedEndpoint,
   ProjectedNetwork,
   Projection,
   PublishedPort,
-} from "../../model/mod.ts";
-import { isForIpv6, publishedPortOf, spokeOf } from "../../protocol/mod.ts";
-import { HostError } from "../host_error.ts";
-import type { WantedEndpoint } from "../leader/leader_requests.ts";
-import { isSamePort, takenNames } from "../../protocol/mod.ts";
+} from "../../../model/mod.ts";
+import { isForIpv6, publishedPortOf, spokeOf } from "../../../protocol/mod.ts";
+import { HostError } from "../../host_error.ts";
+import type { WantedEndpoint } from "../../leader/leader_requests.ts";
+import { isSamePort, takenNames } from "../../../protocol/mod.ts";
 import { endpointOf, isFree, rightsOf, type Spare, withUse } from "./spare.ts";
 
 /** What a choice depends on. */

@@ -1,11 +1,11 @@
 // needs: root
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
-import { eventually } from "../../base/testing/clock.ts";
-import { commit } from "../../manager/cluster/testing/plane.ts";
-import { Level } from "../../protocol/mod.ts";
-import { Sleeper } from "../machine/testing/namespaces.ts";
-import { refusal, sanitized, setUp } from "../testing/attachments.ts";
+import { eventually } from "../../../base/testing/clock.ts";
+import { commit } from "../../../manager/cluster/testing/plane.ts";
+import { Level } from "../../../protocol/mod.ts";
+import { Sleeper } from "../../machine/testing/namespaces.ts";
+import { refusal, sanitized, setUp } from "../../testing/attachments.ts";
 
 const networks = [{ network: "shop" }];
 const WEB = { name: "web", aliases: ["www"], publish: [{ hostPort: 8080, port: 80 }], networks };

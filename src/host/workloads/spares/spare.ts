@@ -5,16 +5,16 @@ import {
   FORMER_MAX_ALIASES,
   type Id,
   isContainerId,
-} from "../../base/mod.ts";
+} from "../../../base/mod.ts";
 import type {
   EndpointNames,
   ProjectedEndpoint,
   ProjectedNetwork,
   Projection,
-} from "../../model/mod.ts";
-import { ruleNamesOf } from "../../protocol/mod.ts";
-import type { PlaceUse, PlaceUses } from "../ports.ts";
-import { LIFE, type SparePhase } from "../workloads/endpoint_life.ts";
+} from "../../../model/mod.ts";
+import { ruleNamesOf } from "../../../protocol/mod.ts";
+import type { PlaceUse, PlaceUses } from "../../ports.ts";
+import { LIFE, type SparePhase } from "../endpoint_life.ts";
 
 /** The names that a host has given to its spares, by endpoint. */
 export type SpareNames = Readonly<Record<Id, EndpointNames>>;

@@ -1,9 +1,14 @@
-import { type Id, present } from "../../base/mod.ts";
-import type { AttachmentRequest, EndpointNames, KnownFault, SpareCount } from "../../model/mod.ts";
-import type { WantedEndpoint } from "../leader/leader_requests.ts";
-import type { LeaderProjection, PlaceUses } from "../ports.ts";
-import type { AttachmentStore } from "../workloads/attachment_store.ts";
-import type { DesiredPort, SpareSource } from "../workloads/attachments_options.ts";
+import { type Id, present } from "../../../base/mod.ts";
+import type {
+  AttachmentRequest,
+  EndpointNames,
+  KnownFault,
+  SpareCount,
+} from "../../../model/mod.ts";
+import type { WantedEndpoint } from "../../leader/leader_requests.ts";
+import type { LeaderProjection, PlaceUses } from "../../ports.ts";
+import type { AttachmentStore } from "../attachment_store.ts";
+import type { DesiredPort, SpareSource } from "../attachments_options.ts";
 import type { SpareFacts } from "./choose_spare.ts";
 import { type Spare, usesOf } from "./spare.ts";
 import { SpareKeeper, type SpareKeeperOptions } from "./spare_keeper.ts";

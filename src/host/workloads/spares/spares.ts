@@ -1,9 +1,9 @@
-import { type Id, isSameJson, messageOf } from "../../base/mod.ts";
-import type { EndpointNames, Projection, SpareCount } from "../../model/mod.ts";
-import { HostError } from "../host_error.ts";
-import type { WantedEndpoint } from "../leader/leader_requests.ts";
-import type { AttachmentStore } from "../workloads/attachment_store.ts";
-import { LIFE } from "../workloads/endpoint_life.ts";
+import { type Id, isSameJson, messageOf } from "../../../base/mod.ts";
+import type { EndpointNames, Projection, SpareCount } from "../../../model/mod.ts";
+import { HostError } from "../../host_error.ts";
+import type { WantedEndpoint } from "../../leader/leader_requests.ts";
+import type { AttachmentStore } from "../attachment_store.ts";
+import { LIFE } from "../endpoint_life.ts";
 import { chooseSpares, requireFreeNames, type SpareFacts, type SpareUser } from "./choose_spare.ts";
 import {
   endpointOf,
