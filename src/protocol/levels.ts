@@ -84,7 +84,7 @@ export const Level = {
    * - A check can have TLS, a host name and a pace.
    * - A network can have underscores in its name, a range for automatic addresses, and be one of Compose.
    * - An endpoint can have 32 aliases.
-   * - A network's border can hold on Docker's own bridges, and a new one does.
+   * - A network's border can hold on Docker's own bridges, and a new one does. A rule can have an outside name of one label.
    */
   spokes: 11,
 } as const;

@@ -167,7 +167,9 @@ export {
   directionOf,
   isNamePattern,
   isOutsideName,
+  isSingleLabel,
   OUTSIDE,
+  spellOutsideName,
   UNKNOWN_ADDRESS,
 } from "./border/ends.ts";
 export { lastingNameOf } from "./border/lasting_name.ts";

@@ -1,6 +1,6 @@
 import { type Frame, type Logger, messageOf } from "../../base/mod.ts";
 import type { CountReport } from "../../model/mod.ts";
-import { MAX_RULES } from "../../protocol/mod.ts";
+import { isSingleLabel, MAX_RULES } from "../../protocol/mod.ts";
 import type { Overlay } from "../ports.ts";
 import { answerOrder } from "./answer_order.ts";
 import type { LeaderLink } from "./leader_link.ts";
@@ -13,7 +13,9 @@ export async function reportRuleCounts(
   if (typeof orderId !== "string" || typeof networkId !== "string") return;
   try {
     const all = await ports.overlay.ruleCounts(networkId);
-    const refused = (all?.refused ?? []).slice(0, MAX_RULES.refusedKinds)
+    const refused = (all?.refused ?? [])
+      .filter(({ name = "" }) => takesWorkloads === true || !isSingleLabel(name))
+      .slice(0, MAX_RULES.refusedKinds)
       .map(({ workload, ...kind }) => ({
         ...kind,
         ...(takesWorkloads === true && workload && { workload }),

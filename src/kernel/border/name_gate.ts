@@ -1,5 +1,5 @@
 import { type Clock, type Id, pause } from "../../base/mod.ts";
-import { coversName, isOutsideName } from "../../protocol/mod.ts";
+import { coversName, isOutsideName, spellOutsideName } from "../../protocol/mod.ts";
 import type { DesiredBorder, GuardedWorkload } from "../round/mod.ts";
 import { isOfDocker, NO_BORDER } from "./desired.ts";
 import type { LiveBorder } from "./live_border.ts";
@@ -60,7 +60,8 @@ export class BorderNames implements NameGate {
     );
   }
 
-  async admits(endpointId: Id, name: string): Promise<boolean | null> {
+  async admits(endpointId: Id, asked: string): Promise<boolean | null> {
+    const name = spellOutsideName(asked);
     const { clock, names } = this.#options;
     const untilMs = clock.monotonicMs() + WAIT_MS;
     let verdict = this.#judge(endpointId, name);
@@ -72,15 +73,15 @@ export class BorderNames implements NameGate {
       verdict = this.#judge(endpointId, name);
     }
     if (verdict === "unknown") return null;
-    // Many programs ask for the name of each address, and do without it.
-    const isListed = isOutsideName(name) && !/\.(in-addr|ip6)\.arpa$/.test(name);
+    // Many programs ask for the name of each address, and do without it. A single label is mostly a workload that is down.
+    const isListed = isOutsideName(asked) && !/\.(in-addr|ip6)\.arpa$/.test(name);
     if (verdict !== true && isListed) names.of({ id: endpointId }).refuse(name);
     return verdict === true;
   }
 
   async open(endpointId: Id, answer: OutsideAnswer): Promise<void> {
     const { clock, names, withTables } = this.#options;
-    const { name: asked, hasRecords } = answer;
+    const [asked, { hasRecords }] = [spellOutsideName(answer.name), answer];
     const [workload, own] = [
       this.#byEndpoint.get(endpointId)?.workload,
       names.of({ id: endpointId }),
@@ -89,7 +90,7 @@ export class BorderNames implements NameGate {
     if (isRefusable && this.#judge(endpointId, asked) !== true) own.refuse(asked);
     const open = answer.addresses.filter(({ address }) => mayOpenByName(address));
     const origins = own.originsOf(asked, clock.monotonicMs());
-    own.beginAnswer(answer, clock.monotonicMs());
+    own.beginAnswer({ ...answer, name: asked }, clock.monotonicMs());
     if (open.length === 0) return;
     const note = async (live: LiveBorder | null): Promise<void> => {
       for (

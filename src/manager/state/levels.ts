@@ -21,6 +21,7 @@ import {
   hasLaterOptions,
   isForIpv6,
   isMapped,
+  isSingleLabel,
   Level,
   NETWORK_OPTIONS,
   type NetworkOption,
@@ -109,6 +110,12 @@ const SPOKE_RULE: Feature = { level: Level.spokes, what: "A rule for spokes" };
 
 function namesSpoke({ from, to }: RuleTerms): boolean {
   return [from, to].some((end) => end.kind === "name" && splitSpokeRuleName(end.name) !== null);
+}
+
+const SINGLE_LABEL: Feature = { level: Level.spokes, what: "A rule for a name without a domain" };
+
+function namesSingleLabel({ to }: RuleTerms): boolean {
+  return to.kind === "outside" && isSingleLabel(to.name ?? "");
 }
 
 const PATCH: Feature = { level: Level.edge, what: "A patch that the state merges" };
@@ -258,6 +265,7 @@ const COMMAND_FEATURES: {
     { ...MAPPED_ROUTE, isIn: ({ routes = [] }) => routes.some(isMapped) },
     { ...MANY_ROUTES, isIn: ({ routes = [] }) => routes.length > FORMER_MAX_ROUTES },
     { ...SPOKE_RULE, isIn: ({ rules = [] }) => rules.some(namesSpoke) },
+    { ...SINGLE_LABEL, isIn: ({ rules = [] }) => rules.some(namesSingleLabel) },
     { ...SERVICE_OPTION, isIn: ({ services = [] }) => services.some(hasLaterOptions) },
   ],
   "route.add": [TAG, { ...STANDBY_ROUTER, isIn: ({ standby }) => standby !== undefined }, {
@@ -268,12 +276,18 @@ const COMMAND_FEATURES: {
     ...ROUTES,
     isIn: () => true,
   }],
-  "rules.change": [TAG, { level: Level.rules, what: "A rule", isIn: () => true }, {
-    level: Level.services,
-    what: "A rule at the border",
-    isIn: ({ add, egress, ingress }) =>
-      (egress ?? ingress) !== undefined || add.some((rule) => directionOf(rule) !== null),
-  }, { ...SPOKE_RULE, isIn: ({ add }) => add.some(namesSpoke) }],
+  "rules.change": [
+    TAG,
+    { level: Level.rules, what: "A rule", isIn: () => true },
+    {
+      level: Level.services,
+      what: "A rule at the border",
+      isIn: ({ add, egress, ingress }) =>
+        (egress ?? ingress) !== undefined || add.some((rule) => directionOf(rule) !== null),
+    },
+    { ...SPOKE_RULE, isIn: ({ add }) => add.some(namesSpoke) },
+    { ...SINGLE_LABEL, isIn: ({ add }) => add.some(namesSingleLabel) },
+  ],
   "service.set": [...SERVICE, { ...SERVICE_OPTION, isIn: hasLaterOptions }],
   "service.delete": SERVICE,
   "endpoint.drain": SERVICE,

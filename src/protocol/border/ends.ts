@@ -17,16 +17,26 @@ export function directionOf({ from, to }: Pick<RuleTerms, "from" | "to">): Borde
   return to.kind === "outside" ? "egress" : from.kind === "outside" ? "ingress" : null;
 }
 
-/** Whether a rule can have this name as it is: in lower case, with a domain, and without a last dot. */
+/** Whether a rule can have this name as it is: in lower case, and with a last dot only after a single label. */
 export function isOutsideName(name: string): boolean {
-  const labels = name.split(".");
-  return name.length <= NAME_LENGTH && labels.length > 1 &&
+  const labels = isSingleLabel(name) ? [name.slice(0, -1)] : name.split(".");
+  return name.length <= NAME_LENGTH && name.includes(".") &&
     labels.every((label) => LABEL.test(label)) && /[a-z]/.test(labels.at(-1) ?? "");
 }
 
 /** The same, but its first label may be `*`. */
 export function isNamePattern(pattern: string): boolean {
-  return isOutsideName(pattern.replace(/^\*\./, "x."));
+  return isOutsideName(pattern.replace(/^\*\.(?=.)/, "x."));
+}
+
+/** A name of DNS as rules have it. The dot of `nas.` keeps a slip such as `outside:all` from passing for a name. */
+export function spellOutsideName(name: string): string {
+  return name.includes(".") ? name : `${name}.`;
+}
+
+/** Whether this is a name such as `nas.`. Programs before 0.5.0 know none. */
+export function isSingleLabel(name: string): boolean {
+  return /^[^.]+\.$/.test(name);
 }
 
 /** `*.example.com` covers names of any depth, but not `example.com` itself. */
@@ -37,6 +47,7 @@ export function coversName(pattern: string, name: string): boolean {
 /** Reads a name in lower case that follows `outside:`. @throws {SyntaxError} with what to type */
 export function parseNamePattern(text: string): string {
   const pattern = text.replace(/\.$/, "");
+  if (isOutsideName(text)) return text;
   if (isNamePattern(pattern)) return pattern;
   throw new SyntaxError(`${quote(OUTSIDE + text)} ${mistakeIn(pattern)}`);
 }
@@ -57,5 +68,6 @@ function mistakeIn(text: string): string {
       (isNamePattern(meant) ? OUTSIDE + meant : `${OUTSIDE}*.example.com, or ${OUTSIDE}any`);
   }
   if (isOutsideName(host)) return `is spelled differently in DNS: write ${OUTSIDE}${host}`;
-  return `is not an address, a prefix, any, or a name with its domain such as ${OUTSIDE}api.example.com`;
+  return `is not an address, a prefix, any, or a name with its domain such as ${OUTSIDE}api.example.com` +
+    (isOutsideName(`${text}.`) ? `. For a name without a domain, write ${OUTSIDE}${text}.` : "");
 }

@@ -24,6 +24,8 @@ Deno.test("a URL or a misplaced * is refused with what to type", () => {
       "api.*.example.com": "write outside:*.example.com",
       "*example.com": "write outside:*.example.com",
       "*": "or outside:any",
+      "*.": "or outside:any",
+      "nas": "without a domain, write outside:nas.",
       "bücher.example": "write outside:xn--bcher-kva.example",
       "192.0.2.1/24": "write 192.0.2.0/24",
       "a.com,b.com": "a rule of its own",

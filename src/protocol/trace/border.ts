@@ -5,6 +5,7 @@ import {
   egressOf,
   formatRule,
   isOutsideName,
+  isSingleLabel,
   spellRule,
   UNKNOWN_ADDRESS,
   WORKLOAD_DOMAIN,
@@ -55,7 +56,8 @@ function arrivesFrom(client: IpAddress): IpAddress {
 }
 
 function traceName(request: TraceRequest, world: TraceWorld): Trace | null {
-  const name = request.to.toLowerCase().replace(/\.$/, "");
+  const given = request.to.toLowerCase();
+  const name = isSingleLabel(given) ? given : given.replace(/\.$/, "");
   const domains = [WORKLOAD_DOMAIN, ...world.networks.map((network) => network.name)];
   if (
     !isOutsideName(name) || name.startsWith("tasks.") ||

@@ -1,6 +1,6 @@
 """The name server of a lab's outside. Usage: name_server.py ADDRESS
 
-The first label of a name is its address: 203-0-113-7.example.com. A name with "cdn" leads there by a CNAME.
+The first label of a name is its address: 203-0-113-7.example.com, or nas-203-0-113-7. A name with "cdn" leads there by a CNAME.
 One with "alias" has a CNAME that can be asked for by itself. SRV and MX lead to the first address in their names.
 TTLs are 0 to 5 seconds.
 """
@@ -18,7 +18,7 @@ def record(owner, kind, ttl, data):
 
 
 def answers(query, end):
-    label = query[13:13 + query[12]].decode()
+    label = query[13:13 + query[12]].decode().removeprefix("nas-")
     kind = struct.unpack("!H", query[end - 4:end - 2])[0]
     found = re.search(rb"\d+-\d+-\d+-\d+", query[12:end])
     target = found and bytes([len(found[0])]) + found[0] + b"\x04real" + EDGE[5:]

@@ -104,6 +104,12 @@ Deno.test(`what count does not list, deny does not break (seed ${SEED})`, () =>
         script: clients[client](name, port),
       };
     });
+    jobs.push({
+      workload: "job",
+      last: 24,
+      port: 80,
+      script: clients.curl("nas-203-0-113-24", 80),
+    });
     const run = ({ workload, script }) =>
       host.must("exec", "shop", "--name", workload, "--", "sh", "-ec", script);
     const talks = async () => {

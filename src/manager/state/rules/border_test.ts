@@ -60,4 +60,9 @@ Deno.test("a border that no host could enforce is refused", () => {
   assertDone(talk, "network pods pods=10.244.0.0/16");
   assert.match(change(talk, { networkId: idOf("pods"), egress: "deny" }), /not for pod networks/);
   assert.match(change(shop(9), {}, "web outside:any"), /border is not valid at the level/);
+  assert.match(
+    change(shop(10), {}, "web outside:nas."),
+    /without a domain is not valid at the level/,
+  );
+  assert.equal(change(shop(11), {}, "web outside:nas."), "ok");
 });
