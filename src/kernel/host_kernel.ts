@@ -71,7 +71,7 @@ export class HostKernel {
   readonly slicer: Slicer;
   readonly rules: Pick<RulesPart, "readCounts">;
   readonly services: Pick<ServicesPart, "readUse">;
-  readonly border: Pick<BorderPart, "addCounts" | "names">;
+  readonly border: Pick<BorderPart, "addCounts" | "names" | "useFile">;
   readonly refusals: Pick<RefusalPart, "counts">;
   readonly #parts: readonly KernelPart[];
   readonly #problems = new Problems();
