@@ -72,6 +72,7 @@ export class HostKernel {
   readonly rules: Pick<RulesPart, "readCounts">;
   readonly services: Pick<ServicesPart, "readUse">;
   readonly border: Pick<BorderPart, "addCounts" | "names" | "useFile">;
+  readonly subnets: Pick<SubnetPart, "hide">;
   readonly refusals: Pick<RefusalPart, "counts">;
   readonly #parts: readonly KernelPart[];
   readonly #problems = new Problems();
@@ -135,7 +136,7 @@ export class HostKernel {
       near: ipsec,
     });
     const tracking = new TrackingPart({ ...ofHost, support });
-    const subnets = new SubnetPart({ ...ofHost, connection, support, family: 4 });
+    const subnets = this.subnets = new SubnetPart({ ...ofHost, connection, support, family: 4 });
     const subnets6 = new SubnetPart({ ...ofHost, connection, support, family: 6 });
     const hostNamespace = new HostNamespace({ ...ofHost, connection, clock });
     const hostRules = new HostNamespacePart(hostNamespace, { host, support, subnets });

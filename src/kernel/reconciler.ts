@@ -1,5 +1,6 @@
 import {
   type Cancel,
+  type Cidr,
   type Clock,
   type Id,
   type Logger,
@@ -46,6 +47,8 @@ const FULL_CHECK_TICKS = 30;
 
 /** Maximum number of rounds in a tick. If more are needed, a different program keeps undoing our changes. */
 const ROUNDS_PER_TICK = 50;
+/** dockerd reads the routes as soon as it has its answer. */
+const HIDDEN_MS = 5_000;
 
 /** How long to wait before a failure is tried again; the wait doubles each time. */
 const FIRST_RETRY_TICKS = 1;
@@ -145,6 +148,14 @@ export class Reconciler {
   ruleCounts(networkId: Id): Promise<RuleCounts | null> {
     const { border, rules } = this.#kernel;
     return Promise.try(() => border.addCounts(networkId, rules.readCounts(networkId)));
+  }
+
+  /** As `SubnetPart.hide`, for some seconds. Resolves when the rounds that are due have ended. */
+  async hideSubnet(subnet: Cidr): Promise<void> {
+    this.#clock.schedule(HIDDEN_MS, this.#kernel.subnets.hide(subnet));
+    this.#allowance = ROUNDS_PER_TICK;
+    this.#wake();
+    await this.#idle();
   }
 
   /** Judges the outside names that workloads ask for. */

@@ -73,6 +73,8 @@ export class SubnetPart implements KernelPart {
   #wantedTable: NftTable | null = null;
   /** The closed prefixes, as text. */
   #wanted: ReadonlySet<string> = new Set();
+  /** See {@linkcode hide}. */
+  readonly #hidden = new Set<Cidr>();
   #due: Record<"apply" | "sweep", readonly Step[]> = { apply: [], sweep: [] };
 
   constructor(options: SubnetPartOptions) {
@@ -104,12 +106,23 @@ export class SubnetPart implements KernelPart {
     this.#kept.readAgain();
   }
 
+  /** From the next round until the result is called, Docker's search for overlaps does not see the routes that close this prefix. */
+  hide(prefix: Cidr): () => void {
+    this.#hidden.add(prefix);
+    this.readAgain();
+    return () => {
+      this.#hidden.delete(prefix);
+      this.readAgain();
+    };
+  }
+
   async look({ desired, problems }: Round): Promise<void> {
     const { family } = this.#options;
     const subnets = subnetsOfFamily(desired.subnets, family);
     const hostInterfaces = linksOfFamily(desired.hostInterfaces ?? [], family);
     const aim = JSON.stringify([
       subnets,
+      [...this.#hidden].map(String),
       hostInterfaces.map(({ name, lans, pods }) => [name, lans, pods]),
     ]);
     if (this.#kept.isRightFor(aim)) return;
@@ -177,10 +190,12 @@ export class SubnetPart implements KernelPart {
     const services = pods.map(({ serviceRange }) => Cidr.parse(serviceRange));
     const ours = routes.filter(isGuardRoute);
     const installed = ours.map(({ destination }) => destination);
-    // Up to release 0.4.0, they had the widest scope.
-    const right = ours.filter(({ scope }) => family === 6 || scope !== 0).map(({ destination }) =>
-      destination
-    );
+    const isShown = (prefix: Cidr): boolean =>
+      ![...this.#hidden].some((one) => one.overlaps(prefix));
+    const right = ours.filter(({ scope, destination }) =>
+      family === 6 || (scope !== 0) === isShown(destination)
+    )
+      .map(({ destination }) => destination);
     const known = new Set(installed.map(String));
     const isInstalled = ({ destination }: NewRoute): boolean => known.has(`${destination}`);
     this.#wanted = new Set(closed.map(String));
@@ -188,7 +203,11 @@ export class SubnetPart implements KernelPart {
       apply: planChange(
         closed,
         right,
-        (route) => isInstalled(route) ? replaceRoute(route) : addRoute(route),
+        (route) =>
+          (isInstalled(route) ? replaceRoute : addRoute)({
+            ...route,
+            hasLinkScope: isShown(route.destination),
+          }),
       ),
       sweep: planChange(installed, closed, deleteRoute),
     };

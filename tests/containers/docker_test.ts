@@ -122,6 +122,21 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
     }
   },
 
+  async "a network that is made by hand gets its subnet, or is told to name it, and Docker's bridges avoid it again"(
+    { two },
+  ) {
+    await waitFor(
+      "the scope of the routes",
+      async () => (await two.sh("ip route show type unreachable scope global")) === "",
+    );
+    await two.sh("ip route add 10.64.0.248/30 dev eth0");
+    await assert.rejects(
+      two.sh(`timeout 60 ${CREATE} --ipam-opt network=shop routed`),
+      /add --subnet 10.64.0.0\/24/,
+    );
+    await two.sh("ip route del 10.64.0.248/30");
+  },
+
   async "one compose file on two hosts gives one service, whose containers keep their addresses"(
     { cluster, one, two, client },
   ) {
@@ -283,11 +298,11 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
     const mistakes = [
       [
         "docker network create -d agent x",
-        /addresses of an agent network come from its cluster.*--ipam-driver agent/,
+        /subnet, which comes from its cluster.*--ipam-driver agent/,
       ],
       [`${CREATE} x`, /No network of the cluster is named/],
       [`${CREATE} --ipam-opt network=nope x`, /There is no network "nope" that this host may join/],
-      [`${shop} -o encrypted x`, /no option "encrypted": `agent network create`/],
+      [`${shop} -o encrypted x`, /shop is not encrypted/],
       [`${shop} --subnet 10.9.0.0/24 x`, /The subnet of shop is 10.64.0.0\/24/],
       [`${shop} --subnet 10.64.0.0/24 --gateway 10.64.0.9 x`, /leave out --gateway/],
       [`${run} --ip 10.64.0.80 busybox true`, /10.64.0.80 is taken in shop/],

@@ -1,4 +1,4 @@
-import type { Id } from "../../base/mod.ts";
+import { Cidr, type Id } from "../../base/mod.ts";
 import type { KeyRing } from "../../kernel/ipsec/mod.ts";
 import {
   buildDesired,
@@ -117,6 +117,11 @@ export class ReconciledOverlay implements Overlay {
   /** What the rules of a network have counted here. */
   ruleCounts(networkId: Id): Promise<RuleCounts | null> {
     return this.#reconciler.ruleCounts(networkId);
+  }
+
+  /** As `Reconciler.hideSubnet`. */
+  hideSubnet(subnet: string): Promise<void> {
+    return this.#reconciler.hideSubnet(Cidr.parse(subnet));
   }
 
   /** Whether the kernel still uses a replica. */

@@ -29,7 +29,7 @@ const trial = z.object({ subnet: z.string(), subnet6: z.string().exactOptional()
 /** What a {@linkcode DockerSetting} works with. */
 export interface DockerSettingOptions {
   readonly agent: HostAgent;
-  readonly overlay: Pick<Overlay, "settled">;
+  readonly overlay: Pick<Overlay, "settled"> & Pick<DockerHost, "hideSubnet">;
   readonly files: NodeFiles;
   readonly resolvers: ContainerResolvers;
   readonly view: ContainerView;
@@ -171,6 +171,7 @@ function dockerHost(
       );
     },
     makeNetwork: async (spec, id) => void await putNew(spec, `newId=${id}`),
+    hideSubnet: async (subnet) => void await inTime(overlay.hideSubnet(subnet), systemClock),
     newId: () => agent.newId(),
     // Docker's names replace those of the endpoint, and a reserved one would keep them.
     attach: (request, signal, container) =>

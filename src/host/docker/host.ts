@@ -54,6 +54,8 @@ export interface DockerHost {
   tryNetwork(spec: NewNetwork): Promise<Pick<JoinableNetwork, "subnet" | "subnet6">>;
   /** Makes a network with this id. */
   makeNetwork(spec: NewNetwork, id: Id): Promise<void>;
+  /** For some seconds, dockerd does not see the route by which this host blocks the subnet. */
+  hideSubnet(subnet: string): Promise<void>;
   newId(): Id;
   /** Replaces the names of an endpoint. */
   rename(endpointId: Id, names: EndpointNames): Promise<void>;

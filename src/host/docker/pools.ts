@@ -6,6 +6,8 @@
  * 2. `RequestAddress`, if the user has given a gateway.
  * 3. `CreateNetwork`, with all other options. The cluster's network is made now, or must fulfil them.
  *
+ * Unless the user has given the subnet, dockerd repeats the first call for ever while the answer overlaps a route of the host.
+ *
  * No call has the name of the Docker network.
  */
 import * as z from "zod";
@@ -24,6 +26,8 @@ const HOW_TO_CREATE =
 const IPV6 = "/6";
 /** How long dockerd may take from its first call until it lists the network. */
 const MAKING_MS = 10_000;
+/** After this many equal answers, dockerd will not take the subnet. */
+const MAX_OFFERS = 8;
 
 const texts = z.record(z.string(), z.string()).nullish();
 const poolData = z.object({ AddressSpace: z.string(), Pool: z.string(), AuxAddresses: texts });
@@ -68,6 +72,9 @@ export class Pools {
   /** By subnet, which is all that `CreateNetwork` says of its pool. */
   readonly #answered = new Map<string, Answered>();
 
+  /** How often each subnet was offered since dockerd has taken or released a pool. */
+  readonly #offers = new Map<string, number>();
+
   constructor(host: DockerHost, clock: Clock) {
     this.#host = host;
     this.#clock = clock;
@@ -104,6 +111,7 @@ export class Pools {
           }. On a manager, run: agent network update ${name} --ip-range ${call.SubPool}`,
       );
     }
+    if (call.Pool === "") await this.#offer(pool, call.V6);
     const before = this.#answered.get(subnet);
     if (before?.origin === "planned" && before.network.name !== name && this.#isMaking(before)) {
       throw new Error(`The network ${before.network.name} is just being made: try again`);
@@ -120,6 +128,7 @@ export class Pools {
 
   /** `ReleasePool` */
   release(poolId: string): void {
+    this.#offers.clear();
     const answered = this.#of(poolId);
     if (answered?.origin === "planned") this.#answered.delete(answered.network.subnet);
   }
@@ -139,6 +148,7 @@ export class Pools {
 
   /** `CreateNetwork` */
   async create({ IPv4Data, Options }: z.infer<typeof networkCall>): Promise<JsonObject> {
+    this.#offers.clear();
     const [pool, ...others] = IPv4Data ?? [];
     if (pool?.AddressSpace !== DRIVER || others.length > 0) {
       throw new Error(
@@ -160,6 +170,17 @@ export class Pools {
     const network = { ...answered.network, ...demands };
     this.#answered.set(subnet, { network, origin: "made", atMs: this.#clock.monotonicMs() });
     return {};
+  }
+
+  async #offer(pool: string, isIpv6: boolean): Promise<void> {
+    const offers = (this.#offers.get(pool) ?? 0) + 1;
+    if (offers > MAX_OFFERS) {
+      throw new Error(
+        `Docker does not take ${pool} by itself, because a route or a name server of this host is in it: add --subnet ${pool}`,
+      );
+    }
+    this.#offers.set(pool, offers);
+    if (!isIpv6) await this.#host.hideSubnet(pool);
   }
 
   #of(poolId: string): Answered | undefined {
