@@ -130,9 +130,12 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
       async () => (await two.sh("ip route show type unreachable scope global")) === "",
     );
     await two.sh("ip route add 10.64.0.248/30 dev eth0");
-    await assert.rejects(
-      two.sh(`timeout 60 ${CREATE} --ipam-opt network=shop routed`),
-      /add --subnet 10.64.0.0\/24/,
+    // Newer versions of dockerd take it all the same.
+    assert.match(
+      await two.sh(
+        `timeout 60 ${CREATE} --ipam-opt network=shop routed 2>&1 && docker network rm routed || true`,
+      ),
+      /add --subnet 10.64.0.0\/24|^routed$/m,
     );
     await two.sh("ip route del 10.64.0.248/30");
   },

@@ -1,4 +1,4 @@
-// needs: root vxlan nft rules by-name
+// needs: root vxlan nft rules all-cpus by-name
 // uses: postgres
 /** `POSTGRES_RESTARTS` sets the number of random restarts, and `POSTGRES_SEED` their order. */
 import assert from "node:assert/strict";

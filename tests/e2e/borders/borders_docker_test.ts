@@ -23,6 +23,7 @@ Deno.test("the border of a network holds for Docker's containers", (t) =>
       t,
       scene,
       (name, port) => run(name, `--network shop -p ${port}:80`),
+      { reachesHost: true },
     );
     const bystanders = [await run("blogger", "--network blog"), await run("plain", "")];
     const expect = async (pass: typeof bystanders, stop: typeof bystanders) => {

@@ -8,6 +8,8 @@ import { type Guest, partyOf, type Scene, type Start, UDP } from "./scene.ts";
 export interface Pair {
   readonly pay: Guest;
   readonly job: Guest;
+  /** Whether their egress reaches the ports of their host, as Docker's does. */
+  readonly reachesHost: boolean;
 }
 
 /** Sends a datagram with a source address of its choice. */
@@ -36,8 +38,9 @@ export async function keepsPromises(
   t: Deno.TestContext,
   scene: Scene,
   start: Start,
+  { reachesHost = false } = {},
 ): Promise<Pair> {
-  const pair = { pay: await start("pay", 8080), job: await start("job", 8081) };
+  const pair = { pay: await start("pay", 8080), job: await start("job", 8081), reachesHost };
   const steps = {
     "only what a rule allows leaves, and a removed rule ends its connections": byPrefix,
     "a forged source address gives no egress": forged,
@@ -100,7 +103,7 @@ async function forged(scene: Scene): Promise<void> {
   assert.equal((await scene.arrived(capture, "udp and host 203.0.113.10")).length, 1);
 }
 
-async function byName(scene: Scene, { pay, job }: Pair): Promise<void> {
+async function byName(scene: Scene, { pay, job, reachesHost }: Pair): Promise<void> {
   const { world, host } = scene;
   await scene.change(
     "rule add shop --from pay --to outside:*.example.com --port 443",
@@ -115,12 +118,11 @@ async function byName(scene: Scene, { pay, job }: Pair): Promise<void> {
     await scene.dig(pay, `${host.address.replaceAll(".", "-")}.${domain}`);
   }
   using talks = new Talks();
+  const toHost = talks.open(pay, partyOf(host), host.address, 443);
   await talks.expect({
-    pass: [
-      talks.open(pay, world, "203.0.113.70", 443),
-      talks.open(pay, partyOf(host), host.address, 443),
-    ],
+    pass: [talks.open(pay, world, "203.0.113.70", 443), ...reachesHost ? [toHost] : []],
     stop: [
+      ...reachesHost ? [] : [toHost],
       talks.open(pay, world, "203.0.113.70", 80),
       talks.open(job, world, "203.0.113.70", 443),
       talks.open(pay, world, "203.0.113.71", 443),
