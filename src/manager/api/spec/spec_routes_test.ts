@@ -112,7 +112,11 @@ Deno.test("A and then B exports B, or B is refused and A is untouched; a dry run
           encodeSnapshot(state),
           state,
         ];
-        const { tag: _, warnings: __, ...tried } = await ask("PUT", `${SPEC}?dryRun=true`, spec);
+        const { tag: _, warnings: __, subnet, subnet6: ___, ...tried } = await ask(
+          "PUT",
+          `${SPEC}?dryRun=true`,
+          spec,
+        );
         assert.deepEqual(encodeSnapshot(state), bytes);
         const { action = "refused", status } = tried;
         assert.notEqual(status, 500);
@@ -122,6 +126,7 @@ Deno.test("A and then B exports B, or B is refused and A is untouched; a dry run
           details: null,
         });
         seen[action]++;
+        if (action !== "refused") assert.equal(subnet, spec.subnet);
         assert.deepEqual(await ask("GET", SPEC), action === "refused" ? before : spec);
         if (action !== "refused") assert.equal((await ask("PUT", SPEC, spec)).action, "unchanged");
         assert.equal(state.revision - revision, ["created", "changed"].includes(action) ? 1 : 0);
