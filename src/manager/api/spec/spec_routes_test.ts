@@ -127,7 +127,12 @@ Deno.test("A and then B exports B, or B is refused and A is untouched; a dry run
         });
         seen[action]++;
         if (action !== "refused") assert.equal(subnet, spec.subnet);
-        assert.deepEqual(await ask("GET", SPEC), action === "refused" ? before : spec);
+        // The first border switches this on, and it stays.
+        const guards = before.guardsBridges || spec.egress !== "allow" || spec.ingress !== "allow";
+        assert.deepEqual(
+          await ask("GET", SPEC),
+          action === "refused" ? before : { ...spec, ...(guards && { guardsBridges: true }) },
+        );
         if (action !== "refused") assert.equal((await ask("PUT", SPEC, spec)).action, "unchanged");
         assert.equal(state.revision - revision, ["created", "changed"].includes(action) ? 1 : 0);
         if (action === "created") {
