@@ -77,7 +77,7 @@ export function containerNames(
   };
 }
 
-/** At most so many of a container's aliases. Its id gives way first, and then those with dots: a cluster of a low format level cannot have them. */
+/** Keeps at most `room` of a container's aliases. The container's id is dropped first, and then aliases with dots, which a low format level cannot have. */
 export function fittingAliases(all: readonly string[], room: number): string[] {
   const rank = (alias: string): number => isContainerId(alias) ? 2 : isEndpointName(alias) ? 0 : 1;
   const fitting = all.toSorted((one, other) => rank(one) - rank(other)).slice(0, room);

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import * as z from "zod";
 import type { Clock } from "../../base/mod.ts";
 import { inTime } from "../dataplane/mod.ts";
@@ -12,6 +12,7 @@ const FRESH_MS = 100;
 /** The same without a question. */
 const SELDOM_MS = 2_000;
 const DAEMON_FILE = "/etc/docker/daemon.json";
+const daemonFile = z.object({ dns: z.array(z.union([z.ipv4(), z.ipv6()])) });
 /** dockerd answers no names on these networks. */
 const NAMELESS = ["bridge", "host", "none"];
 
@@ -126,10 +127,7 @@ function placed(container: DockerContainer, endpointIds: readonly string[]): Con
 /** The API does not tell them. */
 function readDaemonServers(): readonly string[] {
   try {
-    if (!existsSync(DAEMON_FILE)) return [];
-    return z.object({ dns: z.array(z.union([z.ipv4(), z.ipv6()])) }).parse(
-      JSON.parse(readFileSync(DAEMON_FILE, "utf8")),
-    ).dns;
+    return daemonFile.parse(JSON.parse(readFileSync(DAEMON_FILE, "utf8"))).dns;
   } catch {
     return [];
   }

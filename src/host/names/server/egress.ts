@@ -80,11 +80,10 @@ function takeAnswer(
     view.setUint32(end + 4, ttlSeconds);
     if (targetAt !== undefined) {
       leads.push({ owner, type, name: readName(reply, dataAt + targetAt).name, ttlSeconds });
-    } else {addresses.push({
-        owner,
-        address: IpAddress.fromBytes(reply.subarray(dataAt, at)),
-        ttlSeconds,
-      });}
+    } else {
+      const address = IpAddress.fromBytes(reply.subarray(dataAt, at));
+      addresses.push({ owner, address, ttlSeconds });
+    }
   }
   const aliases = new Map(
     leads.filter(({ type }) => type === TYPE_CNAME).map((one) => [one.owner, one.name]),

@@ -118,16 +118,14 @@ export class RuleSubjects {
       return `${name} is internal, so no rule gives it egress.`;
     }
     const range = prefix === undefined ? null : Cidr.parse(prefix);
-    if (
-      range !== null &&
-      NEVER_OUTSIDE.some((one) => one.overlaps(range) && one.prefixLength <= range.prefixLength)
-    ) {
+    const covers = (one: Cidr): boolean =>
+      range !== null && one.overlaps(range) && one.prefixLength <= range.prefixLength;
+    if (NEVER_OUTSIDE.some(covers)) {
       return direction === "ingress"
         ? `No client arrives from ${prefix}. Those of the host itself get an address of the host, so only outside:any allows them.`
         : `No connection leaves for ${prefix}, so this allows nothing.`;
     }
-    const isInside = range !== null &&
-      this.#prefixes.some((one) => one.overlaps(range) && one.prefixLength <= range.prefixLength);
+    const isInside = this.#prefixes.some(covers);
     return isInside
       ? `${prefix} is in ${name} or behind one of its routes: leave out outside:.`
       : null;
