@@ -88,7 +88,7 @@ export const allowed: Readonly<Record<string, string>> = {
     "host:type kernel:type kernel/far kernel/ipsec protocol lib/esp lib/netlink lib/sys",
   "host/names": "host:type host/files host/machine kernel protocol lib/netlink lib/sys",
   "host/readiness": "host:type host/files host/machine kernel protocol lib/sys",
-  "host/docker": "host host/dataplane host/names protocol lib/sys",
+  "host/docker": "host host/dataplane host/files host/names protocol lib/sys",
   "host/kubernetes": "host host/files kernel protocol lib/sys",
   "host/metrics": "health kernel:type protocol protocol/http:type",
   "host/trace":

@@ -2,8 +2,10 @@
 import assert from "node:assert/strict";
 import { decodeUtf8, encodeUtf8 } from "../base/mod.ts";
 import { RestartingContainers } from "./docker/restarting.ts";
+import { JsonFile, LIVENESS_FILE } from "./files/mod.ts";
 import { LastAddresses } from "./identity/last_addresses.ts";
 import { readSetting, writeSetting } from "./kubernetes/pod_files.ts";
+import { encodeLiveness, readLiveness } from "./liveness/liveness_file.ts";
 import { LastingNames } from "./names/lasting_names.ts";
 import { StatementsFile } from "./offline/statements_file.ts";
 import { FloorsFile } from "./paths/floors_file.ts";
@@ -67,6 +69,19 @@ const tolerant = [{
   write: (files) => statements(files).write("i", new Map([["p", "key"]])),
   read: (files) => [...statements(files).read("i")],
   value: [["p", "key"]],
+  empty: [],
+}, {
+  name: "liveness.json",
+  verb: "replace",
+  text:
+    '{"unreachable":["a"],"unheard":["b"],"unfit":["c"],"takeovers":[],"verdicts":[["a","dead"]]}',
+  write: (files) =>
+    new JsonFile(files, LIVENESS_FILE).tryWrite(encodeLiveness({
+      liveness: { unreachable: ["a"], unheard: ["b"], unfit: ["c"], takeovers: [] },
+      verdicts: new Map([["a", "dead"]]),
+    })),
+  read: (files) => [...readLiveness(new JsonFile(files, LIVENESS_FILE)).verdicts],
+  value: [["a", "dead"]],
   empty: [],
 }, {
   name: "docker-restarting",
@@ -149,12 +164,14 @@ Deno.test("kubernetes.json has its released bytes, and a damaged or newer one is
   assert.throws(() => readSetting({ read: () => assert.fail("no descriptor") }), /no descriptor/);
 });
 
-Deno.test("names.json has its released bytes", () => {
+Deno.test("names.json and border.json have their released bytes", () => {
   const files = directory("replace");
   const server = { update() {}, former: { save: () => [] } };
   const names = new LastingNames({ files, server, logger, clock: {} });
   names.update({ networks: [{ id: "n", egress: "deny", endpoints: [], secret: "s" }] }, []);
+  names.borderFile.tryWrite({ v: 1, names: [], counts: [] });
   assert.deepEqual(files.texts, {
+    "border.json": '{"v":1,"names":[],"counts":[]}',
     "names.json":
       '{"networks":[{"id":"n","egress":"deny","endpoints":[]}],"absent":[],"local":[],"former":[]}',
   });

@@ -1,5 +1,6 @@
 import * as z from "zod";
-import { decodeUtf8, encodeUtf8, type Id } from "../../base/mod.ts";
+import type { Id } from "../../base/mod.ts";
+import { JsonFile } from "../files/mod.ts";
 import type { NodeFiles } from "../mod.ts";
 import type { KnownContainer } from "./identity.ts";
 
@@ -18,17 +19,12 @@ const saved = z.array(z.object({ networkId: z.string(), name: z.string(), isShar
  * done so. Without the file they only get new addresses, so its failures are ignored.
  */
 export class RestartingContainers {
-  readonly #files: NodeFiles;
-  #containers: readonly RestartingContainer[] = [];
+  readonly #file: JsonFile<readonly RestartingContainer[]>;
+  #containers: readonly RestartingContainer[];
 
   constructor(files: NodeFiles) {
-    this.#files = files;
-    try {
-      const bytes = files.read(RESTARTING_FILE);
-      if (bytes !== null) this.#containers = saved.parse(JSON.parse(decodeUtf8(bytes)));
-    } catch {
-      // The next change replaces it.
-    }
+    this.#file = new JsonFile(files, RESTARTING_FILE, format);
+    this.#containers = this.#file.tryRead((content) => saved.parse(content)) ?? [];
   }
 
   /** Those of one network. */
@@ -49,11 +45,7 @@ export class RestartingContainers {
   /** Puts exactly these on record. */
   replace(containers: readonly RestartingContainer[]): void {
     this.#containers = containers;
-    try {
-      this.#files.write(RESTARTING_FILE, encodeUtf8(format(containers)));
-    } catch {
-      // The status shows a full disk.
-    }
+    this.#file.tryWrite(containers);
   }
 }
 

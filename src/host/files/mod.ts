@@ -1,6 +1,6 @@
 /**
  * The files of the state directory and of the run directory: their names, and how they are written. Short commands
- * load this, so it imports nothing but `sys`.
+ * load this, so it imports nothing but `base` and `sys`.
  *
  * ```ts
  * import { pathsOf } from "./mod.ts";
@@ -11,6 +11,7 @@
  * @module
  */
 export { StateFiles } from "./files.ts";
+export { JsonFile, jsonLine } from "./json_file.ts";
 export {
   BORDER_FILE,
   isThere,

@@ -1,14 +1,7 @@
-import {
-  decodeUtf8,
-  encodeUtf8,
-  isNamedAddress,
-  isObject,
-  type Logger,
-  messageOf,
-} from "../../base/mod.ts";
+import { isNamedAddress, isObject, type Logger, messageOf } from "../../base/mod.ts";
 import type { AddressMemory } from "../../lib/tls/mod.ts";
 import { isDialable } from "../../protocol/mod.ts";
-import { LAST_ADDRESSES_FILE } from "../files/mod.ts";
+import { JsonFile, LAST_ADDRESSES_FILE } from "../files/mod.ts";
 import type { NodeFiles } from "../ports.ts";
 
 /** Maximum number of managers in it. */
@@ -19,15 +12,15 @@ const MAX_MANAGERS = 16;
  * one more address to try, so a lost or wrong file does no harm.
  */
 export class LastAddresses implements AddressMemory {
-  readonly #files: NodeFiles;
+  readonly #file: JsonFile<Readonly<Record<string, string>>>;
   readonly #logger: Logger;
   /** The newest is last. */
   readonly #addresses: Map<string, string>;
 
   constructor(files: NodeFiles, logger: Logger) {
-    this.#files = files;
+    this.#file = new JsonFile(files, LAST_ADDRESSES_FILE);
     this.#logger = logger;
-    this.#addresses = new Map(read(files));
+    this.#addresses = new Map(this.#file.tryRead(addressesIn));
   }
 
   recall(manager: string): string | undefined {
@@ -40,22 +33,15 @@ export class LastAddresses implements AddressMemory {
     this.#addresses.set(manager, address);
     const kept = Object.fromEntries([...this.#addresses].slice(-MAX_MANAGERS));
     try {
-      this.#files.write(LAST_ADDRESSES_FILE, encodeUtf8(JSON.stringify(kept)));
+      this.#file.write(kept);
     } catch (error) {
       this.#logger.warn("The address of a manager was not saved", { reason: messageOf(error) });
     }
   }
 }
 
-function read(files: NodeFiles): readonly (readonly [string, string])[] {
-  try {
-    const kept: unknown = JSON.parse(
-      decodeUtf8(files.read(LAST_ADDRESSES_FILE) ?? new Uint8Array()),
-    );
-    return Object.entries(isObject(kept) ? kept : {}).flatMap(([manager, address]) =>
-      isDialable(address) && !isNamedAddress(address) ? [[manager, address] as const] : []
-    );
-  } catch {
-    return [];
-  }
+function addressesIn(kept: unknown): readonly (readonly [string, string])[] {
+  return Object.entries(isObject(kept) ? kept : {}).flatMap(([manager, address]) =>
+    isDialable(address) && !isNamedAddress(address) ? [[manager, address] as const] : []
+  );
 }

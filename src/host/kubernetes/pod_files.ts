@@ -7,10 +7,10 @@
  *
  * @module
  */
-import { decodeUtf8, encodeUtf8, FormatError, requireFormat } from "../../base/mod.ts";
+import { encodeUtf8, FormatError, requireFormat } from "../../base/mod.ts";
 import { deletePodBridge, type Host, readPodBridge } from "../../kernel/mod.ts";
 import { writeFileDurably } from "../../lib/sys/mod.ts";
-import { isThere, readIfThere, removeIfThere } from "../files/mod.ts";
+import { isThere, JsonFile, jsonLine, readIfThere, removeIfThere } from "../files/mod.ts";
 import { HostError, type NodeFiles } from "../mod.ts";
 import {
   type ConfigurationParts,
@@ -50,16 +50,17 @@ export interface CutOffLeases {
 
 /** Null: Kubernetes is not enabled. @throws {HostError} for a damaged file, and for that of a later release */
 export function readSetting(files: NodeFiles): PodSetting | null {
-  const bytes = files.read(SETTING_FILE);
-  if (bytes === null) return null;
+  const file = new JsonFile<Partial<PodSetting> & { readonly v?: unknown }>(files, SETTING_FILE);
   const what = `The file ${SETTING_FILE} in the state directory`;
   try {
-    const saved: Partial<PodSetting> & { readonly v?: unknown } = JSON.parse(decodeUtf8(bytes));
+    const saved = file.read();
+    if (saved === undefined) return null;
     const { v, configDirectory, pluginDirectory = null, prefix = null } = saved;
     requireFormat(what, v, 1);
     if (typeof configDirectory !== "string") throw new TypeError("it names no directory");
     return { configDirectory, pluginDirectory, prefix };
   } catch (cause) {
+    if (!file.isPresent) throw cause;
     const message = cause instanceof FormatError
       ? cause.message
       : `${what} is damaged: remove it, then repeat \`agent kubernetes enable\``;
@@ -69,7 +70,7 @@ export function readSetting(files: NodeFiles): PodSetting | null {
 
 /** Durable when it returns. */
 export function writeSetting(files: NodeFiles, setting: PodSetting): void {
-  files.write(SETTING_FILE, encodeUtf8(`${JSON.stringify({ v: 1, ...setting })}\n`));
+  new JsonFile(files, SETTING_FILE, jsonLine).write({ v: 1, ...setting });
 }
 
 /** The path of the configuration. */

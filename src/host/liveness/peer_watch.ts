@@ -1,7 +1,6 @@
 import {
   type Cancel,
   type Clock,
-  equalBytes,
   type Id,
   isSameJson,
   type Logger,
@@ -11,9 +10,14 @@ import {
 import type { EchoFrame } from "../../kernel/mod.ts";
 import type { KnownFault, LocalEndpoint, PeerLiveness, Projection } from "../../model/mod.ts";
 import { failoverGroupsOf, livenessKey } from "../../protocol/mod.ts";
-import { LIVENESS_FILE } from "../files/mod.ts";
+import { JsonFile, LIVENESS_FILE } from "../files/mod.ts";
 import type { RunFiles } from "../mod.ts";
-import { decodeLiveness, encodeLiveness, type KeptLiveness } from "./liveness_file.ts";
+import {
+  encodeLiveness,
+  type KeptLiveness,
+  readLiveness,
+  type StoredLiveness,
+} from "./liveness_file.ts";
 import { type EchoSockets, NetworkEchoes, type PeerVerdict } from "./network_echoes.ts";
 import { decodeNotices, encodeNotices } from "./notice.ts";
 import { RouterElection } from "./router_election.ts";
@@ -29,7 +33,7 @@ const AFTER_BOOT_MS = 600_000;
 export interface PeerWatchOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly files: Pick<RunFiles, "read" | "replace">;
+  readonly files: Pick<RunFiles, "read" | "replace" | "remove">;
   readonly open: (networkName: string, onFrame: (frame: EchoFrame) => void) => EchoSockets;
   /** The present faults of the kernel's parts. */
   readonly kernelFaults: () => readonly KnownFault[];
@@ -52,8 +56,9 @@ export class PeerWatch {
   readonly #options: PeerWatchOptions;
   readonly #networks = new Map<Id, WatchedNetwork>();
   readonly #forgetfulUntilMs: number;
+  readonly #file: JsonFile<StoredLiveness>;
   #kept: KeptLiveness;
-  #written: Uint8Array;
+  #written: StoredLiveness;
   #projection: Projection | null = null;
   #cancel: Cancel | null = null;
   #beats = 0;
@@ -62,11 +67,11 @@ export class PeerWatch {
 
   constructor(options: PeerWatchOptions) {
     this.#options = options;
-    const left = options.files.read(LIVENESS_FILE);
-    this.#forgetfulUntilMs = left === null
+    this.#file = new JsonFile(options.files, LIVENESS_FILE);
+    this.#forgetfulUntilMs = options.files.read(LIVENESS_FILE) === null
       ? options.clock.monotonicMs() + AFTER_BOOT_MS
       : -Infinity;
-    this.#kept = decodeLiveness(left);
+    this.#kept = readLiveness(this.#file);
     this.#written = encodeLiveness(this.#kept);
   }
 
@@ -166,7 +171,7 @@ export class PeerWatch {
   }
 
   #publish(): void {
-    const { agent, files, logger } = this.#options;
+    const { agent, logger } = this.#options;
     const verdicts = new Map<string, PeerVerdict>();
     const [unreachable, lost, unheard] = [new Set<string>(), new Set<string>(), new Set<string>()];
     for (const [id, { echoes, election }] of this.#networks) {
@@ -194,9 +199,9 @@ export class PeerWatch {
       logger.info("The reachable peers or the routers have changed", summaryOf(found));
       agent().readinessChanged();
     }
-    const bytes = encodeLiveness(this.#kept);
-    if (!equalBytes(bytes, this.#written)) files.replace(LIVENESS_FILE, bytes);
-    this.#written = bytes;
+    const stored = encodeLiveness(this.#kept);
+    if (!isSameJson(stored, this.#written)) this.#file.write(stored);
+    this.#written = stored;
   }
 
   /** A host that lacks descriptors or room keeps its verdicts, and tries again at the next beat. */

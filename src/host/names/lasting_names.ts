@@ -2,8 +2,6 @@ import {
   type Cancel,
   Cidr,
   type Clock,
-  decodeUtf8,
-  encodeUtf8,
   type Id,
   type Logger,
   messageOf,
@@ -20,7 +18,7 @@ import {
 } from "../../kernel/mod.ts";
 import type { LocalEndpoint, Projection } from "../../model/mod.ts";
 import { nameServerIn } from "../../protocol/mod.ts";
-import { BORDER_FILE, NAMES_FILE } from "../files/mod.ts";
+import { BORDER_FILE, JsonFile, NAMES_FILE } from "../files/mod.ts";
 import type { RunFiles } from "../mod.ts";
 import type { ClusterNames } from "./server/directory.ts";
 import type { FormerName } from "./server/former_names.ts";
@@ -49,6 +47,7 @@ interface Ports {
  */
 export class LastingNames implements NameService {
   readonly #ports: Ports;
+  readonly #file: JsonFile<Names>;
   readonly #writes: RepeatingTask;
   /** The sockets that were opened at the start, until the reconciler takes them over. */
   readonly #early = new Map<string, Cancel>();
@@ -59,10 +58,11 @@ export class LastingNames implements NameService {
   /** Begins to answer with the names of the last process, in the sandboxes that it has left. */
   constructor(ports: Ports) {
     this.#ports = ports;
+    this.#file = new JsonFile(ports.files, NAMES_FILE);
     this.#writes = new RepeatingTask(ports.clock, () => this.#write());
     try {
-      const bytes = ports.files.read(NAMES_FILE);
-      if (bytes !== null) this.#resume(JSON.parse(decodeUtf8(bytes)));
+      const names = this.#file.read();
+      if (names !== undefined) this.#resume(names);
     } catch (error) {
       ports.logger.warn("Names are not answered until a leader is found", {
         reason: messageOf(error),
@@ -88,21 +88,7 @@ export class LastingNames implements NameService {
 
   /** Has the outside names of workloads, and what the border has counted. */
   get borderFile(): BorderFile {
-    const { files, logger } = this.#ports;
-    const tolerant = <Result>(work: () => Result): Result | null => {
-      try {
-        return work();
-      } catch (error) {
-        logger.debug("The names and counts of the border are not kept", {
-          reason: messageOf(error),
-        });
-        return null;
-      }
-    };
-    return {
-      read: () => tolerant(() => decodeUtf8(files.read(BORDER_FILE) ?? encodeUtf8("{}"))),
-      write: (text) => void tolerant(() => files.replace(BORDER_FILE, encodeUtf8(text))),
-    };
+    return new JsonFile(this.#ports.files, BORDER_FILE);
   }
 
   open(sandbox: Namespace, networkId: Id, ip: string): Cancel {
@@ -154,11 +140,11 @@ export class LastingNames implements NameService {
 
   #write(): void {
     if (this.#unwritten === null) return;
-    const { files, logger, server } = this.#ports;
+    const { logger, server } = this.#ports;
     try {
       // If the write fails, no names are better than outdated ones.
-      files.remove(NAMES_FILE);
-      files.replace(NAMES_FILE, encodeNames(this.#unwritten, server.former.save()));
+      this.#file.write(null);
+      this.#file.write(encodeNames(this.#unwritten, server.former.save()));
       this.#unwritten = null;
     } catch (error) {
       logger.debug("The names were not written", { reason: messageOf(error) });
@@ -179,8 +165,8 @@ function keyOf({ identity }: Namespace, networkId: Id): string {
 function encodeNames(
   { networks, absent = [], local, lacksVirtualIps }: Names,
   former: readonly FormerName[],
-): Uint8Array {
-  const names: Names = {
+): Names {
+  return {
     networks: networks.map((
       { id, name, internal, subnet, subnet6, endpoints, services, egress },
     ) => ({
@@ -206,5 +192,4 @@ function encodeNames(
     former,
     ...(lacksVirtualIps && { lacksVirtualIps }),
   };
-  return encodeUtf8(JSON.stringify(names));
 }

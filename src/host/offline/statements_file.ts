@@ -1,11 +1,5 @@
-import {
-  decodeUtf8,
-  encodeUtf8,
-  type Id,
-  isObject,
-  type Logger,
-  messageOf,
-} from "../../base/mod.ts";
+import { type Id, isObject, type Logger, messageOf } from "../../base/mod.ts";
+import { JsonFile, jsonLine } from "../files/mod.ts";
 import type { RunFiles } from "../ports.ts";
 
 /** Where one kind of statements is. */
@@ -24,34 +18,32 @@ export interface StatementsFileOptions<Said> {
 /** What peers have said, in the run directory. A process without it would take from the kernel what the one before has put there. */
 export class StatementsFile<Said> {
   readonly #options: StatementsFileOptions<Said>;
+  readonly #file: JsonFile<unknown> | undefined;
 
   constructor(options: StatementsFileOptions<Said>) {
     this.#options = options;
+    this.#file = options.files && new JsonFile(options.files, options.name, jsonLine);
   }
 
   /** By peer. None if the file is missing, damaged, or of a different boot or incarnation. */
   read(incarnation: Id): ReadonlyMap<Id, Said> {
-    const { files, name, bootId, isStatement } = this.#options;
-    try {
-      const file: unknown = JSON.parse(decodeUtf8(files?.read(name) ?? new Uint8Array()));
+    const { bootId, isStatement } = this.#options;
+    return this.#file?.tryRead((file) => {
       const counts = isObject(file) && file.v === 1 && file.bootId === bootId &&
         file.incarnation === incarnation;
-      if (!counts || !isObject(file.peers)) return new Map();
-      return new Map(
+      if (!counts || !isObject(file.peers)) return null;
+      return new Map<Id, Said>(
         Object.entries(file.peers).flatMap(([id, one]) => isStatement(one) ? [[id, one]] : []),
       );
-    } catch {
-      return new Map();
-    }
+    }) ?? new Map();
   }
 
   /** False, with a warning in the log, if it cannot be written. */
   write(incarnation: Id, statements: ReadonlyMap<Id, Said>): boolean {
-    const { files, name, subject, bootId, logger } = this.#options;
+    const { subject, bootId, logger } = this.#options;
     const file = { v: 1, bootId, incarnation, peers: Object.fromEntries(statements) };
     try {
-      if (statements.size === 0) files?.remove(name);
-      else files?.replace(name, encodeUtf8(`${JSON.stringify(file)}\n`));
+      this.#file?.write(statements.size === 0 ? null : file);
       return true;
     } catch (error) {
       logger.warn(`The ${subject} of peers cannot be written down, so no new one is taken`, {

@@ -1,8 +1,7 @@
 /** Before Linux 5.13, a table outlasts its socket. So a file names such tables, and the next agent deletes them. */
-import { decodeUtf8, encodeUtf8 } from "../../base/mod.ts";
 import type { Host } from "../../kernel/mod.ts";
 import { Connection, deleteNftTable, hasNftTable, type NftTableId } from "../../lib/netlink/mod.ts";
-import { TRACE_TABLES_FILE } from "../files/mod.ts";
+import { JsonFile, TRACE_TABLES_FILE } from "../files/mod.ts";
 import type { RunFiles } from "../mod.ts";
 import { type Location, openLocation } from "./places.ts";
 
@@ -13,11 +12,11 @@ interface Entry {
 
 /** The tables of traces that no socket owns. */
 export class Leftovers {
-  readonly #files: RunFiles;
+  readonly #file: JsonFile<readonly Entry[]>;
   readonly #entries = new Set<Entry>();
 
   constructor(files: RunFiles) {
-    this.#files = files;
+    this.#file = new JsonFile(files, TRACE_TABLES_FILE);
   }
 
   /** To be called before the table is made. Call the result when it is deleted. */
@@ -32,10 +31,9 @@ export class Leftovers {
 
   /** Deletes the tables that an earlier process has left. */
   sweep(host: Host): void {
-    const bytes = this.#files.read(TRACE_TABLES_FILE);
-    if (bytes === null) return;
     try {
-      const entries: readonly Entry[] = JSON.parse(decodeUtf8(bytes));
+      const entries = this.#file.read();
+      if (entries === undefined) return;
       for (const { location, table } of entries) {
         using opened = new DisposableStack();
         const namespace = opened.adopt(openLocation(host, location), (one) => one?.close());
@@ -45,12 +43,11 @@ export class Leftovers {
         if (hasNftTable(connection, table)) connection.transact([deleteNftTable(table)]);
       }
     } finally {
-      this.#write();
+      if (this.#file.isPresent) this.#write();
     }
   }
 
   #write(): void {
-    if (this.#entries.size === 0) this.#files.remove(TRACE_TABLES_FILE);
-    else this.#files.replace(TRACE_TABLES_FILE, encodeUtf8(JSON.stringify([...this.#entries])));
+    this.#file.write(this.#entries.size === 0 ? null : [...this.#entries]);
   }
 }

@@ -1,5 +1,5 @@
-import { decodeUtf8, encodeUtf8, type Id } from "../../base/mod.ts";
-import { UNSAVED_ATTACHMENTS_FILE } from "../files/mod.ts";
+import type { Id } from "../../base/mod.ts";
+import { JsonFile, UNSAVED_ATTACHMENTS_FILE } from "../files/mod.ts";
 import type { RunFiles } from "../ports.ts";
 import type { AttachmentRecord } from "./attachment_store.ts";
 
@@ -8,46 +8,27 @@ export type RecordChanges = Map<Id, AttachmentRecord | null>;
 
 /** The changes for which the disk has no room. They wait in the run directory, so they outlast a restart of the agent. */
 export class UnsavedRecords {
-  #files: RunFiles | undefined;
-  #exists = false;
+  #file: JsonFile<{ v: number; changes: [Id, AttachmentRecord | null][] }> | undefined;
 
   /** @param files absent: no write succeeds */
   constructor(files: RunFiles | undefined) {
-    this.#files = files;
+    this.#file = files && new JsonFile(files, UNSAVED_ATTACHMENTS_FILE);
   }
 
   /** What an earlier process has left; nothing if the file is damaged, or of a different version. */
   read(): RecordChanges {
-    try {
-      const bytes = this.#files?.read(UNSAVED_ATTACHMENTS_FILE) ?? null;
-      if (bytes === null) return new Map();
-      this.#exists = true;
-      const { v, changes } = JSON.parse(decodeUtf8(bytes));
-      return new Map(v === 1 ? changes : []);
-    } catch {
-      return new Map();
-    }
+    return this.#file?.tryRead(({ v, changes }) => new Map(v === 1 ? changes : [])) ?? new Map();
   }
 
   /** Replaces all. False: the run directory has not taken them. */
   write(changes: RecordChanges): boolean {
-    if (this.#files === undefined) return false;
-    try {
-      if (changes.size > 0) {
-        this.#files.replace(
-          UNSAVED_ATTACHMENTS_FILE,
-          encodeUtf8(JSON.stringify({ v: 1, changes: [...changes] })),
-        );
-      } else if (this.#exists) this.#files.remove(UNSAVED_ATTACHMENTS_FILE);
-      this.#exists = changes.size > 0;
-      return true;
-    } catch {
-      return false;
-    }
+    if (this.#file === undefined) return false;
+    if (changes.size > 0) return this.#file.tryWrite({ v: 1, changes: [...changes] });
+    return !this.#file.isPresent || this.#file.tryWrite(null);
   }
 
   /** From now on the file belongs to the next process. */
   close(): void {
-    this.#files = undefined;
+    this.#file = undefined;
   }
 }

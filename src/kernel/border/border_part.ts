@@ -33,9 +33,9 @@ export interface BorderPartOptions {
 
 /** Keeps names and counts for the next agent of this boot. Neither method throws. */
 export interface BorderFile {
-  /** Null: there is none. */
-  read(): string | null;
-  write(text: string): void;
+  /** Calls `restore` if there is a file, and ignores its errors. */
+  tryRead(restore: (saved: Saved) => void): void;
+  tryWrite(saved: Saved): void;
 }
 
 interface Saved {
@@ -97,17 +97,15 @@ export class BorderPart implements KernelPart {
   /** Takes over what the last agent has saved, and saves from now on. Call it before the first round. */
   useFile(file: BorderFile): void {
     this.#file = file;
-    try {
-      const { v, names, counts }: Saved = JSON.parse(file.read() ?? "{}");
+    // Without the file, the kernel still has what is open.
+    file.tryRead(({ v, names, counts }) => {
       if (v !== 1) return;
       for (const [id, saved] of names) {
         this.#names.of({ id }).restore(saved, this.#options.clock.monotonicMs());
       }
       this.#counts.add(counts);
       this.#counts.hasChanged = false;
-    } catch {
-      // The kernel still has what is open.
-    }
+    });
   }
 
   readAgain(): void {
@@ -272,7 +270,7 @@ export class BorderPart implements KernelPart {
   #save(only?: readonly GuardedWorkload[]): void {
     const names = this.#names.save(this.#options.clock.monotonicMs(), only);
     this.#counts.hasChanged = false;
-    this.#file?.write(JSON.stringify({ v: 1, names, counts: this.#counts.all } satisfies Saved));
+    this.#file?.tryWrite({ v: 1, names, counts: this.#counts.all });
   }
 
   #followDocker(): void {
