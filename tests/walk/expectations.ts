@@ -152,7 +152,7 @@ function* routes(model: Model, from: Party): Generator<Probe> {
     const route = model.routes.find((one) => one.to === to);
     const source = route && model.endpointOf(from, route.network);
     const router = route && model.routerOf(route);
-    // docs/reference/routes.md: a container of the network costs the host's other containers their new flows.
+    // docs/network/routes.md: a container of the network costs the host's other containers their new flows.
     const isBlocked = route !== undefined && source === undefined && isDocker(from) &&
       model.endpointsOn(route.network).some(({ party }) =>
         party.host === from.host && isDocker(party)
