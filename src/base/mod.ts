@@ -26,7 +26,7 @@ export * from "./timing/beat.ts";
 export * from "./timing/coalesced_clock.ts";
 export * from "./timing/pace.ts";
 export * from "./timing/pause.ts";
-export * from "./pieces/list_cutter.ts";
+export * from "./pieces/live_list.ts";
 export * from "./pieces/news.ts";
 export { cutList, makePiece, namePieces, type Piece, type PieceNames } from "./pieces/piece.ts";
 export * from "./pieces/piece_reader.ts";

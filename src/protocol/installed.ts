@@ -34,9 +34,11 @@ export function receivedFrom(
 export function packInstalled(networkId: Id, byHolder: readonly HolderReport[]): PackedInstalled {
   const reports: HolderReport[] = [];
   const places = new Map<string, number>();
-  const chosen = byHolder.map((report) => {
+  let place = 0;
+  const chosen = byHolder.map((report, at) => {
+    if (report === byHolder[at - 1]) return place;
     const text = JSON.stringify(report);
-    const place = places.get(text) ?? reports.push(report) - 1;
+    place = places.get(text) ?? reports.push(report) - 1;
     places.set(text, place);
     return place;
   });

@@ -60,12 +60,16 @@ export function cutIntoRuns<Item>(
   const runs: (readonly Item[])[] = [];
   let start = 0;
   for (const [place, item] of items.entries()) {
-    const isLast = CUT_CHARACTERS.includes(idOf(item)[CUT_PLACE] ?? "");
-    if (!isLast && place + 1 < items.length) continue;
+    if (!endsPiece(idOf(item)) && place + 1 < items.length) continue;
     runs.push(items.slice(start, place + 1));
     start = place + 1;
   }
   return runs;
+}
+
+/** Whether a list is cut after the item with this id. */
+export function endsPiece(id: string): boolean {
+  return CUT_CHARACTERS.includes(id[CUT_PLACE] ?? "");
 }
 
 /** The names that replace a list of these pieces in JSON. */

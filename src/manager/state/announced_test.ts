@@ -44,8 +44,10 @@ const line = fc.oneof(
     `change ${NETWORK} allow=any|allow=host1,host2,host3|allow=host1,host2,host3,host4`,
     "transit open|open|close|rotate|retire transit 1|2|3",
     "rotate|retire sealed 1|2|3",
-    `route ${NETWORK} ${PREFIX} @host1|@host2|x1@host2|x2@host3 |keep=yes`,
-    `unroute ${NETWORK} ${PREFIX}`,
+    `route ${NETWORK} ${PREFIX} @host1|@host2|x1@host2|x2@host3|@host3 |keep=yes|standby=yes|standby=yes`,
+    `unroute ${NETWORK} ${PREFIX} |node=host2`,
+    `certify ${HOST} key=k1|key=k2|key=k3`,
+    "set workAlone=off|workAlone=on",
     "rule|rule|unrule plain|sealed x1|@host2 x2|@host3 |trust=host2|trust=host2,host4|trustLabels=zone:a",
     "change plain|sealed default=deny|default=count|default=allow",
     `change ${NETWORK} mtu=900|mtu=none|unguarded=host2|unguarded=`,
@@ -77,6 +79,17 @@ const HAS_SPOKES = [
 const LOSES_ENCRYPTION = [
   "endpoint sealed/x1@host1 ports=81:80/ingress",
   `describe host2 level=${OWN_LEVEL} encryption=none`,
+];
+
+const GETS_STANDBY = [
+  "endpoint plain/x1@host1 isHost=yes",
+  "endpoint plain/x4@host2 isHost=yes",
+  "route plain 192.168.7.0/24 @host1",
+  "route plain 192.168.7.0/24 x2@host3 standby=yes",
+  "endpoint plain/x2@host3",
+  "unroute plain 192.168.7.0/24 node=host1",
+  "drop x2",
+  "set workAlone=off",
 ];
 
 const GETS_NEW_NAME = [
@@ -117,6 +130,6 @@ Deno.test("with sites, ports and routes, a command names each node whose project
         before = after;
       }
     }),
-    { numRuns: 40, examples: [[LOSES_ENCRYPTION], [GETS_NEW_NAME]] },
+    { numRuns: 40, examples: [[LOSES_ENCRYPTION], [GETS_NEW_NAME], [GETS_STANDBY]] },
   );
 });

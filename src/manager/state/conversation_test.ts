@@ -490,12 +490,16 @@ function labelsOf(text: string | undefined): Labels {
 }
 
 function settingsOf(options: Options) {
-  const { addressPool, ...others } = options;
+  const { addressPool, workAlone, ...others } = options;
   const numbers = Object.entries(others).filter(([key]) =>
     key in DEFAULT_SETTINGS || key === "siteMtuBytes" || key === "spokeAddresses"
   )
     .map(([key, value]) => [key, Number(value)]);
-  return { ...Object.fromEntries(numbers), ...(addressPool === undefined ? {} : { addressPool }) };
+  return {
+    ...Object.fromEntries(numbers),
+    ...(addressPool && { addressPool }),
+    ...(workAlone && { workAlone }),
+  };
 }
 
 function numbersOf(text: string | undefined): number[] {

@@ -19,12 +19,14 @@ import type {
 import {
   isMapped,
   Level,
+  routersOf,
   sharesName,
   type Spoke,
   spokeOf,
   UNNAMED_LEVEL,
 } from "../../protocol/mod.ts";
 import { EventList } from "./events/event_list.ts";
+import { changedHolders } from "./keys/holders.ts";
 import { KeyTables } from "./keys/key_tables.ts";
 import { type Restriction, RESTRICTIONS } from "./levels.ts";
 import { EndpointSet } from "./networks/endpoint_set.ts";
@@ -37,9 +39,10 @@ import { RoundRobin } from "./networks/round_robin.ts";
 import { FormerAddresses } from "./nodes/former_addresses.ts";
 import { addressesInSubnets, addressesOf, hostPrefixes } from "./nodes/host_routes.ts";
 import { SiteIndex } from "./nodes/site_index.ts";
-import type { HubsPart } from "./projection/network_parts.ts";
+import type { HubsPart, NetworkLists } from "./projection/network_parts.ts";
 import type { KnownHolders } from "./projection/project_keys.ts";
-import type { ProjectedTransitKeys } from "./projection/project_sites.ts";
+import type { MemberLists, TransitPiece } from "./projection/project_sites.ts";
+import { ScopedLists } from "./projection/scoped_lists.ts";
 import { ipv4Prefix, RouteTable, withoutRouter } from "./routes/route_table.ts";
 import { namesSubnet, RuleTable } from "./rules/rule_table.ts";
 import { ServiceTable } from "./services/service_table.ts";
@@ -105,6 +108,8 @@ export interface NetworkIndex {
   spokeEndpoints: number;
   /** Null when it has changed since they were made. */
   projected: ProjectedViews | null;
+  /** What they are made of. */
+  readonly lists: ScopedLists<NetworkLists>;
 }
 
 /** Indexes for fast look-ups of one node. */
@@ -168,8 +173,9 @@ export class Tables {
   /** Makes them for a further site. It is out of date while that map is empty. */
   subnetsOfSite: ((site: string) => Piece) | null = null;
   readonly sites: SiteIndex = new SiteIndex();
-  /** The transit keys as their holders see them; null when they have changed since it was made. */
-  projectedTransit: ProjectedTransitKeys | null = null;
+  /** The transit keys as the hosts of hubs see them; null when they have changed since it was made. */
+  projectedTransit: TransitPiece | null = null;
+  readonly memberLists: ScopedLists<MemberLists> = new ScopedLists();
   /** Grows with each change of the sites, the transit keys or a published service, which all projections show. It is not replicated. */
   commonChanges = 0;
   /** Whose nodes, endpoints, routes and rules have changed since it was emptied. It is not replicated. */
@@ -208,7 +214,7 @@ export class Tables {
   setCluster(cluster: Cluster | null): void {
     this.#cluster = cluster;
     this.ports.projected = null;
-    this.sites.projected = null;
+    for (const node of this.nodes.values()) this.#touchNode(node);
     this.projectedTransit = null;
     for (const index of this.#networkIndex.values()) index.projected = null;
   }
@@ -220,6 +226,9 @@ export class Tables {
   /** The caller takes and releases the slot, and sets the secrets. */
   setTransit(transit: Transit | null): void {
     if (transit === null && this.#transit !== null) this.keys.forgetSecrets(this.#transit.id);
+    for (const id of changedHolders(this.#transit?.keys ?? null, transit?.keys ?? null)) {
+      this.memberLists.touch(id, this.spokeOfNode(id));
+    }
     this.#transit = transit;
     this.projectedTransit = null;
     this.ports.projected = null;
@@ -325,6 +334,7 @@ export class Tables {
         lowestFree: prefix.start + 2,
         spokeEndpoints: 0,
         projected: null,
+        lists: new ScopedLists(),
       });
       for (const [index, held] of this.#prefixesOf(network)) index.add(held, network.id);
       this.projectedSubnets.clear();
@@ -334,7 +344,9 @@ export class Tables {
       this.ports.projected = null;
       this.projectedSubnets.clear();
     }
-    this.keys.replace(network.id, this.networks.get(network.id)?.keys ?? null, network.keys);
+    const keys = this.networks.get(network.id)?.keys ?? null;
+    this.keys.replace(network.id, keys, network.keys);
+    for (const id of changedHolders(keys, network.keys)) this.#touch(network.id, id);
     this.networks.set(network.id, network);
     this.networkByName.set(network.name, network);
   }
@@ -399,6 +411,7 @@ export class Tables {
   /** Adds a route, or replaces one that has the same prefix and network. */
   putRoute(route: NetworkRoute): void {
     assert(this.nodes.has(route.nodeId), "a route has a node");
+    for (const one of [this.routes.get(route.prefix) ?? route, route]) this.#touchRouters(one);
     this.#noteRoute(route);
     this.routes.put(route);
     if (route.isPods === true) return;
@@ -407,6 +420,7 @@ export class Tables {
   }
 
   deleteRoute(route: NetworkRoute): void {
+    this.#touchRouters(route);
     this.#noteRoute(route);
     this.routes.delete(route);
     if (route.isPods === true) return;
@@ -452,6 +466,7 @@ export class Tables {
     const network = this.networkIndex(endpoint.networkId);
     const node = this.nodeIndex(endpoint.nodeId);
     this.endpoints.set(endpoint.id, endpoint);
+    this.#touchEndpoint(endpoint);
     network.projected = null;
     network.endpoints.add(endpoint);
     const { networkId, nodeId, name, spoke } = endpoint;
@@ -487,6 +502,7 @@ export class Tables {
     const node = this.nodeIndex(endpoint.nodeId);
     const ip = ipv4Number(endpoint.ip);
     this.endpoints.delete(endpoint.id);
+    this.#touchEndpoint(endpoint);
     network.projected = null;
     network.endpoints.delete(endpoint);
     network.byIp.delete(ip);
@@ -582,12 +598,44 @@ export class Tables {
     }
   }
 
+  /** What the lists of a network have of a node may have changed. */
+  #touch(networkId: Id, nodeId: Id): void {
+    this.networkIndex(networkId).lists.touch(nodeId, this.spokeOfNode(nodeId));
+  }
+
+  /** A route shows the endpoints of all its routers. */
+  #touchEndpoint({ networkId, nodeId }: Endpoint): void {
+    this.#touch(networkId, nodeId);
+    for (const route of this.routes.ofNode(nodeId)) this.#touchRouters(route);
+  }
+
+  #touchRouters(route: NetworkRoute): void {
+    for (const { nodeId } of routersOf(route)) this.#touch(route.networkId, nodeId);
+  }
+
+  /** The node may be as it was before a change. */
+  #touchNode(node: Node): void {
+    const [{ id }, spoke] = [node, spokeOf(node)];
+    this.memberLists.touch(id, spoke);
+    const routed = this.routes.ofNode(id).map(({ networkId }) => networkId);
+    for (const one of [...this.nodeIndex(id).networks.keys(), ...this.keys.heldBy(id), ...routed]) {
+      this.networkIndex(one).lists.touch(id, spoke);
+    }
+  }
+
   #replaceInSites(before: Node | undefined, after: Node | undefined): void {
     for (const node of [before, after]) {
-      if (node !== undefined) this.changedSpokes.add(spokeOf(node));
+      if (node === undefined) continue;
+      this.changedSpokes.add(spokeOf(node));
+      this.#touchNode(node);
     }
     const hadIpv6 = this.sites.hasIpv6;
     if (this.sites.replace(before, after)) this.commonChanges++;
+    const left = spokeOf(before);
+    if (left !== undefined && !this.sites.members.has(left)) {
+      this.memberLists.forget(left);
+      for (const { lists } of this.#networkIndex.values()) lists.forget(left);
+    }
     if (this.sites.hasIpv6 === hadIpv6) return;
     // The MTU between sites is different now.
     for (const index of this.#networkIndex.values()) index.projected = null;

@@ -14,7 +14,7 @@ export function inOrder(projection: Projection): Projection {
 }
 
 function orderNetwork(network: ProjectedNetwork): ProjectedNetwork {
-  const { endpoints, encryption, routes, rules, border, signers } = network;
+  const { endpoints, encryption, routes, rules, border, signers, spareHosts } = network;
   const startOf = ({ prefix }: { readonly prefix: string }): number =>
     Number(Cidr.parse(prefix).address.value);
   return {
@@ -25,6 +25,7 @@ function orderNetwork(network: ProjectedNetwork): ProjectedNetwork {
     ...(rules && { rules: { ...rules, rules: ordered(rules.rules, "id") } }),
     ...(border && { border: { rules: ordered(border.rules, "id") } }),
     ...(signers && { signers: ordered(signers, "nodeId") }),
+    ...(spareHosts && { spareHosts: ordered(spareHosts, "nodeId") }),
   };
 }
 

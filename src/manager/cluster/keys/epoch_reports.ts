@@ -64,6 +64,8 @@ export class EpochReports {
   readonly #shown = new Map<Id, Shown>();
   /** Boot keys that two machines have, until both have made a new one. */
   readonly #shared = new Map<Id, string>();
+  /** The nodes whose last report with epochs has asked for a new one. */
+  readonly #wanting = new Set<Id>();
   readonly #news = new Map<Id, ReportNews>();
 
   constructor(state: () => ClusterState) {
@@ -101,6 +103,8 @@ export class EpochReports {
     if (epochs === null) return sameKey ? UNCHANGED : this.forget(nodeId);
     const networks = new Map(epochs.map((report) => [report.networkId, report]));
     this.#nodes.set(nodeId, { number, publicKey, incarnation, networks });
+    if (epochs.some(({ wantsAfter }) => wantsAfter !== null)) this.#wanting.add(nodeId);
+    else this.#wanting.delete(nodeId);
     // What was reported with a different key has not counted since the new one was committed.
     return this.#changesOf(nodeId, sameKey ? before.networks : new Map(), networks);
   }
@@ -116,6 +120,7 @@ export class EpochReports {
   remove(nodeId: Id): void {
     this.#nodes.delete(nodeId);
     this.#seen.delete(nodeId);
+    this.#wanting.delete(nodeId);
     this.#shared.delete(nodeId);
   }
 
@@ -131,14 +136,12 @@ export class EpochReports {
       return null;
     }
     if (known !== undefined) {
-      return encode(networkId, form, known.holders, this.#among(known, keys));
+      const holders = known.holders();
+      return encode(networkId, form, holders, this.#among(holders, known, keys));
     }
     let shown = this.#shown.get(networkId);
     if (shown?.revision !== revision) {
-      const byHolder = keys.holders.map(({ nodeId, leftAtEpoch }) =>
-        leftAtEpoch === null ? shownOf(this.#reported(nodeId, networkId), keys) : null
-      );
-      shown = { revision, byHolder, pieces: {} };
+      shown = { revision, byHolder: this.#forHubs(networkId, keys), pieces: {} };
       this.#shown.set(networkId, shown);
     }
     return shown.pieces[form] ??= encode(networkId, form, keys.holders, shown.byHolder);
@@ -196,14 +199,42 @@ export class EpochReports {
 
   /** The nodes on the network that need an epoch after this one. */
   wantingAfter(networkId: Id, epoch: number): readonly Id[] {
-    const holders = this.#state().keysOf(networkId)?.holders ?? [];
+    const holders = this.#wanting.size === 0 ? [] : this.#state().keysOf(networkId)?.holders ?? [];
     return holders.filter(({ nodeId, leftAtEpoch }) =>
       leftAtEpoch === null && this.#reported(nodeId, networkId)?.wantsAfter === epoch
     ).map(({ nodeId }) => nodeId);
   }
 
+  /**
+   * The reports of all holders. A host only compares `upTo` with its own revision, so the later ones of spokes are cut off.
+   * Otherwise each spoke would have a different report. Neighbours with equal reports share one object.
+   */
+  #forHubs(networkId: Id, keys: NetworkKeys): readonly HolderReport[] {
+    const state = this.#state();
+    const { hubHosts, nodes } = state;
+    const limit = hubHosts.size === nodes.size ? Infinity : keys.holders.reduce(
+      (most, one) => hubHosts.has(one.nodeId) ? Math.max(most, state.revisionOf(one)) : most,
+      0,
+    );
+    let last: { readonly report: ReportedEpochs; readonly shown: HolderReport } | null = null;
+    return keys.holders.map(({ nodeId, leftAtEpoch }) => {
+      const report = leftAtEpoch === null ? this.#reported(nodeId, networkId) : null;
+      if (report === null) return null;
+      const upTo = Math.min(report.upTo, limit);
+      if (
+        last?.shown?.upTo !== upTo || last.report.except !== report.except ||
+        !equalNumbers(last.report.installed, report.installed)
+      ) last = { report, shown: shownOf({ ...report, upTo }, keys) };
+      return last.shown;
+    });
+  }
+
   /** The reports of some holders, without all that they say of others. */
-  #among({ networkId, holders, upTo }: KnownHolders, keys: NetworkKeys): readonly HolderReport[] {
+  #among(
+    holders: readonly KeyHolder[],
+    { networkId, upTo }: KnownHolders,
+    keys: NetworkKeys,
+  ): readonly HolderReport[] {
     return holders.map(({ nodeId, leftAtEpoch }) => {
       const shown = leftAtEpoch === null ? shownOf(this.#reported(nodeId, networkId), keys) : null;
       if (shown === null) return null;

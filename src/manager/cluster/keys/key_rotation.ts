@@ -137,7 +137,9 @@ export class KeyRotation {
 
   async #checkNetwork(id: Id): Promise<void> {
     const { state } = this.#log;
-    const epochs = retiringEpochs(epochsOf(state.keysOf(id)), this.#epochs.members(id), {
+    const live = epochsOf(state.keysOf(id));
+    // The newest epoch never retires, and a look at all members is dear.
+    const epochs = live.length < 2 ? [] : retiringEpochs(live, this.#epochs.members(id), {
       nowMs: this.#log.now().steadyMs,
       limitMs: state.settings.epochLimitMs,
     });

@@ -52,6 +52,17 @@ export function everyHolder({ holders, formerHolders }: NetworkKeys): Id[] {
   return [...holders.map(({ nodeId }) => nodeId), ...formerHolders];
 }
 
+/** The nodes whose entries among the holders may differ. Most changes leave both ends of the list as they are. */
+export function changedHolders(before: NetworkKeys | null, after: NetworkKeys | null): Set<Id> {
+  const [old, now] = [before?.holders ?? [], after?.holders ?? []];
+  const shorter = Math.min(old.length, now.length);
+  let [head, tail] = [0, 0];
+  while (head < shorter && old[head] === now[head]) head++;
+  while (head + tail < shorter && old[old.length - 1 - tail] === now[now.length - 1 - tail]) tail++;
+  const middles = [old, now].flatMap((all) => all.slice(head, all.length - tail));
+  return new Set(middles.map(({ nodeId }) => nodeId));
+}
+
 /** These nodes now have an endpoint on the network, and had none before. */
 export function attach(keys: NetworkKeys, nodeIds: ReadonlySet<Id>, revision: number): NetworkKeys {
   const others = keys.holders.filter(({ nodeId }) => !nodeIds.has(nodeId));

@@ -2,7 +2,7 @@ import { assert, type Id, present } from "../../../base/mod.ts";
 import { SLOTS } from "../../../lib/esp/mod.ts";
 import type { NetworkKeys, WaitingNumber } from "../../../model/mod.ts";
 import { RoundRobin } from "../networks/round_robin.ts";
-import { everyHolder } from "./holders.ts";
+import { changedHolders, holderOf } from "./holders.ts";
 
 const INDEXES = 65535;
 
@@ -49,14 +49,16 @@ export class KeyTables {
   /** The keys of a network have changed; null: it does not exist, or is plain. */
   replace(networkId: Id, before: NetworkKeys | null, after: NetworkKeys | null): void {
     if (before === after) return;
-    for (const nodeId of before === null ? [] : everyHolder(before)) {
+    for (const nodeId of [...changedHolders(before, after), ...before?.formerHolders ?? []]) {
+      if (after !== null && holderOf(after, nodeId) !== null) {
+        add(this.#held, nodeId, networkId);
+        continue;
+      }
       const held = this.#held.get(nodeId);
       held?.delete(networkId);
       if (held?.size === 0) this.#held.delete(nodeId);
     }
-    for (const nodeId of after === null ? [] : everyHolder(after)) {
-      add(this.#held, nodeId, networkId);
-    }
+    for (const nodeId of after?.formerHolders ?? []) add(this.#held, nodeId, networkId);
     if (after === null) this.forgetSecrets(networkId);
   }
 

@@ -74,11 +74,10 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
       }
       hosts.commit();
       for (const nodeId of nodesWithPortsOf(tables, endpoints)) nodes.add(nodeId);
-      for (const { draft } of made) {
-        for (const nodeId of draft.index.nodes.keys()) nodes.add(nodeId);
-      }
-      for (const network of new Set(made.map(({ draft }) => draft.network))) {
-        for (const nodeId of attachNodes(tables, network, revision)) nodes.add(nodeId);
+      for (const [{ index, network }, own] of Map.groupBy(made, ({ draft }) => draft)) {
+        for (const nodeId of index.nodes.keys()) nodes.add(nodeId);
+        const hostIds = own.map(({ node }) => node.id);
+        for (const nodeId of attachNodes(tables, network, hostIds, revision)) nodes.add(nodeId);
       }
       return { value: { endpoints }, touched: { nodes } };
     },
@@ -280,18 +279,21 @@ function requireEncryption(network: Network, { id, facts }: Node, field: string)
   );
 }
 
-/** Makes nodes with a first endpoint on the network holders. Returns the nodes whose projection shows it. */
-function attachNodes(tables: Tables, { id }: Network, revision: number): Id[] {
+/** Makes holders of those nodes that have their first endpoint on the network. Returns the nodes that have left it, and see that. */
+function attachNodes(
+  tables: Tables,
+  { id }: Network,
+  nodeIds: readonly Id[],
+  revision: number,
+): Id[] {
   const network = present(tables.networks.get(id), "The network of an endpoint");
   const { keys } = network;
   if (keys === null) return [];
-  const come = [...tables.networkIndex(id).nodes.keys()].filter((nodeId) =>
-    holderOf(keys, nodeId)?.leftAtEpoch !== null
-  );
+  const come = nodeIds.filter((nodeId) => holderOf(keys, nodeId)?.leftAtEpoch !== null);
   if (come.length === 0) return [];
   const next = attach(keys, new Set(come), revision);
   tables.putNetwork({ ...network, keys: next });
-  return next.holders.map(({ nodeId }) => nodeId);
+  return next.holders.filter(({ leftAtEpoch }) => leftAtEpoch !== null).map(({ nodeId }) => nodeId);
 }
 
 /** Marks holders that no longer have an endpoint on the network as left. */

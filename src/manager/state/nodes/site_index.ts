@@ -1,16 +1,6 @@
-import { canonicalJson, hostOf, type Id, type Piece } from "../../../base/mod.ts";
+import { canonicalJson, hostOf, type Id } from "../../../base/mod.ts";
 import type { Node, NodeFacts, SiteHost } from "../../../model/mod.ts";
 import { isRelay, Level, siteOf } from "../../../protocol/mod.ts";
-
-/** The members of a cluster with several sites, as projections list them. */
-export interface ListedSites {
-  /** The {@linkcode SiteHost}s of the hubs. */
-  readonly hosts: readonly Piece[];
-  /** Those of all spokes. */
-  readonly spokeHosts: readonly Piece[];
-  /** The other members, by site. */
-  readonly nearOnly: ReadonlyMap<string, readonly Id[]>;
-}
 
 /** All that decides whether two VTEP addresses can be in one site. */
 const VTEP_KINDS = ["ipv4", "ipv4-loopback", "ipv6", "ipv6-loopback"];
@@ -23,8 +13,8 @@ export class SiteIndex {
   readonly #hubHosts = new Set<Id>();
   #spokeHosts = 0;
   #withIpv6 = 0;
-  /** Null when it may have changed since it was made. */
-  projected: ListedSites | null = null;
+  /** The members that can have no far peers. */
+  readonly #nearOnly = new Set<Id>();
 
   /** The members of each site. */
   get members(): ReadonlyMap<string, ReadonlySet<Id>> {
@@ -53,6 +43,11 @@ export class SiteIndex {
     return this.areSeveral && this.#members.get(siteOf(node))?.size === 1;
   }
 
+  /** The members of a site that can have no far peers, in order. */
+  nearOnlyIn(site: string): readonly Id[] {
+    return [...this.#nearOnly.intersection(this.#members.get(site) ?? new Set())].sort();
+  }
+
   /** One VTEP address of each kind that the members of a site have, but for those in `except`. */
   vtepSamples(site: string, except: readonly Node[]): string[] {
     return VTEP_KINDS.flatMap((kind) =>
@@ -66,6 +61,7 @@ export class SiteIndex {
     const wereSeveral = this.areSeveral;
     if (before !== undefined) {
       if (hasIpv6Underlay(before.facts)) this.#withIpv6--;
+      this.#nearOnly.delete(before.id);
       if (!this.#hubHosts.delete(before.id)) this.#spokeHosts--;
       const members = this.#members.get(siteOf(before));
       members?.delete(before.id);
@@ -76,6 +72,7 @@ export class SiteIndex {
     }
     if (after !== undefined) {
       if (hasIpv6Underlay(after.facts)) this.#withIpv6++;
+      if (lackForSites(after.facts) !== null) this.#nearOnly.add(after.id);
       if (after.isSpoke === true) this.#spokeHosts++;
       else this.#hubHosts.add(after.id);
       const site = siteOf(after);
@@ -83,9 +80,7 @@ export class SiteIndex {
       const vteps = this.#vteps.get(vtepKeyOf(after)) ?? new Map<Id, string>();
       this.#vteps.set(vtepKeyOf(after), vteps.set(after.id, after.facts.vtepAddress));
     }
-    if (!(wereSeveral || this.areSeveral) || shownOf(before) === shownOf(after)) return false;
-    this.projected = null;
-    return true;
+    return (wereSeveral || this.areSeveral) && shownOf(before) !== shownOf(after);
   }
 }
 

@@ -45,6 +45,9 @@ export function placeOf(
 export function requireUsableSite(tables: Tables, node: Placed, field: string): void {
   const site = siteOf(node);
   if (tables.sites.members.get(site)?.size === tables.nodes.size) return;
+  const isAble = (one: Placed): boolean => lackForSites(one.facts) === null;
+  const hasFarPeer = tables.nodes.values().some((one) => one.id !== node.id && isAble(one));
+  if (tables.sites.areSeveral && isAble(node) && hasFarPeer) return;
   const others = [...tables.nodes.values()].filter(({ id }) => id !== node.id);
   const near = others.filter((other) => siteOf(other) === site);
   if (near.length === others.length) return;
@@ -137,7 +140,8 @@ export function hostsOn(tables: Tables, networkId: Id): Node[] {
 
 /** Whether two of these are far from each other. */
 export function areInSeveralSites(nodes: readonly NodePlace[]): boolean {
-  return new Set(nodes.map(siteOf)).size > 1;
+  const site = siteOf(nodes[0] ?? {});
+  return nodes.some((node) => siteOf(node) !== site);
 }
 
 /** Whether a node's program tells near from far. An older one would send to a far peer in the clear. */

@@ -2,9 +2,10 @@
  * The lists of a network, in parts. A host of a hub gets one part with everything. A host of a spoke gets the hubs' part, which is
  * made once for all spokes, and then its own. Nothing of other spokes goes into either.
  */
-import { Cidr, type Id, ListCutter, type Piece, present } from "../../../base/mod.ts";
+import { Cidr, type Id, type LiveList, present } from "../../../base/mod.ts";
 import type {
   Endpoint,
+  KeyHolder,
   NetworkRoute,
   Node,
   ProjectedEndpoint,
@@ -16,19 +17,25 @@ import { projectKept } from "../networks/kept_places.ts";
 import { formatIpv4Prefix, toIpv4Prefix } from "../networks/prefix_index.ts";
 import { hostsOn } from "../nodes/sites.ts";
 import type { Tables } from "../tables.ts";
-import { holdersOfHubs, holdersOfSpoke, type HoldersPart, projectHolders } from "./project_keys.ts";
-import { projectRoutes } from "./project_routes.ts";
-import { projectSigners } from "./project_signers.ts";
+import { holderSources } from "./project_keys.ts";
+import { routeSources } from "./project_routes.ts";
+import { signerSources, spareHostSources } from "./project_signers.ts";
+import { listOfScope, type NodeSources, type Scope } from "./scoped_lists.ts";
+
+/** The lists of a network that grow with its hosts. */
+export type NetworkLists = {
+  /** A spare has the rank 1. */
+  readonly endpoints: LiveList<Endpoint>;
+  readonly routes: LiveList<NetworkRoute>;
+  readonly signers: LiveList<Node>;
+  readonly spareHosts: LiveList<Node>;
+  /** Empty if the network is plain. */
+  readonly holders: LiveList<KeyHolder>;
+};
 
 /** What some of a network's hosts have on it. */
-export interface ListsPart {
+export interface ListsPart extends NetworkLists {
   readonly nodes: readonly Node[];
-  readonly endpoints: readonly Piece[];
-  readonly hasSpares: boolean;
-  readonly routes: readonly Piece[];
-  readonly signers: readonly Piece[];
-  /** None if the network is plain. */
-  readonly holders: HoldersPart;
   /** The same list while they do not change. */
   readonly rules: readonly Rule[];
 }
@@ -39,36 +46,23 @@ export interface HubsPart extends ListsPart {
   readonly rulesOfSpokes: ReadonlyMap<Spoke | null, readonly Rule[]>;
 }
 
-const endpointCutter = new ListCutter<Endpoint>();
-
 /** Everything. */
 export function wholePart(tables: Tables, networkId: Id): ListsPart {
-  return {
-    ...partOf(
-      tables,
-      hostsOn(tables, networkId),
-      tables.networkIndex(networkId).endpoints.ordered(),
-      tables.routes.ofNetwork(networkId),
-    ),
-    holders: projectHolders(tables, tables.keysOf(networkId)?.holders ?? []),
-    rules: tables.rules.of(networkId),
-  };
+  const [nodes, rules] = [hostsOn(tables, networkId), tables.rules.of(networkId)];
+  return { ...listsOf(tables, networkId, null), nodes, rules };
 }
 
 /** The hubs' part, and that of a spoke. */
 export function partsOfSpoke(tables: Tables, networkId: Id, spoke: string): readonly ListsPart[] {
-  const index = tables.networkIndex(networkId);
-  const hubs = (index.projected ??= {}).ofHubs ??= hubsPart(tables, networkId);
-  const members = [...tables.sites.members.get(spoke) ?? []].sort();
-  const isHere = (one: Endpoint | NetworkRoute): boolean => one.networkId === networkId;
-  const own = partOf(
+  const hubs = (tables.networkIndex(networkId).projected ??= {}).ofHubs ??= hubsPart(
     tables,
-    members.filter((id) => index.nodes.has(id)).flatMap((id) => tables.nodes.get(id) ?? []),
-    members.flatMap((id) => tables.nodeIndex(id).endpoints.ordered()).filter(isHere),
-    [...new Set(members.flatMap((id) => tables.routes.ofNode(id)))].filter(isHere),
+    networkId,
   );
-  const holders = holdersOfSpoke(tables, tables.keysOf(networkId), spoke);
-  return [hubs, { ...own, holders, rules: hubs.rulesOfSpokes.get(spoke) ?? [] }];
+  return [hubs, {
+    ...listsOf(tables, networkId, spoke),
+    nodes: hostsAmong(tables, networkId, tables.sites.members.get(spoke) ?? new Set()),
+    rules: hubs.rulesOfSpokes.get(spoke) ?? [],
+  }];
 }
 
 function hubsPart(tables: Tables, networkId: Id): HubsPart {
@@ -76,24 +70,41 @@ function hubsPart(tables: Tables, networkId: Id): HubsPart {
   const rulesOfSpokes = Map.groupBy(all, (rule) => spokeOfRule(tables, rule));
   const common = rulesOfSpokes.get(undefined) ?? [];
   return {
-    ...partOf(
-      tables,
-      hostsOn(tables, networkId).filter(({ isSpoke }) => isSpoke !== true),
-      tables.networkIndex(networkId).endpoints.ordered().filter(({ spoke }) => spoke === undefined),
-      tables.routes.ofNetwork(networkId).filter(({ nodeId }) => tables.sites.hubHosts.has(nodeId)),
-    ),
-    holders: holdersOfHubs(tables, tables.keysOf(networkId)),
+    ...listsOf(tables, networkId, undefined),
+    nodes: hostsAmong(tables, networkId, tables.sites.hubHosts),
     rules: common.length === all.length ? all : common,
     rulesOfSpokes,
   };
 }
 
-function partOf(
-  tables: Tables,
-  nodes: readonly Node[],
-  endpoints: readonly Endpoint[],
-  routes: readonly NetworkRoute[],
-): Omit<ListsPart, "holders" | "rules"> {
+/** It goes through the smaller of the two sets. */
+function hostsAmong(tables: Tables, networkId: Id, nodeIds: ReadonlySet<Id>): readonly Node[] {
+  return [...nodeIds.intersection(tables.networkIndex(networkId).nodes)]
+    .flatMap((id) => tables.nodes.get(id) ?? []);
+}
+
+function listsOf(tables: Tables, networkId: Id, scope: Scope): NetworkLists {
+  const index = tables.networkIndex(networkId);
+  return index.lists.of(scope, () => {
+    const keysOf = () => tables.keysOf(networkId);
+    const nodeIds = typeof scope === "string" ? tables.sites.members.get(scope) ?? [] : [
+      ...index.nodes.keys(),
+      ...[...keysOf()?.holders ?? [], ...tables.routes.ofNetwork(networkId)]
+        .map(({ nodeId }) => nodeId),
+    ];
+    const list = <Source extends object>(sources: NodeSources<Source>): LiveList<Source> =>
+      listOfScope(tables.nodes, { scope, nodeIds }, sources);
+    return {
+      endpoints: list(endpointSources(tables, networkId)),
+      routes: list(routeSources(tables, networkId)),
+      signers: list(signerSources(tables, networkId)),
+      spareHosts: list(spareHostSources(tables, networkId)),
+      holders: list(holderSources(tables, keysOf)),
+    };
+  });
+}
+
+function endpointSources(tables: Tables, networkId: Id): NodeSources<Endpoint> {
   const vtepOf = ({ nodeId }: Endpoint): string =>
     present(tables.nodes.get(nodeId), "The node of an endpoint").facts.vtepAddress;
   const show = (endpoint: Endpoint): ProjectedEndpoint => {
@@ -113,17 +124,16 @@ function partOf(
       ...projectKept(tables, id),
     };
   };
-  // A kept place also shows the routes that lead to it.
-  const stampOf = (one: Endpoint): string =>
-    one.kept === undefined
-      ? vtepOf(one)
-      : `${vtepOf(one)} ${projectKept(tables, one.id).keptRoutes}`;
   return {
-    nodes,
-    endpoints: endpointCutter.cut(endpoints, { idOf: ({ id }) => id, stampOf, show }),
-    hasSpares: endpoints.some(({ isSpare }) => isSpare),
-    routes: projectRoutes(tables, routes),
-    signers: projectSigners(tables, nodes),
+    ofNode: ({ id }) => tables.nodeIndex(id).endpoints.on(networkId),
+    idOf: ({ id }) => id,
+    // A kept place also shows the routes that lead to it.
+    stampOf: (one) =>
+      one.kept === undefined
+        ? vtepOf(one)
+        : `${vtepOf(one)} ${projectKept(tables, one.id).keptRoutes}`,
+    show,
+    rankOf: ({ isSpare }) => isSpare ? 1 : 0,
   };
 }
 

@@ -1,7 +1,7 @@
 import {
   cutList,
   type Id,
-  ListCutter,
+  type LiveList,
   makePiece,
   namePieces,
   parseSocketAddress,
@@ -21,6 +21,7 @@ import type {
 import { DEFAULT_SETTINGS, knowEachOther } from "../../../protocol/mod.ts";
 import { exchangesKeys, holderOf } from "../keys/holders.ts";
 import type { Tables } from "../tables.ts";
+import type { NodeSources } from "./scoped_lists.ts";
 
 /** What only the leader knows: the epochs that nodes have reported. */
 export interface InstalledSource {
@@ -37,17 +38,10 @@ export interface InstalledSource {
 export interface KnownHolders {
   readonly networkId: Id;
   /** In the order in which they are sent. */
-  readonly holders: readonly KeyHolder[];
+  holders(): readonly KeyHolder[];
   /** The highest revision of one of them. */
   readonly upTo: number;
 }
-
-/** Some holders of a network's keys, ready to be sent. */
-export interface HoldersPart extends Omit<KnownHolders, "networkId"> {
-  readonly pieces: readonly Piece[];
-}
-
-const holderCutter = new ListCutter<KeyHolder>();
 
 /** How reports are sent: with an item for each member, which hosts of all releases read, or by `packInstalled`. */
 export type InstalledForm = "listed" | "packed";
@@ -76,45 +70,37 @@ export function projectEncryption(
   tables: Tables,
   networkId: Id,
   keys: NetworkKeys,
-  parts: readonly HoldersPart[],
+  parts: readonly LiveList<KeyHolder>[],
 ): Pieced & { readonly known: KnownHolders } {
   const pieces = parts.flatMap((part) => part.pieces);
-  const upTo = Math.max(...parts.map((part) => part.upTo));
+  const upTo = Math.max(...parts.map((part) => part.highestRank));
   const value = {
     slot: keys.slot,
     epochs: projectEpochs(tables, networkId, keys),
     holders: namePieces(pieces),
     upTo,
   };
-  const known = { networkId, holders: parts.flatMap((part) => part.holders), upTo };
-  return { value, pieces, known };
+  const holders = () => parts.flatMap((part) => part.sources);
+  return { value, pieces, known: { networkId, holders, upTo } };
 }
 
-/** These holders as their peers see them. */
-export function projectHolders(tables: Tables, holders: readonly KeyHolder[]): HoldersPart {
-  const pieces = holderCutter.cut(holders, {
+/** The holders of some keys as their peers see them. The rank of each is its revision. */
+export function holderSources(
+  tables: Tables,
+  keysOf: () => NetworkKeys | null,
+): NodeSources<KeyHolder> {
+  return {
+    ofNode: ({ id }) => {
+      const keys = keysOf();
+      const holder = keys && holderOf(keys, id);
+      return holder === null ? [] : [holder];
+    },
     idOf: ({ nodeId }) => nodeId,
     stampOf: (holder) => nodeOf(tables, holder),
+    context: () => tables.cluster,
     show: (holder) => projectHolder(tables, holder),
-  }, tables.cluster);
-  const upTo = holders.reduce((most, holder) => Math.max(most, revisionOf(tables, holder)), 0);
-  return { holders, pieces, upTo };
-}
-
-/** Those that are in no spoke. */
-export function holdersOfHubs(tables: Tables, keys: NetworkKeys | null): HoldersPart {
-  const { hubHosts } = tables.sites;
-  return projectHolders(tables, keys?.holders.filter(({ nodeId }) => hubHosts.has(nodeId)) ?? []);
-}
-
-/** Those that are in this spoke. */
-export function holdersOfSpoke(
-  tables: Tables,
-  keys: NetworkKeys | null,
-  spoke: string,
-): HoldersPart {
-  const members = [...tables.sites.members.get(spoke) ?? []].sort();
-  return projectHolders(tables, members.flatMap((id) => (keys && holderOf(keys, id)) ?? []));
+    rankOf: (holder) => revisionOf(tables, holder),
+  };
 }
 
 /** Revision of a holder's last change that its peers' SAs depend on. */

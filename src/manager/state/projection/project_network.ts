@@ -1,12 +1,11 @@
-import { cutList, type Id, makePiece, namePieces, type Piece, present } from "../../../base/mod.ts";
-import type { Node, SpareHost } from "../../../model/mod.ts";
+import { type Id, makePiece, namePieces, present } from "../../../base/mod.ts";
 import { Level, projectedOptionsOf, type Spoke } from "../../../protocol/mod.ts";
 import { LEVELLED_RESTRICTIONS } from "../levels.ts";
 import { areInSeveralSites } from "../nodes/sites.ts";
 import { networkMtuBytes } from "../nodes/underlay.ts";
 import type { NetworkPiece, Tables } from "../tables.ts";
 import { type ListsPart, partsOfSpoke, wholePart } from "./network_parts.ts";
-import { encryptedPort, exchangeOf, projectEncryption } from "./project_keys.ts";
+import { encryptedPort, projectEncryption } from "./project_keys.ts";
 import { projectBorder, projectRules } from "./project_rules.ts";
 import { projectServices } from "./project_services.ts";
 
@@ -28,10 +27,10 @@ function makeNetwork(
   const network = present(tables.networks.get(networkId), "The network of an endpoint");
   const { id, name, vni, subnet, internal, keys, unguardedNodes, kubernetes, spare } = network;
   const nodes = parts.flatMap((part) => part.nodes);
-  const endpoints = parts.flatMap((part) => part.endpoints);
-  const routes = parts.flatMap((part) => part.routes);
+  const endpoints = parts.flatMap((part) => part.endpoints.pieces);
+  const routes = parts.flatMap((part) => part.routes.pieces);
   // A lone host has no peer, and needs none.
-  const signers = nodes.length < 2 ? [] : parts.flatMap((part) => part.signers);
+  const signers = nodes.length < 2 ? [] : parts.flatMap((part) => part.signers.pieces);
   const encryption = keys && projectEncryption(tables, id, keys, parts.map((part) => part.holders));
   const services = projectServices(tables, networkId, spoke);
   const lists = parts.map((part) => part.rules);
@@ -41,8 +40,8 @@ function makeNetwork(
     0,
     ...LEVELLED_RESTRICTIONS.map((one) => one.isIn(network, tables) ? one.level : 0),
   );
-  const hasSpares = spare !== undefined || parts.some((part) => part.hasSpares);
-  const spareHosts = hasSpares ? projectSpareHosts(tables, nodes) : null;
+  const hasSpares = spare !== undefined || parts.some((part) => part.endpoints.highestRank > 0);
+  const spareHosts = hasSpares ? parts.flatMap((part) => part.spareHosts.pieces) : null;
   const seen = {
     id,
     name,
@@ -79,16 +78,4 @@ function makeNetwork(
   const isRouted = routes.length > 0 || kubernetes !== undefined;
   const known = encryption?.known ?? null;
   return { ...piece, isFar: areInSeveralSites(nodes), isRouted, level, keyed: known };
-}
-
-function projectSpareHosts(tables: Tables, nodes: readonly Node[]): readonly Piece[] {
-  const hosts = nodes.flatMap((node): SpareHost[] => {
-    const { nodeKey, ...port } = exchangeOf(tables, node);
-    const { id: nodeId, facts: { vtepAddress } } = node;
-    return nodeKey === undefined ? [] : [{ nodeId, vtepAddress, nodeKey, ...port }];
-  });
-  return cutList(
-    hosts.sort((one, other) => one.nodeId < other.nodeId ? -1 : 1),
-    (one) => one.nodeId,
-  );
 }

@@ -1,19 +1,22 @@
-import { ListCutter, type Piece } from "../../../base/mod.ts";
+import type { Id } from "../../../base/mod.ts";
 import type { NetworkRoute, ProjectedRoute } from "../../../model/mod.ts";
 import { resolveRoute, routersOf } from "../../../protocol/mod.ts";
+import { ipv4Prefix } from "../routes/route_table.ts";
 import { endpointOfRoute } from "../routes/routes.ts";
 import type { Tables } from "../tables.ts";
+import type { NodeSources } from "./scoped_lists.ts";
 
-const cutter = new ListCutter<NetworkRoute>();
-
-/** Routes of a network as its members see them. A node that comes or goes changes one or two pieces. */
-export function projectRoutes(tables: Tables, routes: readonly NetworkRoute[]): readonly Piece[] {
-  return cutter.cut(routes, {
+/** Routes of a network as its members see them. Each belongs to the node of its first router. */
+export function routeSources(tables: Tables, networkId: Id): NodeSources<NetworkRoute> {
+  return {
+    ofNode: ({ id }) =>
+      tables.routes.ofNode(id).filter((one) => one.networkId === networkId && one.nodeId === id),
     idOf: ({ nodeId }) => nodeId,
+    placeOf: ({ prefix }) => ipv4Prefix(prefix).start,
     stampOf: (route) =>
       routersOf(route).map((one) => endpointOfRoute(tables, { ...route, ...one })?.id).join(),
     show: (route) => projectRoute(tables, route),
-  });
+  };
 }
 
 function projectRoute(tables: Tables, route: NetworkRoute): ProjectedRoute {

@@ -1,24 +1,38 @@
-import { ListCutter, type Piece } from "../../../base/mod.ts";
+import type { Id } from "../../../base/mod.ts";
 import type { Node } from "../../../model/mod.ts";
 import { signsStatements } from "../keys/holders.ts";
 import type { Tables } from "../tables.ts";
 import { exchangeOf } from "./project_keys.ts";
+import type { NodeSources } from "./scoped_lists.ts";
 
-const cutter = new ListCutter<Node>();
-
-/** These hosts in the field `signers` of a network. */
-export function projectSigners(tables: Tables, nodes: readonly Node[]): readonly Piece[] {
-  if (tables.requireCluster().settings.workAlone === "off") return [];
-  const signing = nodes.filter(({ facts, certificates }) =>
-    signsStatements(facts) && certificates.length > 0
-  );
-  return cutter.cut(signing.sort((one, other) => one.id < other.id ? -1 : 1), {
+/** The field `signers` of a network. */
+export function signerSources(tables: Tables, networkId: Id): NodeSources<Node> {
+  return {
+    ofNode: (node) =>
+      signsStatements(node.facts) && exchangesOn(tables, networkId, node) ? [node] : [],
     idOf: ({ id }) => id,
-    stampOf: () => null,
     show: (node) => ({
       nodeId: node.id,
       ...exchangeOf(tables, node),
       hostname: node.facts.hostname,
     }),
-  });
+  };
+}
+
+/** Its field `spareHosts`. */
+export function spareHostSources(tables: Tables, networkId: Id): NodeSources<Node> {
+  return {
+    ofNode: (node) => exchangesOn(tables, networkId, node) ? [node] : [],
+    idOf: ({ id }) => id,
+    show: (node) => ({
+      nodeId: node.id,
+      vtepAddress: node.facts.vtepAddress,
+      ...exchangeOf(tables, node),
+    }),
+  };
+}
+
+function exchangesOn(tables: Tables, networkId: Id, node: Node): boolean {
+  return tables.networkIndex(networkId).nodes.has(node.id) &&
+    exchangeOf(tables, node).nodeKey !== undefined;
 }
