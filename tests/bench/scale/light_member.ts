@@ -18,7 +18,7 @@ import {
   type Workloads,
 } from "../../../src/host/mod.ts";
 import { SimulatedOverlay } from "../../../src/host/testing/overlay.ts";
-import { networkToCheck } from "../../../src/host/underlay/pair_checks.ts";
+import { farNetworkToCheck, networkToCheck } from "../../../src/host/underlay/pair_checks.ts";
 import { systemRandom as random } from "../../../src/lib/sys/mod.ts";
 import { Dialer, type DialRequest } from "../../../src/lib/tls/mod.ts";
 import type { CheckOrder, CheckReport, NodeFacts, Projection } from "../../../src/model/mod.ts";
@@ -222,7 +222,11 @@ function passedCheck(order: CheckOrder, projection: Projection | null): CheckRep
   const epochs = network?.encryption?.epochs.map(({ epoch }) => epoch);
   const counted = { outPackets: 12, inPackets: 12, integrityFailures: 0, replays: 0 };
   const everything = { small: "all", full: "all" } as const;
-  const peers = projection && network ? networkToCheck(order, projection, network).peers : [];
+  const peers = projection && network
+    ? [networkToCheck, farNetworkToCheck].flatMap((side) =>
+      side(order, projection, network)?.peers ?? []
+    )
+    : [];
   return {
     v: 1,
     networkId,

@@ -9,7 +9,6 @@ import { MEMBERS_PREFIX, places } from "./places.ts";
 
 /** Maximum number of members in one process. Each has up to five connections, and a process may have 20,000 files. */
 const PER_PROCESS = 2_500;
-const ADDRESS = "192.0.2.100";
 const JOINS_AT_ONCE = 16;
 const STARTS_AT_ONCE = 32;
 /** How often the members are counted for the lines about progress. */
@@ -22,6 +21,8 @@ const CHECKED_MS = 5_000;
 const TROUBLES_MS = 10_000;
 
 export class Members {
+  /** The router to all members. */
+  static readonly ADDRESS = "192.0.2.100";
   readonly count: number;
   readonly #host: ClusterHost;
   readonly #sockets: readonly Socket[];
@@ -53,9 +54,13 @@ export class Members {
     managers: readonly ClusterHost[],
     count: number,
   ): Promise<Members> {
-    const host = new ClusterHost(await lab.addHost("members", { address: `${ADDRESS}/24` }));
+    const host = new ClusterHost(
+      await lab.addHost("members", { address: `${Members.ADDRESS}/24` }),
+    );
     await host.sh(`ip route add local ${MEMBERS_PREFIX} dev lo`);
-    for (const one of managers) await one.sh(`ip route add ${MEMBERS_PREFIX} via ${ADDRESS}`);
+    for (const one of managers) {
+      await one.sh(`ip route add ${MEMBERS_PREFIX} via ${Members.ADDRESS}`);
+    }
     const program = fileURLToPath(new URL("members_process.ts", import.meta.url));
     const heap = "--v8-flags=--max-old-space-size=8192,--min-semi-space-size=64";
     const statuses: Promise<number>[] = [];
