@@ -4,6 +4,47 @@ export function findOrdered<Item>(
   idOf: (item: Item) => string,
   id: string,
 ): Item | null {
+  const found = items[placeIn(items, idOf, id)];
+  return found !== undefined && idOf(found) === id ? found : null;
+}
+
+/** One list from two that are ordered by id. It reads only the ids that it needs, so `few` should be the shorter one. */
+export function mergeOrdered<Item>(
+  many: readonly Item[],
+  few: readonly Item[],
+  idOf: (item: Item) => string,
+): Item[] {
+  const merged: Item[] = [];
+  let next = 0;
+  const takeUpTo = (end: number): void => {
+    for (const item of many.slice(next, end)) merged.push(item);
+    next = end;
+  };
+  for (const item of few) {
+    takeUpTo(placeIn(many, idOf, idOf(item)));
+    merged.push(item);
+  }
+  takeUpTo(many.length);
+  return merged;
+}
+
+/** The items that are not in `others` as the same objects. Both are ordered by id; otherwise more items may be left. */
+export function withoutShared<Item>(
+  items: readonly Item[],
+  others: readonly Item[],
+  idOf: (item: Item) => string,
+): Item[] {
+  let next = 0;
+  return items.filter((item) => {
+    if (others[next] !== item) next = placeIn(others, idOf, idOf(item));
+    if (others[next] !== item) return true;
+    next++;
+    return false;
+  });
+}
+
+/** The index of the first item whose id is not below this one. */
+function placeIn<Item>(items: readonly Item[], idOf: (item: Item) => string, id: string): number {
   let low = 0;
   let high = items.length;
   while (low < high) {
@@ -12,8 +53,7 @@ export function findOrdered<Item>(
     if (item !== undefined && idOf(item) < id) low = middle + 1;
     else high = middle;
   }
-  const found = items[low];
-  return found !== undefined && idOf(found) === id ? found : null;
+  return low;
 }
 
 /** Whether two lists have the same numbers in the same order. */

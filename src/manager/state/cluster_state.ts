@@ -356,7 +356,8 @@ export class ClusterState {
   nodesOfNetwork(networkId: Id): readonly Id[] {
     if (!this.#tables.networks.has(networkId)) return [];
     const index = this.#tables.networkIndex(networkId);
-    return [...index.nodes.keys()].filter((id) => countNotKept(index, id) > 0);
+    const all = [...index.nodes.keys()];
+    return index.kept.size === 0 ? all : all.filter((id) => countNotKept(index, id) > 0);
   }
 
   /** The MTU that the workloads of a network have, in bytes; null while it is on no host. A spoke with a narrow underlay has less. */

@@ -58,6 +58,7 @@ export {
   type SnapshotContents,
 } from "./snapshot/snapshot_patch.ts";
 export { isSnapshotInLines } from "./snapshot/snapshot_slices.ts";
+export { changedHolders, holderOf } from "./keys/holders.ts";
 export { placeOf } from "./nodes/sites.ts";
 export { canonicalTerms } from "./rules/trial.ts";
 export { meetsConditions } from "./nodes/conditions.ts";

@@ -1,5 +1,5 @@
 import { type Clock, type Id, RepeatingTask } from "../../../base/mod.ts";
-import type { CheckCause, DirectionVerdict, PeerPath } from "../../../model/mod.ts";
+import type { CheckCause, DirectionVerdict, Node, PeerPath } from "../../../model/mod.ts";
 import { siteOf } from "../../../protocol/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 import {
@@ -65,6 +65,13 @@ export interface CheckScheduleOptions {
   readonly isUpToDate: (nodeId: Id) => boolean;
 }
 
+/** The hosts on a network, and all else that makes their pairs new when it changes. */
+interface KnownHosts {
+  readonly nodes: Map<Id, Node>;
+  /** The setting; null: they are in one site. */
+  readonly siteMtuBytes: number | undefined | null;
+}
+
 /** Hosts of one network that are to be checked. */
 interface Waiting {
   readonly nodeIds: Set<Id>;
@@ -89,8 +96,7 @@ interface Waiting {
  */
 export class CheckSchedule {
   readonly #options: CheckScheduleOptions;
-  /** For the hosts on each network: all that makes their pairs new when it changes. */
-  readonly #known = new Map<Id, Map<Id, string>>();
+  readonly #known = new Map<Id, KnownHosts>();
   /** The revision of the state at which all of that was known. */
   #knownAt: number | null = null;
   readonly #waiting = new Map<Id, Waiting>();
@@ -158,21 +164,28 @@ export class CheckSchedule {
     for (const id of networks.keys()) {
       const before = this.#known.get(id);
       const members = state().nodesOfNetwork(id).flatMap((nodeId) => nodes.get(nodeId) ?? []);
-      const hasFarPairs = new Set(members.map(siteOf)).size > 1;
-      const mtu = hasFarPairs ? state().settings.siteMtuBytes : "";
-      const now = new Map(
-        members.map((node) => [node.id, `${node.facts.vtepAddress} ${siteOf(node)} ${mtu}`]),
-      );
-      const isHeard = [...now.keys()].some(isConnected);
+      const hasFarPairs = members.some((node) => siteOf(node) !== siteOf(members[0] ?? node));
+      const siteMtuBytes = hasFarPairs ? state().settings.siteMtuBytes : null;
+      const isHeard = members.some((node) => isConnected(node.id));
       if (hasFarPairs && !isHeard) {
         this.#knownAt = null;
         continue;
       }
-      this.#known.set(id, now);
-      if (!isHeard || (this.#ticks === 0 && !hasFarPairs)) continue;
-      for (const [nodeId, place] of now) {
-        if (before?.get(nodeId) !== place) this.#want(id, nodeId, "new-pair");
+      const known = before?.siteMtuBytes === siteMtuBytes ? before?.nodes : undefined;
+      const isTold = isHeard && (this.#ticks > 0 || hasFarPairs);
+      const now = known ?? new Map<Id, Node>();
+      for (const node of members) {
+        const old = now.get(node.id);
+        if (old === node) continue;
+        now.set(node.id, node);
+        const isNew = old?.facts.vtepAddress !== node.facts.vtepAddress ||
+          siteOf(old) !== siteOf(node);
+        if (isNew && isTold) this.#want(id, node.id, "new-pair");
       }
+      const current = now.size > members.length
+        ? new Map(members.map((one) => [one.id, one]))
+        : now;
+      this.#known.set(id, { nodes: current, siteMtuBytes });
     }
   }
 
@@ -198,7 +211,7 @@ export class CheckSchedule {
       );
       if (peers.length === 0 || isMeteredMember(state(), one)) continue;
       for (const id of state().networksOfNode(one)) {
-        const members = this.#known.get(id);
+        const members = this.#known.get(id)?.nodes;
         for (const { nodeId } of peers) {
           if (members?.has(nodeId) && !isMeteredMember(state(), nodeId)) {
             this.#wantPair(id, [one, nodeId], "turn");

@@ -139,10 +139,14 @@ export class CheckScope {
     };
     const first = Math.floor(start * members.length);
     const candidates = [...members.slice(first), ...members.slice(0, first)].filter(isConnected);
+    // A host of a spoke has few peers among thousands of candidates.
+    const bySpoke = Map.groupBy(candidates, (id) => this.#spokes.get(id));
     const fill = (one: Id, isFar: boolean, count: number) => {
       // A host on a metered link is probed only by one that is new or has changed.
       const isNews = this.#farIds.has(one);
-      const peers = candidates.values().filter((id) =>
+      const spoke = this.#spokes.get(one);
+      const among = spoke === undefined ? candidates : bySpoke.get(isFar ? undefined : spoke) ?? [];
+      const peers = among.values().filter((id) =>
         this.#isPair(one, id) && this.isFar(one, id) === isFar && (isNews || !metered.has(id))
       );
       for (const other of peers.take(Math.max(0, count))) pair(one, other);

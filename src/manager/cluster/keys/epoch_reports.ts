@@ -1,5 +1,6 @@
 import { equalNumbers, type Id, isSameJson, makePiece, type Piece } from "../../../base/mod.ts";
 import type {
+  BootKey,
   KeyHolder,
   MemberEpochs,
   NetworkKeys,
@@ -8,8 +9,10 @@ import type {
 } from "../../../model/mod.ts";
 import { type HolderReport, packInstalled, type Spoke, spokeOf } from "../../../protocol/mod.ts";
 import {
+  changedHolders,
   type ClusterState,
   cutInstalled,
+  holderOf,
   type InstalledForm,
   type KnownHolders,
 } from "../../state/mod.ts";
@@ -34,6 +37,8 @@ interface NodeEpochs {
   readonly publicKey: string;
   readonly incarnation: Id;
   readonly networks: ReadonlyMap<Id, ReportedEpochs>;
+  /** The state's boot key that was last found to be this one. To compare objects is faster than to compare texts. */
+  committed?: BootKey;
 }
 
 /** The reports about a network that projections show. */
@@ -53,6 +58,12 @@ interface ReportNews {
   after: number;
 }
 
+/** The holders of these keys that may lack the newest epoch. All others were found to have it. */
+interface Unsure {
+  readonly keys: NetworkKeys;
+  readonly nodeIds: Set<Id>;
+}
+
 /**
  * What nodes have reported about their SAs. It belongs to one leadership: a new leader knows nothing
  * until nodes report to it. A node that has not reported counts as unknown, not as a node without SAs.
@@ -66,6 +77,7 @@ export class EpochReports {
   readonly #shared = new Map<Id, string>();
   /** The nodes whose last report with epochs has asked for a new one. */
   readonly #wanting = new Set<Id>();
+  readonly #unsure = new Map<Id, Unsure>();
   readonly #news = new Map<Id, ReportNews>();
 
   constructor(state: () => ClusterState) {
@@ -133,6 +145,7 @@ export class EpochReports {
     const keys = this.#state().keysOf(networkId);
     if (keys === null) {
       this.#shown.delete(networkId);
+      this.#unsure.delete(networkId);
       return null;
     }
     if (known !== undefined) {
@@ -152,13 +165,16 @@ export class EpochReports {
     const state = this.#state();
     const { spokes, after } = this.#news.get(networkId) ?? { spokes: new Set(), after: Infinity };
     this.#news.delete(networkId);
-    const holders = state.keysOf(networkId)?.holders ?? [];
-    const spokeOfHolder = ({ nodeId }: KeyHolder): Spoke => spokeOf(state.nodes.get(nodeId));
-    for (const one of holders) if (state.revisionOf(one) > after) spokes.add(spokeOfHolder(one));
-    const isConcerned = (spoke: Spoke): boolean =>
-      spoke === undefined || spokes.has(undefined) || spokes.has(spoke);
-    return holders.filter((one) => one.leftAtEpoch === null && isConcerned(spokeOfHolder(one)))
-      .map(({ nodeId }) => nodeId);
+    const keys = state.keysOf(networkId);
+    if (keys === null) return [];
+    for (const one of after === Infinity ? [] : keys.holders) {
+      if (state.revisionOf(one) > after) spokes.add(spokeOf(state.nodes.get(one.nodeId)));
+    }
+    const sites = [...spokes].map((spoke) => state.sites.get(spoke ?? "") ?? []);
+    const holders = spokes.has(undefined)
+      ? keys.holders
+      : holdersAmong(keys, new Set([state.hubHosts, ...sites].flatMap((ids) => [...ids])));
+    return holders.filter(isAttached).map(({ nodeId }) => nodeId);
   }
 
   /** Projections show the newest reports about these networks from now on. */
@@ -169,14 +185,19 @@ export class EpochReports {
   /** Whether all nodes on the network have reported the newest epoch, and those of the hubs with SAs from the same holders. */
   isAgreed(networkId: Id): boolean {
     const keys = this.#state().keysOf(networkId);
-    const newest = keys?.epochs[0]?.epoch ?? 0;
-    let upTo: number | undefined;
-    return (keys?.holders ?? []).every(({ nodeId, leftAtEpoch }) => {
-      if (leftAtEpoch !== null) return true;
-      const report = this.#reported(nodeId, networkId);
-      if (report === null || !report.installed.includes(newest)) return false;
-      return !this.#state().hubHosts.has(nodeId) || report.upTo === (upTo ??= report.upTo);
-    });
+    if (keys === null) return true;
+    const newest = keys.epochs[0]?.epoch ?? 0;
+    const unsure = this.#unsureOf(networkId, keys);
+    for (const nodeId of unsure) {
+      const lacks = holderOf(keys, nodeId)?.leftAtEpoch === null &&
+        this.#reported(nodeId, networkId)?.installed.includes(newest) !== true;
+      if (lacks) return false;
+      unsure.delete(nodeId);
+    }
+    const reached = holdersAmong(keys, this.#state().hubHosts).filter(isAttached).map((
+      { nodeId },
+    ) => this.#reported(nodeId, networkId)?.upTo);
+    return reached.every((upTo) => upTo === reached[0]);
   }
 
   /** All nodes that may have SAs of the network, with their reports, as the rules for epochs need them. */
@@ -212,8 +233,8 @@ export class EpochReports {
   #forHubs(networkId: Id, keys: NetworkKeys): readonly HolderReport[] {
     const state = this.#state();
     const { hubHosts, nodes } = state;
-    const limit = hubHosts.size === nodes.size ? Infinity : keys.holders.reduce(
-      (most, one) => hubHosts.has(one.nodeId) ? Math.max(most, state.revisionOf(one)) : most,
+    const limit = hubHosts.size === nodes.size ? Infinity : holdersAmong(keys, hubHosts).reduce(
+      (most, one) => Math.max(most, state.revisionOf(one)),
       0,
     );
     let last: { readonly report: ReportedEpochs; readonly shown: HolderReport } | null = null;
@@ -247,6 +268,17 @@ export class EpochReports {
     });
   }
 
+  #unsureOf(networkId: Id, keys: NetworkKeys): Set<Id> {
+    const before = this.#unsure.get(networkId);
+    const known = before?.keys.epochs === keys.epochs ? before : undefined;
+    const nodeIds = known?.nodeIds ?? new Set<Id>();
+    if (known?.keys !== keys) {
+      for (const id of changedHolders(known?.keys ?? null, keys)) nodeIds.add(id);
+      this.#unsure.set(networkId, { keys, nodeIds });
+    }
+    return nodeIds;
+  }
+
   #noteNews(nodeId: Id, networkId: Id, before: HolderReport, after: HolderReport): void {
     const news = this.#news.get(networkId) ?? { spokes: new Set<Spoke>(), after: Infinity };
     this.#news.set(networkId, news);
@@ -262,8 +294,12 @@ export class EpochReports {
     const node = this.#nodes.get(nodeId);
     if (node === undefined || node.incarnation !== state.incarnation) return null;
     const bootKey = state.nodes.get(nodeId)?.bootKey;
-    if (bootKey?.publicKey !== node.publicKey || bootKey.incarnation !== node.incarnation) {
-      return null;
+    if (!bootKey) return null;
+    if (bootKey !== node.committed) {
+      if (bootKey.publicKey !== node.publicKey || bootKey.incarnation !== node.incarnation) {
+        return null;
+      }
+      node.committed = bootKey;
     }
     return node.networks.get(networkId) ?? null;
   }
@@ -278,6 +314,7 @@ export class EpochReports {
       const [old = null, now = null] = [before.get(networkId), after.get(networkId)];
       if (old !== null && now !== null && isSame(old, now)) continue;
       changes.any.push(networkId);
+      this.#unsure.get(networkId)?.nodeIds.add(nodeId);
       const keys = this.#state().keysOf(networkId);
       if (keys === null) continue;
       const [shown, next] = [shownOf(old, keys), shownOf(now, keys)];
@@ -288,6 +325,17 @@ export class EpochReports {
     this.show(changes.lost);
     return changes;
   }
+}
+
+/** It goes through the shorter of the two. */
+function holdersAmong(keys: NetworkKeys, nodeIds: ReadonlySet<Id>): readonly KeyHolder[] {
+  return nodeIds.size < keys.holders.length
+    ? [...nodeIds].flatMap((id) => holderOf(keys, id) ?? [])
+    : keys.holders.filter(({ nodeId }) => nodeIds.has(nodeId));
+}
+
+function isAttached({ leftAtEpoch }: KeyHolder): boolean {
+  return leftAtEpoch === null;
 }
 
 /** Null: no holder has reported. */

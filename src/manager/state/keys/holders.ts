@@ -1,4 +1,4 @@
-import { findOrdered, type Id, present } from "../../../base/mod.ts";
+import { findOrdered, type Id, mergeOrdered, present, withoutShared } from "../../../base/mod.ts";
 import type { KeyHolder, Moment, NetworkKeys, NodeFacts } from "../../../model/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
 
@@ -52,24 +52,27 @@ export function everyHolder({ holders, formerHolders }: NetworkKeys): Id[] {
   return [...holders.map(({ nodeId }) => nodeId), ...formerHolders];
 }
 
-/** The nodes whose entries among the holders may differ. Most changes leave both ends of the list as they are. */
+/** The nodes whose entries among the holders may differ. */
 export function changedHolders(before: NetworkKeys | null, after: NetworkKeys | null): Set<Id> {
   const [old, now] = [before?.holders ?? [], after?.holders ?? []];
-  const shorter = Math.min(old.length, now.length);
-  let [head, tail] = [0, 0];
-  while (head < shorter && old[head] === now[head]) head++;
-  while (head + tail < shorter && old[old.length - 1 - tail] === now[now.length - 1 - tail]) tail++;
-  const middles = [old, now].flatMap((all) => all.slice(head, all.length - tail));
-  return new Set(middles.map(({ nodeId }) => nodeId));
+  const idOf = ({ nodeId }: KeyHolder): Id => nodeId;
+  return new Set([...withoutShared(old, now, idOf), ...withoutShared(now, old, idOf)].map(idOf));
 }
 
 /** These nodes now have an endpoint on the network, and had none before. */
 export function attach(keys: NetworkKeys, nodeIds: ReadonlySet<Id>, revision: number): NetworkKeys {
-  const others = keys.holders.filter(({ nodeId }) => !nodeIds.has(nodeId));
-  const attached = [...nodeIds].map((nodeId) => ({ nodeId, since: revision, leftAtEpoch: null }));
+  const earlier = new Set([...nodeIds].flatMap((id) => holderOf(keys, id) ?? []));
+  const others = earlier.size === 0
+    ? keys.holders
+    : keys.holders.filter((one) => !earlier.has(one));
+  const attached = [...nodeIds].sort().map((nodeId) => ({
+    nodeId,
+    since: revision,
+    leftAtEpoch: null,
+  }));
   return {
     ...keys,
-    holders: byNode([...others, ...attached]),
+    holders: mergeOrdered(others, attached, ({ nodeId }) => nodeId),
     formerHolders: keys.formerHolders.filter((nodeId) => !nodeIds.has(nodeId)),
   };
 }
@@ -126,8 +129,4 @@ export function retire(keys: NetworkKeys, retired: ReadonlySet<number>): Network
     holders: keys.holders.filter((holder) => !isGone(holder)),
     formerHolders: [...keys.formerHolders, ...gone].sort(),
   };
-}
-
-function byNode(holders: readonly KeyHolder[]): KeyHolder[] {
-  return [...holders].sort((left, right) => left.nodeId < right.nodeId ? -1 : 1);
 }

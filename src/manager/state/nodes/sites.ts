@@ -45,7 +45,6 @@ export function placeOf(
 export function requireUsableSite(tables: Tables, node: Placed, field: string): void {
   const site = siteOf(node);
   if (tables.sites.members.get(site)?.size === tables.nodes.size) return;
-  const isAble = (one: Placed): boolean => lackForSites(one.facts) === null;
   const hasFarPeer = tables.nodes.values().some((one) => one.id !== node.id && isAble(one));
   if (tables.sites.areSeveral && isAble(node) && hasFarPeer) return;
   const others = [...tables.nodes.values()].filter(({ id }) => id !== node.id);
@@ -123,6 +122,7 @@ export function requireReachOn(
   if (!tables.sites.areSeveral && changed.every((node) => tables.sites.members.has(siteOf(node)))) {
     return;
   }
+  if (changed.every(isAble) && isFar(tables, network.id)) return;
   const before = hostsOn(tables, network.id);
   const after = [...before.filter(({ id }) => !changed.some((one) => one.id === id)), ...changed];
   if (!areInSeveralSites(after)) return;
@@ -149,8 +149,20 @@ export function knowsSites({ facts }: Pick<Node, "facts">): boolean {
   return facts.featureLevel >= Level.sites;
 }
 
+function isAble({ facts }: Placed): boolean {
+  return lackForSites(facts) === null;
+}
+
+/** Whether a network has hosts in several sites. It stops at the first two. */
+function isFar(tables: Tables, networkId: Id): boolean {
+  const sites = tables.networkIndex(networkId).nodes.keys()
+    .map((id) => siteOf(tables.nodes.get(id) ?? {}));
+  const first = sites.next().value;
+  return sites.some((site) => site !== first);
+}
+
 function requireAble(nodes: readonly Placed[], what: string, field: string): void {
-  const [first, ...more] = nodes.filter(({ facts }) => lackForSites(facts) !== null)
+  const [first, ...more] = nodes.filter((one) => !isAble(one))
     .sort((left, right) => left.facts.hostname < right.facts.hostname ? -1 : 1);
   if (first === undefined) return;
   reject(
