@@ -13,6 +13,7 @@ import {
   type Reach,
   type ReachOf,
   receivedFrom,
+  siteHostsById,
   TRANSIT_NAME,
 } from "../protocol/mod.ts";
 import type {
@@ -89,12 +90,13 @@ function buildFar(
   reachOf: ReachOf,
   ipsec: Omit<DesiredFar, "mtuBytes" | "hasIpv6" | "isRelay">,
 ): DesiredFar | null {
-  if (sites === undefined || !sites.hosts.some((one) => reachOf(one)?.side === "far")) return null;
+  const own = sites && siteHostsById(sites).get(node.id);
+  if (!sites || !own || !sites.hosts.some((one) => reachOf(one)?.side === "far")) return null;
   return {
     ...ipsec,
     mtuBytes: carrierMtuBytes(sites),
     ...(sites.hasIpv6 === true && { hasIpv6: true }),
-    isRelay: sites.hosts.some(({ nodeId, isRelay }) => nodeId === node.id && isRelay),
+    isRelay: own.isRelay,
   };
 }
 
@@ -126,26 +128,23 @@ function divideEncryption(
   members: readonly InstalledEpochs[],
   reachOf: ReachOf,
 ): Sides<DesiredEncryption> {
-  const reports = new Map(members.map((member) => [member.nodeId, member]));
+  const reports = new Map<Id, InstalledEpochs>();
+  for (const member of members) reports.set(member.nodeId, member);
   const own = findOrdered(holders, ({ nodeId }) => nodeId, here) ?? null;
-  const sides = bySide(holders.filter(({ nodeId }) => nodeId !== here), reachOf);
-  const near = sides.near.map((one) => buildPeer(one, reports.get(one.nodeId) ?? null, own));
-  const far = sides.far.map((one) => {
+  const loans = new Map(borrowed.map((one) => [one.nodeId, buildEpoch(one)]));
+  const peers: Sides<DesiredPeer[]> = { near: [], far: [] };
+  for (const holder of holders) {
+    const reach = holder.nodeId === here ? null : reachOf(holder);
+    if (reach === null) continue;
+    const [report, loan] = [reports.get(holder.nodeId) ?? null, loans.get(holder.nodeId)];
     // This host's last change may be a new underlay address, which no far SA has in it. So an older report counts as
     // none, and the SA in use stays in use. After any other change there is no such SA.
-    const report = reports.get(one.nodeId) ?? null;
-    return buildPeer(one, (report?.upTo ?? 0) < (own?.revision ?? 0) ? null : report, own);
-  });
-  const loans = new Map(borrowed.map((one) => [one.nodeId, buildEpoch(one)]));
-  const withLoan = (peer: DesiredPeer): DesiredPeer => {
-    const loan = loans.get(peer.nodeId);
-    return loan === undefined ? peer : { ...peer, borrowed: loan };
-  };
+    const isOutdated = reach.side === "far" && (report?.upTo ?? 0) < (own?.revision ?? 0);
+    const peer = buildPeer(holder, reach, isOutdated ? null : report, own);
+    peers[reach.side].push(loan === undefined ? peer : { ...peer, borrowed: loan });
+  }
   const common = { slot, epochs: epochs.map(buildEpoch), upTo };
-  return {
-    near: { ...common, peers: near.map(withLoan) },
-    far: { ...common, peers: far.map(withLoan) },
-  };
+  return { near: { ...common, peers: peers.near }, far: { ...common, peers: peers.far } };
 }
 
 function buildEpoch({ epoch, secret }: ProjectedEncryption["epochs"][number]): DesiredEpoch {
@@ -168,7 +167,8 @@ function bySide<Peer extends Pick<DesiredPeer, "nodeId" | "vtepAddress">>(
 }
 
 function buildPeer(
-  { nodeId, index, vtepAddress, bootKey, state, revision }: ProjectedHolder,
+  { nodeId, index, bootKey, state, revision }: ProjectedHolder,
+  { address: vtepAddress }: Reach,
   report: InstalledEpochs | null,
   own: ProjectedHolder | null,
 ): DesiredPeer {

@@ -65,7 +65,9 @@ export function unpackInstalled(
       place |= ((bytes[at >> 3] ?? 0) >> at % 8 & 1) << bit;
     }
     const report = reports[place];
-    if (report) members.push({ nodeId, ...report });
+    if (!report) continue;
+    const { epochs, upTo, except } = report;
+    members.push(except ? { nodeId, epochs, upTo, except } : { nodeId, epochs, upTo });
   }
   return { networkId, members };
 }

@@ -109,6 +109,7 @@ export {
   type Reach,
   reachIn,
   type ReachOf,
+  siteHostsById,
   siteMtuBytesOf,
   siteOf,
   TRANSIT_NAME,

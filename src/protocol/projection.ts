@@ -1,4 +1,4 @@
-import type { Id, PieceReader } from "../base/mod.ts";
+import { type Id, mergeOrdered, type PieceReader } from "../base/mod.ts";
 import type {
   IngressPort,
   InstalledNetwork,
@@ -128,7 +128,7 @@ export function readProjection(
     ...(transit !== undefined && { transit }),
     networks: all.map((one) => ({
       ...one,
-      endpoints: one.endpoints.map(withPorts),
+      endpoints: portsOf.size === 0 ? one.endpoints : one.endpoints.map(withPorts),
       ...(one.rules &&
         { rules: { defaultAction: one.rules.defaultAction, rules: readRules(one.rules) } }),
       ...(one.border && { border: { rules: readRules(one.border) } }),
@@ -140,8 +140,7 @@ export function readProjection(
 
 function readSites({ spokeHosts, ...sites }: NonNullable<SentProjection["sites"]>): ProjectedSites {
   if (spokeHosts === undefined) return sites;
-  const hosts = [...sites.hosts, ...spokeHosts];
-  return { ...sites, hosts: hosts.sort((one, other) => one.nodeId < other.nodeId ? -1 : 1) };
+  return { ...sites, hosts: mergeOrdered(spokeHosts, sites.hosts, ({ nodeId }) => nodeId) };
 }
 
 function readRules({ rules, trusts }: SentRules): ProjectedRules["rules"] {

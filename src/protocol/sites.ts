@@ -7,6 +7,7 @@ import type {
   ProjectedSites,
   Projection,
   Settings,
+  SiteHost,
 } from "../model/mod.ts";
 import { overlayMtuBytes } from "./encapsulation.ts";
 
@@ -57,9 +58,14 @@ export function isRelay({ relay, role }: Pick<Node, "relay" | "role">): boolean 
   return relay ?? role === "manager";
 }
 
+/** Each projection needs those of all peers, and a known text is faster to look up. */
+const farAddresses = new Map<number, string>();
+
 /** The address by which hosts of other sites know the node with this index. It never changes. */
 export function farAddressOf(index: number): string {
-  return `240.65.${index >> 8}.${index & 255}`;
+  const address = farAddresses.get(index) ?? `240.65.${index >> 8}.${index & 255}`;
+  farAddresses.set(index, address);
+  return address;
 }
 
 /** The order in which paths are shown, from 0: no path, by TCP, relayed, direct, idle. */
@@ -90,13 +96,25 @@ export type ReachOf = (
   member: { readonly nodeId: Id; readonly vtepAddress: string },
 ) => Reach | null;
 
+const hostsById = new WeakMap<readonly SiteHost[], ReadonlyMap<Id, SiteHost>>();
+
+/** It is made once for each projection: a hub has thousands. */
+export function siteHostsById({ hosts }: ProjectedSites): ReadonlyMap<Id, SiteHost> {
+  const known = hostsById.get(hosts);
+  if (known !== undefined) return known;
+  const byId = new Map<Id, SiteHost>();
+  for (const host of hosts) byId.set(host.nodeId, host);
+  hostsById.set(hosts, byId);
+  return byId;
+}
+
 /**
  * The one rule by which a host tells near from far. A member is near only if the projection says so: the underlay
  * address of a far member may belong to a stranger here. The host itself is near.
  */
 export function reachIn({ sites, node }: Pick<Projection, "sites" | "node">): ReachOf {
   if (sites === undefined) return ({ vtepAddress }) => ({ side: "near", address: vtepAddress });
-  const hosts = new Map(sites.hosts.map((host) => [host.nodeId, host]));
+  const hosts = siteHostsById(sites);
   const nearOnly = new Set([node.id, ...sites.nearOnly]);
   return ({ nodeId, vtepAddress }) => {
     const host = hosts.get(nodeId);

@@ -14,6 +14,8 @@ interface ReadPiece {
   readonly parts: readonly string[];
 }
 
+const NO_ITEMS: readonly unknown[] = [];
+
 /** Pieces whose digests have been checked. */
 const genuine = new WeakSet<ReadPiece>();
 
@@ -107,7 +109,8 @@ function readPiece(
     if (value === null || typeof value !== "object") return value;
     if (isNames(value)) {
       parts.push(...value.pieces);
-      return value.pieces.flatMap(itemsOf);
+      // `flatMap` takes ten times as long.
+      return NO_ITEMS.concat(...value.pieces.map(itemsOf));
     }
     // What has no names in it is not copied.
     let copy: object | null = null;

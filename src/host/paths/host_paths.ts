@@ -3,7 +3,7 @@ import type { BootKeyPair } from "../../lib/esp/mod.ts";
 import { PACKET_PROTOCOL } from "../../lib/paths/mod.ts";
 import type { ByteStream } from "../../lib/tls/mod.ts";
 import type { KnownFault, PeerPath, Projection, SiteHost } from "../../model/mod.ts";
-import { checkedPathOf, faultIf } from "../../protocol/mod.ts";
+import { faultIf } from "../../protocol/mod.ts";
 import type { FarPaths, PathFacts, RunFiles } from "../mod.ts";
 import { CarrierDatagrams } from "./carrier_datagrams.ts";
 import { FloorsFile } from "./floors_file.ts";
@@ -88,11 +88,13 @@ export class HostPaths implements FarPaths {
   list(): readonly PeerPath[] | null {
     const sites = this.#taken?.projection.sites;
     if (sites === undefined) return null;
-    const paths = new Map(this.#running?.paths().map((path) => [path.nodeId, path]));
-    return sites.hosts.flatMap(({ nodeId, site }) => {
-      const path = paths.get(nodeId);
-      if (path === undefined || site === sites.own) return [];
-      return [{ nodeId, ...checkedPathOf(path), isIdle: path.isIdle }];
+    if (this.#running === null) return [];
+    const far = sites.hosts.filter(({ site }) => site !== sites.own);
+    return this.#running.paths(far.map(({ index }) => index)).map((
+      { nodeId, way, relayId, roundTripMs, isIdle, isByTcp },
+    ) => {
+      const path = { nodeId, way, relayId, roundTripMs, isIdle };
+      return isByTcp ? { ...path, isByTcp } : path;
     });
   }
 
@@ -110,15 +112,15 @@ export class HostPaths implements FarPaths {
     const wanted = new Set(nodeIds);
     const peers = running?.members.hosts.filter((one) => one.isPeer && wanted.has(one.nodeId));
     if (running === null || peers === undefined) return;
-    running.wake(peers.map(({ index }) => index));
-    const ids = new Set(peers.map(({ nodeId }) => nodeId));
+    const indexes = peers.map(({ index }) => index);
+    running.wake(indexes);
     const beganAtMs = clock.monotonicMs();
     while (this.#running === running) {
       const waitedMs = clock.monotonicMs() - beganAtMs;
-      const settled = running.paths().filter(({ nodeId, way }) =>
-        ids.has(nodeId) && (way === "direct" || (way === "relayed" && waitedMs >= TRY_MS))
+      const settled = running.paths(indexes).filter(({ way }) =>
+        way === "direct" || (way === "relayed" && waitedMs >= TRY_MS)
       );
-      if (settled.length === ids.size || waitedMs >= WAKE_MS) return;
+      if (settled.length === indexes.length || waitedMs >= WAKE_MS) return;
       await new Promise<void>((resolve) => clock.schedule(WAKE_STEP_MS, resolve));
     }
   }
@@ -149,10 +151,11 @@ export class HostPaths implements FarPaths {
     const { projection, pair } = this.#taken;
     this.#names.keep(new Set(projection.sites?.hosts.flatMap(({ publicHosts }) => publicHosts)));
     this.#reached = this.#options.agent().reachedManagers;
-    const addressesOf = ({ nodeId, publicHosts }: SiteHost): readonly string[] => [
-      ...ipsAmong([this.#reached.get(nodeId) ?? ""]).map(String),
-      ...publicHosts.flatMap((name) => this.#names.addressesOf(name)),
-    ];
+    const addressesOf = ({ nodeId, publicHosts }: SiteHost): readonly string[] => {
+      const named = publicHosts.flatMap((name) => this.#names.addressesOf(name));
+      const reached = this.#reached.get(nodeId);
+      return reached === undefined ? named : [...ipsAmong([reached]).map(String), ...named];
+    };
     const members = pathMembersOf(projection, pair, addressesOf);
     if (members === null) {
       this.#running?.end();
@@ -174,12 +177,14 @@ export class HostPaths implements FarPaths {
   #doubtAddresses(): void {
     if (this.#running === null) return;
     this.#doubts.later(DOUBT_MS);
+    const named =
+      this.#taken?.projection.sites?.hosts.filter((one) => one.publicHosts.length > 0) ?? [];
     const unreached = new Set(
-      this.#running.paths().filter(({ way, isIdle }) =>
+      this.#running.paths(named.map(({ index }) => index)).filter(({ way, isIdle }) =>
         way === "none" || (way === "relayed" && !isIdle)
       ).map(({ nodeId }) => nodeId),
     );
-    for (const { nodeId, publicHosts } of this.#taken?.projection.sites?.hosts ?? []) {
+    for (const { nodeId, publicHosts } of named) {
       if (unreached.has(nodeId)) { for (const name of publicHosts) this.#names.doubt(name); }
     }
     const reached = [...this.#options.agent().reachedManagers];

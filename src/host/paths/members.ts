@@ -1,17 +1,29 @@
-import { decodeBase64url, type Id, socketAddress } from "../../base/mod.ts";
+import { decodeBase64url, type Id, isSameJson, socketAddress } from "../../base/mod.ts";
 import type { BootKeyPair } from "../../lib/esp/mod.ts";
 import {
   derivePathKey,
   familyOfPlace,
   isRemote,
   type PairKey,
+  type PathHost,
   type PathMembers,
 } from "../../lib/paths/mod.ts";
 import type { Projection, SiteHost } from "../../model/mod.ts";
-import { CARRIER_PORT, ingressPeersOf, scopeOf } from "../../protocol/mod.ts";
+import { CARRIER_PORT, ingressPeersOf, scopeOf, siteHostsById } from "../../protocol/mod.ts";
 
 /** Number of characters of each public key in the id of a pair's key: 96 bits. */
 const KEY_ID_LENGTH = 16;
+
+/** A {@linkcode PathHost}, and all else that it was made from. */
+interface Made {
+  readonly host: PathHost;
+  readonly pair: BootKeyPair | null;
+  readonly common: string;
+  readonly addresses: readonly string[];
+}
+
+/** A hub has thousands of these, and few change. */
+const made = new WeakMap<SiteHost, Made>();
 
 /**
  * The hosts with which this one looks for paths. Pure.
@@ -25,7 +37,7 @@ export function pathMembersOf(
   addressesOf: (host: SiteHost) => readonly string[],
 ): PathMembers | null {
   const { sites, node, networks } = projection;
-  const own = sites?.hosts.find(({ nodeId }) => nodeId === node.id);
+  const own = sites && siteHostsById(sites).get(node.id);
   if (sites === undefined || own === undefined) return null;
   const sharing = new Set<Id>(ingressPeersOf(projection));
   for (const { endpoints } of networks) for (const { nodeId } of endpoints) sharing.add(nodeId);
@@ -35,7 +47,7 @@ export function pathMembersOf(
     one !== own && (own.isRelay || one.isRelay || isPeer(one))
   );
   const isPublic = scopeOf(own.vtepAddress) !== "private";
-  const hosts = known.map((host) => {
+  const make = (host: SiteHost, far: readonly string[]): PathHost => {
     const isNear = host.site === own.site;
     // A public host would ping a private address by its uplink, and some providers lock a server for that.
     // Such a peer still calls from there. A relay does not.
@@ -43,7 +55,7 @@ export function pathMembersOf(
       scopeOf(host.vtepAddress) === "private";
     const addresses = new Set([
       ...isHidden ? [] : [host.vtepAddress],
-      ...isNear ? [] : addressesOf(host),
+      ...isNear ? [] : far,
     ]);
     addresses.delete(own.vtepAddress);
     return {
@@ -55,6 +67,17 @@ export function pathMembersOf(
         .filter((place) => isRemote(place) && (sites.hasIpv6 || familyOfPlace(place) === 4)),
       key: keyOf(projection, pair, host),
     };
+  };
+  const { clusterId, incarnation } = projection;
+  const common = JSON.stringify([clusterId, incarnation, node, own, sites.hasIpv6]);
+  const hosts = known.map((one) => {
+    const [before, addresses] = [made.get(one), addressesOf(one)];
+    const isSame = before?.common === common && before.pair === pair &&
+      before.host.isPeer === isPeer(one) && isSameJson(before.addresses, addresses);
+    if (isSame) return before.host;
+    const host = make(one, addresses);
+    made.set(one, { host, pair, common, addresses });
+    return host;
   });
   return { isRelay: own.isRelay, hosts };
 }

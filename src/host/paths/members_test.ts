@@ -70,3 +70,25 @@ Deno.test("a host pings IPv6 addresses only while a member has an IPv6 underlay"
   assert.deepEqual(placesWith(false), ["10.0.0.2:19998"]);
   assert.deepEqual(placesWith(true), ["10.0.0.2:19998", "[2001:db8::1]:19998"]);
 });
+
+Deno.test("a host that is the same in the next projection follows all else that has changed", () => {
+  const first = projectionOf("home", ["home", "shop", "cloud"]);
+  const cloudIn = (projection, addresses = [], pair = null) =>
+    pathMembersOf(projection, pair, () => addresses).hosts.find(({ nodeId }) => nodeId === "cloud");
+  assert.equal(cloudIn({ ...first }), cloudIn(first));
+  assert.ok(cloudIn(first, ["192.0.2.9"]).places.includes("192.0.2.9:19998"));
+  assert.ok(cloudIn(first).isPeer);
+  assert.ok(
+    !cloudIn({ ...first, networks: projectionOf("home", ["home", "shop"]).networks }).isPeer,
+  );
+  const hosts = first.sites.hosts.map((host) => ({ ...host, bootKey: "peer" }));
+  const keyed = (bootKey) => ({
+    ...first,
+    node: { ...first.node, bootKey },
+    sites: { ...first.sites, hosts },
+  });
+  const pair = {};
+  assert.equal(cloudIn(keyed("one")).key, null);
+  assert.equal(cloudIn(keyed("one"), [], pair).key.id, "onepeer");
+  assert.equal(cloudIn(keyed("two"), [], pair).key.id, "twopeer");
+});

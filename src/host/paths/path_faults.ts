@@ -1,6 +1,7 @@
 import type { Id } from "../../base/mod.ts";
 import { familyOfPlace, type FoundPath, type PathMembers } from "../../lib/paths/mod.ts";
 import type { KnownFault, ProjectedSites } from "../../model/mod.ts";
+import { siteHostsById } from "../../protocol/mod.ts";
 
 /** How long a path is lost before that is a fault. An agent that restarts is back sooner. */
 export const PATIENCE_MS = 8_000;
@@ -43,7 +44,7 @@ export function pathFaults(condition: PathCondition): readonly KnownFault[] {
 }
 
 function silenceFaults({ sites, members, paths }: PathCondition): readonly KnownFault[] {
-  const hosts = new Map(sites.hosts.map((host) => [host.nodeId, host]));
+  const hosts = siteHostsById(sites);
   const lost = paths.filter(({ lostForMs }) => lostForMs >= PATIENCE_MS);
   const lostIds = new Set(lost.map(({ nodeId }) => nodeId));
   const relays = members.hosts.filter(({ isRelay, key }) => isRelay && key !== null);

@@ -117,8 +117,9 @@ export class RunningPaths {
     return this.#options.clock.monotonicMs() - this.#bootAtMs;
   }
 
-  paths(): readonly FoundPath[] {
-    return this.#finder?.paths(this.#nowMs) ?? [];
+  /** As {@linkcode PathFinder.paths}. */
+  paths(indexes?: readonly number[]): readonly FoundPath[] {
+    return this.#finder?.paths(this.#nowMs, indexes) ?? [];
   }
 
   /** As {@linkcode PathFinder.unanswered}. */
@@ -140,8 +141,8 @@ export class RunningPaths {
   setMembers(members: PathMembers): void {
     this.#members = members;
     this.#tcp.setMembers(members.hosts);
-    this.#finder?.setMembers(members, this.#nowMs);
-    this.#isStale = true;
+    // A new host has no entry yet.
+    if (this.#finder?.setMembers(members, this.#nowMs) !== false) this.#isStale = true;
     this.lookNow();
     void this.#ticks.want();
   }
@@ -164,6 +165,7 @@ export class RunningPaths {
   /** Takes all paths out of the kernel, and closes. */
   end(): void {
     this.#admitted.clear();
+    this.#isStale = true;
     this.setMembers({ isRelay: false, hosts: [] });
     this.close();
   }

@@ -260,14 +260,18 @@ export class CarrierTables {
   }
 
   #correct(indexes: readonly number[]): void {
-    const changes = [...new Set(indexes)].flatMap((index) =>
-      [...this.#live].map(([family, live]) => ({
-        index,
-        family,
-        live,
-        wanted: this.#wantedOn(family, index),
-      }))
-    );
+    const changes = [];
+    for (const index of new Set(indexes)) {
+      for (const [family, live] of this.#live) {
+        const [wanted, { place, hop }] = [
+          this.#wantedOn(family, index),
+          live.get(index) ?? NO_ENTRY,
+        ];
+        if (wanted.place !== place || wanted.hop !== hop) {
+          changes.push({ index, family, live, wanted });
+        }
+      }
+    }
     const plans = changes.map(({ index, family, live, wanted }) =>
       planEntry(family, index, wanted, live.get(index) ?? NO_ENTRY)
     );

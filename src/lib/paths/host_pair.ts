@@ -99,6 +99,11 @@ export class HostPair {
     return { place: null, source: null, ...this.#flow, hop: this.#hop };
   }
 
+  /** As in the entry. */
+  get hop(): number | null {
+    return this.#hop;
+  }
+
   get isDirect(): boolean {
     return this.#hop === this.host.index;
   }

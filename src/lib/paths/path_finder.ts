@@ -105,12 +105,14 @@ export class PathFinder {
     return Object.fromEntries([...former, ...present]);
   }
 
-  /** Takes the hosts of a new projection. Tick afterwards. */
-  setMembers({ isRelay, hosts }: PathMembers, nowMs: number): void {
+  /** Takes the hosts of a new projection. Tick afterwards. @returns whether {@linkcode entries} has lost one */
+  setMembers({ isRelay, hosts }: PathMembers, nowMs: number): boolean {
     this.#context.isRelay = isRelay;
-    const ids = new Map(hosts.map(({ index, nodeId }) => [index, nodeId]));
-    for (const [index, pair] of this.#pairs) {
-      if (ids.get(index) !== pair.host.nodeId) this.#pairs.delete(index);
+    const staying = hosts.filter((one) => this.#pairs.get(one.index)?.host.nodeId === one.nodeId);
+    const hasLost = staying.length < this.#pairs.size;
+    if (hasLost) {
+      const indexes = new Set(staying.map(({ index }) => index));
+      for (const index of this.#pairs.keys()) if (!indexes.has(index)) this.#pairs.delete(index);
     }
     const relays = [...this.#relays.values()];
     this.#relays.clear();
@@ -123,6 +125,7 @@ export class PathFinder {
       for (const pair of this.#pairs.values()) if (pair !== relay) pair.relayDeparted(nowMs);
     }
     this.#adopted = new Map();
+    return hasLost;
   }
 
   /** Packets have passed between this host and that one, or are about to. Tick afterwards. */
@@ -207,23 +210,41 @@ export class PathFinder {
     return isActive ? PathTiming.tickMs : PathTiming.idleTickMs;
   }
 
-  /** The paths to peers and relays, in the order in which they became known. */
-  paths(nowMs: number): readonly FoundPath[] {
-    const shown = [...this.#pairs.values()].filter(({ host }) => host.isPeer || host.isRelay);
+  /** The paths to peers and relays, in the order in which they became known. @param indexes only to these hosts */
+  paths(nowMs: number, indexes?: readonly number[]): readonly FoundPath[] {
+    const pairs = indexes?.map((one) => this.#pairs.get(one)) ?? [...this.#pairs.values()];
+    const shown = pairs.filter((pair) => pair !== undefined).filter(({ host }) =>
+      host.isPeer || host.isRelay
+    );
     return shown.map((pair): FoundPath => {
       const { way, host: { nodeId } } = pair;
       const isIdle = !pair.isBusy(nowMs);
       if (way === null || !way.works(nowMs)) {
         const lostForMs = nowMs - (this.#lostAtMs.get(pair) ?? nowMs);
-        const none = { way: "none", relayId: null, roundTripMs: null } as const;
-        return { nodeId, ...none, isIdle, lostForMs, losesPacketsForMs: 0 };
+        return {
+          nodeId,
+          way: "none",
+          relayId: null,
+          roundTripMs: null,
+          isIdle,
+          lostForMs,
+          losesPacketsForMs: 0,
+        };
       }
       const relayId: Id | null = this.#relayOf(pair)?.host.nodeId ?? null;
       const roundTripMs = Math.round((way.roundTripMs ?? 0) * 100) / 100;
       const kind = pair.isDirect ? "direct" : "relayed";
       const losesPacketsForMs = isIdle ? 0 : nowMs - (pair.deliveries.losesSinceMs ?? nowMs);
-      const found = { nodeId, way: kind, relayId, roundTripMs, isIdle } as const;
-      return { ...found, ...way.isByTcp && { isByTcp: true }, lostForMs: 0, losesPacketsForMs };
+      const found: FoundPath = {
+        nodeId,
+        way: kind,
+        relayId,
+        roundTripMs,
+        isIdle,
+        lostForMs: 0,
+        losesPacketsForMs,
+      };
+      return way.isByTcp ? { ...found, isByTcp: true } : found;
     });
   }
 
@@ -242,11 +263,12 @@ export class PathFinder {
 
   #take(host: PathHost, nowMs: number): HostPair {
     const { index, key } = host;
+    const known = this.#pairs.get(index);
+    if (known?.host === host) return known;
     if (key !== null && this.#sessions.get(index)?.keyId !== key.id) {
       this.#sessions.set(index, new Session(key, this.#earlierFloors.get(key.id) ?? 0));
       this.#earlierFloors.delete(key.id);
     }
-    const known = this.#pairs.get(index);
     const pair = known ?? new HostPair(host, this.#context, this.#adopted.get(index));
     const before = known?.host;
     pair.host = host;
@@ -275,16 +297,17 @@ export class PathFinder {
 
   /** The relays on which pairs depend, or else any one. */
   #watchedRelays(pairs: readonly HostPair[]): ReadonlySet<HostPair> {
-    const used = pairs.flatMap((pair) => {
+    const used = new Set<HostPair>();
+    for (const pair of pairs) {
+      if (used.size === this.#reached.size) break;
       const relay = pair.isDirect && pair.host.isPeer ? pair : this.#relayOf(pair);
-      return relay !== undefined && this.#reached.has(relay) ? [relay] : [];
-    });
-    return new Set(used.length > 0 ? used : [...this.#reached].slice(0, 1));
+      if (relay !== undefined && this.#reached.has(relay)) used.add(relay);
+    }
+    return used.size > 0 ? used : new Set([...this.#reached].slice(0, 1));
   }
 
-  #relayOf(pair: HostPair): HostPair | undefined {
-    const { hop } = pair.entry;
-    return hop === null || pair.isDirect ? undefined : this.#relays.get(hop);
+  #relayOf({ hop, isDirect }: HostPair): HostPair | undefined {
+    return hop === null || isDirect ? undefined : this.#relays.get(hop);
   }
 
   #seenElsewhere(by: HostPair, before: UdpPlace): void {

@@ -2,6 +2,7 @@
  * What a projection allows, as texts to compare. If a later projection lacks one of them, a member or a right may have been taken
  * away, and the disk must have that at once: a reboot gives no right back. The compiler demands a row for each field. Pure.
  */
+import { findOrdered, withoutShared } from "../../../base/mod.ts";
 import type { ProjectedNetwork, Projection } from "../../../model/mod.ts";
 import { projectedRoutersOf, ruleNamesOf } from "../../../protocol/mod.ts";
 import { exchangedKeysOf } from "../keys/peers.ts";
@@ -61,7 +62,7 @@ const PROJECTION: Rows<Projection> = {
   sites: ({ sites }) =>
     sites?.hosts.map(({ nodeId, site, isSpoke }) => `${nodeId} ${site} ${isSpoke}`) ?? [],
   // An epoch retires when all hosts have reported the next one, so all disks must have that by then.
-  transit: (projection) =>
+  transit: (_, projection) =>
     exchangedKeysOf(projection).map(({ id, encryption }) => `${id} ${encryption.epochs[0]?.epoch}`),
   // `off` deletes the copies.
   workAlone: "lazy",
@@ -91,6 +92,34 @@ const PROJECTION: Rows<Projection> = {
 /** All grants of a projection. */
 export function grantsOf(projection: Projection): ReadonlySet<string> {
   return new Set(list(PROJECTION, projection, projection));
+}
+
+/**
+ * True only if `after` has all grants of `before`. It skips the hosts and endpoints that the two share, of which a hub has thousands.
+ * So it may be false although they still give a grant.
+ */
+export function onlyAddsGrants(before: Projection, after: Projection): boolean {
+  const own = (one: Projection, other: Projection) =>
+    new Set(list(PROJECTION, withoutSharedItems(one, other), one));
+  return own(before, after).isSubsetOf(own(after, before));
+}
+
+/** What an endpoint grants also depends on its network's rules. But a change of those takes a grant away by itself. */
+function withoutSharedItems(one: Projection, other: Projection): Projection {
+  const { networks, sites } = one;
+  return {
+    ...one,
+    networks: networks.map((network) => {
+      const { endpoints = [] } = findOrdered(other.networks, ({ id }) => id, network.id) ?? {};
+      return { ...network, endpoints: withoutShared(network.endpoints, endpoints, ({ id }) => id) };
+    }),
+    ...(sites && {
+      sites: {
+        ...sites,
+        hosts: withoutShared(sites.hosts, other.sites?.hosts ?? [], ({ nodeId }) => nodeId),
+      },
+    }),
+  };
 }
 
 function list<Whole>(rows: Rows<Whole>, whole: Whole, projection: Projection): readonly string[] {

@@ -24,7 +24,7 @@ import type { BootKeys } from "../../keys/boot_keys.ts";
 import type { LeaderProjection, NodeFiles, RunFiles } from "../../ports.ts";
 import type { AttachmentStore } from "../../workloads/attachment_store.ts";
 import { afterBoot } from "./after_boot.ts";
-import { grantsOf } from "./grants.ts";
+import { grantsOf, onlyAddsGrants } from "./grants.ts";
 import {
   decodeProjectionFile,
   encodeProjectionFile,
@@ -40,8 +40,8 @@ const LONGEST_WAIT_MS = 60_000;
 const DISK_BYTES_PER_MS = 10;
 /** Maximum size of a copy in the run directory that is written for each projection. A larger one is deleted first. */
 const SMALL_BYTES = 64 * 1024;
-/** How long the larger one stays away: a busy cluster sends many projections in a second. */
-const LARGE_WAIT_MS = 1_000;
+/** How long the larger one stays away: a busy cluster sends many projections in a second. The time grows with its size. */
+const LARGE_WAIT = { shortestMs: 1_000, longestMs: 10_000, bytesPerMs: 256 } as const;
 /** How long to wait after a write has failed. */
 const RETRY_MS = 5_000;
 
@@ -67,6 +67,15 @@ export interface FoundProjection extends Omit<ProjectionFile, "bootId"> {
   readonly from: "run" | "disk";
 }
 
+/** The copy on the disk. */
+interface DiskCopy {
+  /** Null if it is of a different boot. */
+  readonly digest: string | null;
+  readonly grants: ReadonlySet<string>;
+  /** The last projection that was found to have all these grants. */
+  readonly covering?: Projection;
+}
+
 type Place = FoundProjection["from"];
 
 const DIRECTORIES = { run: "the run directory", disk: "the state directory" } as const;
@@ -82,8 +91,7 @@ export class KeptProjection {
   readonly #unwritten = new Set<Place>();
   #revision = 0;
   #runBytes = 0;
-  /** The copy on the disk; `digest` is null if it is of a different boot. */
-  #onDisk: { readonly digest: string | null; readonly grants: ReadonlySet<string> } | null = null;
+  #onDisk: DiskCopy | null = null;
   #diskRestsUntilMs = -Infinity;
 
   /** Reads the copies, and deletes those that are void. */
@@ -122,13 +130,16 @@ export class KeptProjection {
     if (this.#runBytes <= SMALL_BYTES) this.#write("run");
     else {
       this.#remove("run");
-      this.#writes.run.later(LARGE_WAIT_MS);
+      const { shortestMs, longestMs, bytesPerMs } = LARGE_WAIT;
+      this.#writes.run.later(
+        Math.max(shortestMs, Math.min(this.#runBytes / bytesPerMs, longestMs)),
+      );
     }
     const old = this.#onDisk;
-    // A copy of an earlier boot would be used if the one in the run directory were lost.
-    const isUrgent = old !== null &&
-      (old.digest === null || !old.grants.isSubsetOf(grantsOf(projection)));
-    if (isUrgent) return this.#write("disk");
+    if (old !== null) {
+      if (isUrgent(old, projection)) return this.#write("disk");
+      this.#onDisk = { ...old, covering: projection };
+    }
     const restMs = this.#diskRestsUntilMs - this.#options.clock.monotonicMs();
     this.#writes.disk.later(Math.max(SHORTEST_WAIT_MS, restMs));
   }
@@ -266,4 +277,11 @@ export class KeptProjection {
       );
     }
   }
+}
+
+function isUrgent({ digest, grants, covering }: DiskCopy, projection: Projection): boolean {
+  // A copy of an earlier boot would be used if the one in the run directory were lost.
+  if (digest === null) return true;
+  if (covering !== undefined && onlyAddsGrants(covering, projection)) return false;
+  return !grants.isSubsetOf(grantsOf(projection));
 }

@@ -186,6 +186,34 @@ Deno.test("a lost member or right is on the disk at once, and a new peer soon", 
   }
 });
 
+Deno.test("among projections that share their items, each loss is on the disk at once, and no gain", () => {
+  const all = projectionWith(["a", "b", "c"]);
+  const [network] = all.networks;
+  const hosts = ["a", "b", "c"].map((nodeId) => ({ nodeId, site: nodeId }));
+  const having = (peers: string, members: string) => ({
+    ...all,
+    networks: [{
+      ...network,
+      endpoints: network.endpoints.filter(({ nodeId }) =>
+        nodeId === "here" || peers.includes(nodeId)
+      ),
+    }],
+    sites: { hosts: hosts.filter(({ nodeId }) => members.includes(nodeId)) },
+  });
+  for (
+    const [peers, members, writes] of [["abc", "abc", 1], ["bc", "abc", 2], ["abc", "bc", 2], [
+      "a",
+      "a",
+      1,
+    ]]
+  ) {
+    const { kept, disk } = hostWith(having("a", "a"));
+    kept.keep(having("ab", "ab"));
+    kept.keep(having(peers, members));
+    assert.equal(disk.writes, writes, `${peers} ${members}`);
+  }
+});
+
 Deno.test("new boot keys, reports and restarts of the agent write nothing to the disk", () => {
   const { kept, start, disk, clock } = hostWith(projectionWith(["a"], keysOf(1)));
   const later = { ...projectionWith(["a"], keysOf(2)), absent: [{ id: "e1" }], digest: "e" };

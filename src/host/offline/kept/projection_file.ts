@@ -1,5 +1,6 @@
 import {
   type Bytes,
+  concatBytes,
   decodeUtf8,
   encodeBase64url,
   encodeUtf8,
@@ -34,9 +35,10 @@ export class VoidFileError extends Error {
 
 /** Equal contents give equal bytes. */
 export function encodeProjectionFile(content: ProjectionFile): Bytes {
-  const body = JSON.stringify(content);
+  const body = encodeUtf8(JSON.stringify(content));
   const v = versionOf(content.projection);
-  return encodeUtf8(`${JSON.stringify({ v, sha256: checksumOf(body) })}\n${body}\n`);
+  const head = JSON.stringify({ v, sha256: checksumOf(body) });
+  return concatBytes(encodeUtf8(`${head}\n`), body, encodeUtf8("\n"));
 }
 
 /** @throws {VoidFileError} */
@@ -47,7 +49,7 @@ export function decodeProjectionFile(bytes: Bytes): ProjectionFile {
     if (isObject(header)) {
       const v = [WITH_BORDER, OF_SPOKES].find((one) => one === header.v) ?? VERSION;
       requireFormat(PROJECTION_FILE, header.v, v);
-      if (header.v === v && header.sha256 === checksumOf(body)) return JSON.parse(body);
+      if (header.v === v && header.sha256 === checksumOf(encodeUtf8(body))) return JSON.parse(body);
     }
   } catch (error) {
     if (error instanceof FormatError) {
@@ -64,6 +66,6 @@ function versionOf({ networks, sites, node }: Projection): number {
   return networks.some(hasBorder) ? WITH_BORDER : VERSION;
 }
 
-function checksumOf(body: string): string {
-  return encodeBase64url(sha256(encodeUtf8(body)));
+function checksumOf(body: Bytes): string {
+  return encodeBase64url(sha256(body));
 }

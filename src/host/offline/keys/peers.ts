@@ -35,8 +35,17 @@ export interface ExchangePeer extends SigningPeer {
   readonly shared: readonly SharedNetwork[];
 }
 
+/** A projection never changes, and a hub's has thousands of peers. */
+const exchanged = new WeakMap<Projection, readonly ExchangedKeys[]>();
+
 /** The keys that this host shares with peers that take part in the exchange. Those of other sites are found by their statements. */
 export function exchangedKeysOf(projection: Projection): readonly ExchangedKeys[] {
+  const keys = exchanged.get(projection) ?? findExchangedKeys(projection);
+  exchanged.set(projection, keys);
+  return keys;
+}
+
+function findExchangedKeys(projection: Projection): readonly ExchangedKeys[] {
   const { networks, transit, ingress, node, sites } = projection;
   const keyed = networks.flatMap(({ id, name, encryption }): ExchangedKeys[] =>
     encryption === null ? [] : [{ id, name, encryption, peers: encryption.holders }]
@@ -48,11 +57,13 @@ export function exchangedKeysOf(projection: Projection): readonly ExchangedKeys[
     const byTunnel = ingressPeersOf(projection);
     const isSealed = ingress.some(({ isEncrypted }) => isEncrypted);
     const plain = signersOf({ node, networks: networks.filter((one) => one.encryption === null) });
-    const peers = encryption.holders.filter((one) =>
-      reachOf(one)?.side === "far"
-        ? byTunnel.has(one.nodeId) || plain.has(one.nodeId)
-        : byTunnel.has(one.nodeId) && isSealed
-    );
+    const peers = byTunnel.size + plain.size === 0
+      ? []
+      : encryption.holders.filter((one) =>
+        reachOf(one)?.side === "far"
+          ? byTunnel.has(one.nodeId) || plain.has(one.nodeId)
+          : byTunnel.has(one.nodeId) && isSealed
+      );
     keyed.push({ id, name: TRANSIT_NAME, encryption, peers });
   }
   const signers = sites && signersOf(projection);

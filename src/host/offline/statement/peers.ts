@@ -17,7 +17,8 @@ export interface StatementPeer extends SigningPeer {
 export function signersOf(
   { networks, node }: Pick<Projection, "networks" | "node">,
 ): ReadonlySet<Id> {
-  const all = new Set(networks.flatMap(({ signers = [] }) => signers.map(({ nodeId }) => nodeId)));
+  const all = new Set<Id>();
+  for (const { signers = [] } of networks) for (const { nodeId } of signers) all.add(nodeId);
   return all.delete(node.id) ? all : new Set();
 }
 

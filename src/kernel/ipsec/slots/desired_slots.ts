@@ -122,7 +122,8 @@ function* makeSlot(
     if (!isSame) changed.add(desired.nodeId);
     if (known !== null && isSamePlace(known, peer)) kept++;
   }
-  const made = { ...draft, tags: tagsOf(epochs), peers: new SlotPeers(peers) };
+  const same = changed.size === 0 && kept === before?.peers.size ? before.peers : null;
+  const made = { ...draft, tags: tagsOf(epochs), peers: same ?? new SlotPeers(peers) };
   // SAs and policies may be left of a peer that is gone or has moved, or of an epoch that it has lent.
   if (before === null || kept < before.peers.size) return { made, change: "all" };
   if (changed.size === 0) return { made, change: null };
