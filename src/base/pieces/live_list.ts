@@ -43,7 +43,7 @@ export class LiveList<Source extends object> {
   readonly #stale: Set<string>;
   #runs: readonly Run<Source>[] = [];
 
-  /** @param groups all that may have sources now */
+  /** Nothing is made before it is read. @param groups all that may have sources now */
   constructor(sources: ListSources<Source>, groups: Iterable<string>) {
     this.#sources = sources;
     this.#stale = new Set(groups);

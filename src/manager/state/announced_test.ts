@@ -82,9 +82,9 @@ const LOSES_ENCRYPTION = [
 ];
 
 const GETS_STANDBY = [
-  "endpoint plain/x1@host1 isHost=yes",
-  "endpoint plain/x4@host2 isHost=yes",
-  "route plain 192.168.7.0/24 @host1",
+  "endpoint plain/x1@host1",
+  "endpoint plain/x4@host2",
+  "route plain 192.168.7.0/24 x1@host1",
   "route plain 192.168.7.0/24 x2@host3 standby=yes",
   "endpoint plain/x2@host3",
   "unroute plain 192.168.7.0/24 node=host1",

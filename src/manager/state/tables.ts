@@ -39,7 +39,7 @@ import { RoundRobin } from "./networks/round_robin.ts";
 import { FormerAddresses } from "./nodes/former_addresses.ts";
 import { addressesInSubnets, addressesOf, hostPrefixes } from "./nodes/host_routes.ts";
 import { SiteIndex } from "./nodes/site_index.ts";
-import type { HubsPart, NetworkLists } from "./projection/network_parts.ts";
+import type { HubsPart, ListsOfNetwork } from "./projection/network_parts.ts";
 import type { KnownHolders } from "./projection/project_keys.ts";
 import type { MemberLists, TransitPiece } from "./projection/project_sites.ts";
 import { ScopedLists } from "./projection/scoped_lists.ts";
@@ -109,7 +109,7 @@ export interface NetworkIndex {
   /** Null when it has changed since they were made. */
   projected: ProjectedViews | null;
   /** What they are made of. */
-  readonly lists: ScopedLists<NetworkLists>;
+  readonly lists: ScopedLists<ListsOfNetwork>;
 }
 
 /** Indexes for fast look-ups of one node. */

@@ -23,7 +23,7 @@ import { signerSources, spareHostSources } from "./project_signers.ts";
 import { listOfScope, type NodeSources, type Scope } from "./scoped_lists.ts";
 
 /** The lists of a network that grow with its hosts. */
-export type NetworkLists = {
+export type ListsOfNetwork = {
   /** A spare has the rank 1. */
   readonly endpoints: LiveList<Endpoint>;
   readonly routes: LiveList<NetworkRoute>;
@@ -34,7 +34,7 @@ export type NetworkLists = {
 };
 
 /** What some of a network's hosts have on it. */
-export interface ListsPart extends NetworkLists {
+export interface ListsPart extends ListsOfNetwork {
   readonly nodes: readonly Node[];
   /** The same list while they do not change. */
   readonly rules: readonly Rule[];
@@ -83,7 +83,7 @@ function hostsAmong(tables: Tables, networkId: Id, nodeIds: ReadonlySet<Id>): re
     .flatMap((id) => tables.nodes.get(id) ?? []);
 }
 
-function listsOf(tables: Tables, networkId: Id, scope: Scope): NetworkLists {
+function listsOf(tables: Tables, networkId: Id, scope: Scope): ListsOfNetwork {
   const index = tables.networkIndex(networkId);
   return index.lists.of(scope, () => {
     const keysOf = () => tables.keysOf(networkId);
