@@ -15,7 +15,7 @@ import {
   dumpFdb,
   dumpNeighbours,
   dumpRoutes,
-  dumpSas,
+  dumpSaCounts,
   findLinkAt,
   type Link,
   replaceFdbEntry,
@@ -180,17 +180,17 @@ export class CarrierTables {
     this.#correct([index, ...behind.map(([other]) => other)]);
   }
 
-  /** The counters of all far SAs, each under a key of its own. */
+  /** The counters of the far SAs that have had packets, each under a key of its own. */
   async countPackets(pause: () => Promise<void>): Promise<ReadonlyMap<string, SaPackets>> {
     const connection = new Connection(this.#host.openXfrmTransport(this.#namespace));
     try {
       const counted = new Map<string, SaPackets>();
-      for (const sa of await connection.dumpInParts(dumpSas(), pause)) {
+      for (const sa of await connection.dumpInParts(dumpSaCounts(), pause)) {
         const to = indexOfAddress(sa.destination);
         const isOutbound = to !== this.#ownIndex;
         const index = isOutbound ? to : indexOfAddress(sa.source);
         if (index === null) continue;
-        counted.set(`${to} ${sa.spi}`, { index, isOutbound, packets: sa.use.packets });
+        counted.set(`${to} ${sa.spi}`, { index, isOutbound, packets: sa.packets });
       }
       return counted;
     } finally {
@@ -332,7 +332,6 @@ function indexOfMac(mac: MacText): number | null {
 }
 
 function indexOfAddress(address: IpAddress): number | null {
-  const [, , high = 0, low = 0] = address.toBytes();
-  const index = high << 8 | low;
+  const index = Number(address.value & 0xffffn);
   return farAddressOf(index) === `${address}` ? index : null;
 }

@@ -36,7 +36,7 @@ export class NetworkElements {
   #members = new Map<string, NftKey>();
 
   plan(network: GrantingNetwork, outerOf: OuterOf): PlannedElements {
-    const { vni, grants } = network;
+    const { vni, grants, answersEchoes } = network;
     if (this.#last?.grants === grants) return this.#last.planned;
     const byIp = new Map<string, AddressElements>();
     const members = new Map<string, NftKey>();
@@ -57,14 +57,15 @@ export class NetworkElements {
       for (const elements of all) for (const key of elements[name]) keys.push(key);
       return keys;
     };
+    const hasIpv6 = grants.subnet6 !== undefined;
     const planned = {
       members: [...members.values()],
       senders4: collect("senders4"),
-      senders6: collect("senders6"),
-      macs: collect("macs"),
+      senders6: hasIpv6 ? collect("senders6") : NONE,
+      macs: answersEchoes ? collect("macs") : NONE,
       owned4: collect("owned4"),
-      owned6: collect("owned6"),
-      owned_macs: collect("owned_macs"),
+      owned6: hasIpv6 ? collect("owned6") : NONE,
+      owned_macs: answersEchoes ? collect("owned_macs") : NONE,
     };
     this.#last = { grants, planned };
     this.#byIp = byIp;

@@ -247,6 +247,7 @@ export {
 export {
   addSa,
   deleteSa,
+  dumpSaCounts,
   dumpSas,
   formatSpi,
   getSa,
@@ -255,7 +256,7 @@ export {
   updateLarvalSa,
   updateSaLimits,
 } from "./xfrm/sa.ts";
-export type { Sa, SaRefusals } from "./xfrm/sa_message.ts";
+export type { Sa, SaCount, SaRefusals } from "./xfrm/sa_message.ts";
 export type { PortMatch, Selector } from "./xfrm/selector.ts";
 export { parseXfrmStat } from "./xfrm/stat.ts";
 export type { NewTemplate, Template } from "./xfrm/template.ts";

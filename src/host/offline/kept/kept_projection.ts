@@ -41,7 +41,7 @@ const DISK_BYTES_PER_MS = 10;
 /** Maximum size of a copy in the run directory that is written for each projection. A larger one is deleted first. */
 const SMALL_BYTES = 64 * 1024;
 /** How long the larger one stays away: a busy cluster sends many projections in a second. The time grows with its size. */
-const LARGE_WAIT = { shortestMs: 1_000, longestMs: 10_000, bytesPerMs: 256 } as const;
+const LARGE_WAIT = { shortestMs: 1_000, longestMs: 30_000, bytesPerMs: 128 } as const;
 /** How long to wait after a write has failed. */
 const RETRY_MS = 5_000;
 

@@ -162,7 +162,7 @@ Deno.test("a large copy in the run directory is absent until it is the newest", 
   const newest = projectionWith([...peers, "b"]);
   kept.keep(newest);
   assert.equal(start().found, null);
-  clock.pass(1_000);
+  clock.pass(2_000);
   assert.deepEqual(start().found?.projection, newest);
 });
 

@@ -1,6 +1,11 @@
 /** The hosts with which this one may exchange keys, as a projection has them. All pure. */
 import { findOrdered, type Id } from "../../../base/mod.ts";
-import type { ProjectedEncryption, ProjectedHolder, Projection } from "../../../model/mod.ts";
+import type {
+  InstalledEpochs,
+  ProjectedEncryption,
+  ProjectedHolder,
+  Projection,
+} from "../../../model/mod.ts";
 import {
   DEFAULT_SETTINGS,
   ingressPeersOf,
@@ -83,21 +88,32 @@ export function exchangePeersOf(projection: Projection): ReadonlyMap<Id, Exchang
   const reachOf = reachIn(projection);
   for (const { id, name, encryption, peers } of exchangedKeysOf(projection)) {
     const own = holderIn(encryption, projection.node.id);
-    const reports = projection.installed.find(({ networkId }) => networkId === id)?.members ?? [];
+    const { members = [] } = projection.installed.find(({ networkId }) => networkId === id) ?? {};
+    const reports = new Map<Id, InstalledEpochs>();
+    for (const member of members) reports.set(member.nodeId, member);
     const epochs = encryption.epochs.map(({ epoch }) => epoch);
     for (const { nodeId, vtepAddress, controlPort, nodeKey = "", bootKey } of peers) {
       const port = controlPort ?? DEFAULT_SETTINGS.controlPort;
       const isFar = reachOf({ nodeId, vtepAddress })?.side === "far";
-      const peer = found.get(nodeId) ??
-        { nodeId, address: vtepAddress, port, nodeKey, isFar, projectedKey: bootKey, shared: [] };
-      found.set(nodeId, peer);
-      const report = findOrdered(reports, (one) => one.nodeId, nodeId);
-      peer.shared.push({
+      const report = reports.get(nodeId);
+      const network = {
         id,
         name,
         epochs,
         reported: report && own ? receivedFrom(report, own) : [],
-      });
+      };
+      const known = found.get(nodeId);
+      const shared = [network];
+      if (known !== undefined) known.shared.push(network);
+      else {found.set(nodeId, {
+          nodeId,
+          address: vtepAddress,
+          port,
+          nodeKey,
+          isFar,
+          projectedKey: bootKey,
+          shared,
+        });}
     }
   }
   return found;

@@ -2,7 +2,7 @@ import type { IpAddress } from "../../../base/mod.ts";
 import { AttributeWriter, checkRange, putU16, putU32 } from "../attribute_writer.ts";
 import { NLM_F_ACK, NLM_F_DUMP, NLM_F_REQUEST } from "../constants.ts";
 import { DecodeError } from "../errors.ts";
-import type { ComparableDump, Query, Request } from "../request.ts";
+import type { ComparableDump, Dump, Query, Request } from "../request.ts";
 import { addressFamily } from "../rtnl/family.ts";
 import { checkOneFamily, encodeAddress, putAddress } from "./address.ts";
 import { type Aead, writeAead } from "./aead.ts";
@@ -12,7 +12,14 @@ import { type Lifetimes, putLifetimes } from "./lifetime.ts";
 import { type Mark, writeMark } from "./mark.ts";
 import { encodeMode, type XfrmMode } from "./mode.ts";
 import { writeReplayWindow } from "./replay.ts";
-import { blankSaUse, decodeSa, type Sa, USERSA_INFO_BYTES } from "./sa_message.ts";
+import {
+  blankSaUse,
+  decodeSa,
+  decodeSaCount,
+  type Sa,
+  type SaCount,
+  USERSA_INFO_BYTES,
+} from "./sa_message.ts";
 import { putSelector, type Selector } from "./selector.ts";
 
 /** Identifies an SA. A decoded {@linkcode Sa} can be used too. */
@@ -184,6 +191,12 @@ export function dumpSas(): ComparableDump<Sa> {
     decode: (message) => decodeSa(message.payload),
     blank: blankSaUse,
   };
+}
+
+/** Asks for the packet counts of those SAs that have had any. */
+export function dumpSaCounts(): Dump<SaCount> {
+  const { answer, describe, type, flags, payload } = dumpSas();
+  return { answer, describe, type, flags, payload, decode: (one) => decodeSaCount(one.payload) };
 }
 
 /**

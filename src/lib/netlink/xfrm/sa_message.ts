@@ -163,6 +163,20 @@ export function decodeSa(payload: Uint8Array): Sa | null {
   return readSa(payload, new AttributeReader(payload, USERSA_INFO_BYTES));
 }
 
+/** What tells an SA from others, and its packets so far. */
+export interface SaCount
+  extends Pick<Sa, "source" | "destination" | "spi">, Pick<LifetimeUse, "packets"> {}
+
+/** Like {@linkcode decodeSa}, at a fraction of its cost. Null also for an SA that has had no packet. */
+export function decodeSaCount(payload: Uint8Array): SaCount | null {
+  const view = headView(payload, USERSA_INFO_BYTES, "xfrm_usersa_info");
+  const family = ipFamily(view.getUint16(212, true));
+  const packets = view.getBigUint64(168, true);
+  if (family === null || packets === 0n) return null;
+  const [source, destination] = [readAddress(view, 80, family), readAddress(view, 56, family)];
+  return { source, destination, spi: view.getUint32(72), packets };
+}
+
 /** Sets the counters and times of use of an SA to zero, and its sequence numbers as `blankReplay` does. Its key stays. */
 export function blankSaUse(datagram: DataView, start: number, end: number): void {
   blankLifetimeUse(datagram, start + 160);
