@@ -3,6 +3,7 @@ import { IpsecCounters, PlainRates } from "../host/counters/mod.ts";
 import {
   EncryptionFile,
   EncryptionProbe,
+  HostCiphers,
   inTime,
   LastingSubnets,
   ReconciledOverlay,
@@ -48,7 +49,7 @@ import {
 import { UNTRIED } from "../kernel/access/mod.ts";
 import { FAR_NAMESPACE } from "../kernel/far/mod.ts";
 import { probeGateway } from "../kernel/gateway/mod.ts";
-import { probeEncryption } from "../kernel/ipsec/mod.ts";
+import { probeChacha, probeEncryption } from "../kernel/ipsec/mod.ts";
 import {
   describeCutOffPorts,
   EchoPort,
@@ -163,6 +164,12 @@ export async function startHost(
       kubernetes.changed();
     },
   );
+  const ciphers: HostCiphers = new HostCiphers({
+    clock: systemClock,
+    projection: () => agent.projection(),
+    probe: () => probeChacha(host),
+    onChange: () => agent.factsChanged(),
+  });
   const description = new HostDescription({
     host,
     addresses: () => addresses.current,
@@ -232,7 +239,11 @@ export async function startHost(
     bootKeys,
     ownLeader: manager,
     ...ports,
-    facts: () => ({ ...description.facts(), autolockRevision: files.revision || undefined }),
+    facts: () => ({
+      ...description.facts(),
+      autolockRevision: files.revision || undefined,
+      chacha: ciphers.stance(),
+    }),
     addresses: addressWatch,
     check: (order, projection) => checkAsOrdered(checkPorts, order, projection),
     findUses,
@@ -288,6 +299,7 @@ export async function startHost(
   agent.addFaults(() => nameFaults(nameServer, podman, agent.projection()));
   agent.addFaults(() => readiness.faults());
   agent.addFaults(() => peerWatch.faults());
+  agent.addFaults(() => ciphers.faults());
   agent.addFaults(() => resolved.faults());
   agent.addFaults(() => farPaths.faults());
   agent.addFaults(() => publicCleartextFaults(agent.projection()));

@@ -1,5 +1,6 @@
 /** The IPsec half of the desired state: each peer belongs to the host's own IPsec, to that of its far side, or to neither. */
 import { decodeBase64url, findOrdered, type Id, SecretBytes } from "../base/mod.ts";
+import { cipherOfPair } from "../lib/esp/mod.ts";
 import type {
   InstalledEpochs,
   ProjectedEncryption,
@@ -131,7 +132,7 @@ function divideEncryption(
   const reports = new Map<Id, InstalledEpochs>();
   for (const member of members) reports.set(member.nodeId, member);
   const own = findOrdered(holders, ({ nodeId }) => nodeId, here) ?? null;
-  const loans = new Map(borrowed.map((one) => [one.nodeId, buildEpoch(one)]));
+  const loans = new Map(borrowed.map((one) => [one.nodeId, one]));
   const peers: Sides<DesiredPeer[]> = { near: [], far: [] };
   for (const holder of holders) {
     const reach = holder.nodeId === here ? null : reachOf(holder);
@@ -141,7 +142,21 @@ function divideEncryption(
     // none, and the SA in use stays in use. After any other change there is no such SA.
     const isOutdated = reach.side === "far" && (report?.upTo ?? 0) < (own?.revision ?? 0);
     const peer = buildPeer(holder, reach, isOutdated ? null : report, own);
-    peers[reach.side].push(loan === undefined ? peer : { ...peer, borrowed: loan });
+    if (loan === undefined && holder.chacha === undefined) {
+      peers[reach.side].push(peer);
+      continue;
+    }
+    const chachaEpochs = [
+      ...loan?.cipher === "chacha20-poly1305" ? [loan.epoch] : [],
+      ...epochs.map(({ epoch }) => epoch).filter((epoch) =>
+        cipherOfPair(own?.chacha, holder.chacha, epoch) === "chacha20-poly1305"
+      ),
+    ];
+    peers[reach.side].push({
+      ...peer,
+      ...(loan && { borrowed: buildEpoch(loan) }),
+      ...(chachaEpochs.length > 0 && { chachaEpochs }),
+    });
   }
   const common = { slot, epochs: epochs.map(buildEpoch), upTo };
   return { near: { ...common, peers: peers.near }, far: { ...common, peers: peers.far } };

@@ -1,4 +1,5 @@
 import type { Id, JsonObject, MacText } from "../base/mod.ts";
+import type { ChachaStance, EpochStance } from "./ciphers.ts";
 import type { NetworkOptions } from "./network_options.ts";
 import type { KubernetesRanges } from "./routes.ts";
 import type { NodePlace } from "./sites.ts";
@@ -35,6 +36,8 @@ export interface Settings {
   readonly podLinkLocal?: readonly string[] | undefined;
   /** Maximum number of addresses that a host of a spoke has on a network that other sites may use, 1 … 16384. Absent: 32. */
   readonly spokeAddresses?: number | undefined;
+  /** With `auto`, a pair of hosts uses ChaCha20-Poly1305 if one of them has no AES instructions. Absent: `aes-gcm`. */
+  readonly cipher?: "aes-gcm" | "auto" | undefined;
   /** TCP port of every manager. */
   readonly controlPort: number;
   /** UDP port of the VXLAN devices of plain networks, 1 … 65535. */
@@ -153,6 +156,8 @@ export interface NodeFacts {
   readonly featureLevel: number;
   /** Revision of the {@linkcode Autolock} that its disk follows; absent: none. */
   readonly autolockRevision?: number | undefined;
+  /** What the host says to ChaCha20-Poly1305. It finds that out only while the setting `cipher` is `auto`. */
+  readonly chacha?: ChachaStance | undefined;
 }
 
 /** The public half of a host's boot key, as the node itself has reported it. */
@@ -227,6 +232,8 @@ export interface KeyHolder {
    * SAs of that epoch and of older ones stay in its kernel, because a key is never installed twice.
    */
   readonly leftAtEpoch: number | null;
+  /** Its stances on ChaCha20-Poly1305 in the live epochs, newest first. Absent: it has only AES-GCM. */
+  readonly chacha?: readonly EpochStance[];
 }
 
 /** Data that only an encrypted network has. */

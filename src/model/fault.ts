@@ -46,6 +46,12 @@ export interface FaultArguments {
   "projection-not-kept": "reason";
   /** The leader has not taken what the host says of itself. */
   "objection": "reason";
+  /** The host encrypts with AES-GCM, and its CPU has no instructions for that. */
+  "no-aes": never;
+  /** The setting `cipher` is `auto`, and the host's kernel has no ChaCha20-Poly1305 for ESP. */
+  "no-chacha": never;
+  /** The host encrypts, and its kernel has the offload of ESP, or does not say. */
+  "esp-offload": never;
   /** The host cannot write its boot key. */
   "no-boot-key": "reason";
   /** The guard has dropped outgoing cleartext within the last minute. */

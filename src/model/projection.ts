@@ -1,4 +1,5 @@
 import type { Id, MacText } from "../base/mod.ts";
+import type { Cipher, EpochStance } from "./ciphers.ts";
 import type { PublishedPort } from "./cluster.ts";
 import type { EndpointNames } from "./command.ts";
 import type { ProjectedOptions } from "./network_options.ts";
@@ -122,6 +123,8 @@ export interface ProjectedHolder {
   readonly nodeKey?: string;
   /** UDP port at which it takes part. Absent: 7443. */
   readonly controlPort?: number;
+  /** Its stances on ChaCha20-Poly1305, newest first. Absent: it has only AES-GCM. */
+  readonly chacha?: readonly EpochStance[];
 }
 
 /** How an encrypted network is encrypted. */
@@ -146,6 +149,8 @@ export interface BorrowedEpoch {
   readonly epoch: number;
   /** 32 bytes in base64url. */
   readonly secret: string;
+  /** That of the pair in this epoch. Absent: `aes-gcm`. */
+  readonly cipher?: Cipher;
 }
 
 /**
@@ -300,6 +305,8 @@ export interface Projection {
   readonly revoked?: readonly Id[];
   /** The setting of that name. Absent: it is empty. */
   readonly podLinkLocal?: readonly string[];
+  /** Present when the setting of that name is `auto`. */
+  readonly cipher?: "auto";
   /** The receiver, as the cluster knows it. */
   readonly node: {
     /** Its node id. */

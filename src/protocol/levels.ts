@@ -85,6 +85,7 @@ export const Level = {
    * - A network can have underscores in its name, a range for automatic addresses, and be one of Compose.
    * - An endpoint can have 32 aliases.
    * - A network's border can hold on Docker's own bridges, and a new one does. A rule can have an outside name of one label.
+   * - A pair of hosts can use ChaCha20-Poly1305. The cluster has the setting `cipher`.
    */
   spokes: 11,
 } as const;

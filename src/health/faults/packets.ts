@@ -205,6 +205,36 @@ export const PACKET_FAULTS = {
 
   // Keys
 
+  "no-aes": {
+    notice: ({ host }) => ({
+      subject: "keys",
+      tone: "warn",
+      title: `The CPU of ${host} has no AES instructions`,
+      text: "Its encrypted traffic takes about four times the instructions that ChaCha20 would. " +
+        "In a virtual machine, choose a CPU model with AES. Otherwise let its pairs use ChaCha20, from their next keys on.",
+      command: "agent settings set cipher=auto",
+    }),
+  },
+  "no-chacha": {
+    notice: ({ host, ssh }) => ({
+      subject: "keys",
+      tone: "warn",
+      title: `The kernel of ${host} has no ChaCha20 for IPsec`,
+      text: "All its pairs keep AES-GCM, which is slow on hosts without AES instructions.",
+      command: `${ssh}modprobe chacha20poly1305`,
+    }),
+  },
+  "esp-offload": {
+    notice: ({ host, ssh }) => ({
+      subject: "kernel",
+      tone: "warn",
+      title: `The kernel of ${host} has the offload of ESP`,
+      text:
+        "It joins packets before it checks their keys. So a different member can add data to a flow whose headers it knows. " +
+        "Unless a different program needs them, block the modules esp4_offload and esp6_offload in /etc/modprobe.d, and reboot.",
+      command: `${ssh}grep _offload /proc/modules`,
+    }),
+  },
   "no-boot-key": {
     notice: ({ host, reason }) => ({
       subject: "keys",

@@ -49,6 +49,8 @@ export interface DesiredPeer {
   readonly revision: number;
   /** An epoch for this peer alone, newer than those of the network. Reports never name it. */
   readonly borrowed?: DesiredEpoch;
+  /** The epochs in which the pair uses ChaCha20-Poly1305, a borrowed one included. Absent: none. */
+  readonly chachaEpochs?: readonly number[];
 }
 
 /** An epoch with its secret. */

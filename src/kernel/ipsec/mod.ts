@@ -64,5 +64,5 @@ export {
 export type { KernelIpsecOptions } from "./kernel_ipsec.ts";
 export { type KeyRing, NO_KEYS } from "./key_ring.ts";
 export { IPPROTO_UDP } from "./operation.ts";
-export { probeEncryption } from "./probe.ts";
+export { probeChacha, probeEncryption } from "./probe.ts";
 export { mergeStatuses, statusWithoutPeers } from "./slots/merge_statuses.ts";

@@ -129,7 +129,8 @@ export function formatIpsecOperation(operation: IpsecOperation): string {
     case "fill-sa": {
       const { sa, kind } = operation;
       const verb = kind === "add-sa" ? "add" : "update";
-      return `xfrm state ${verb} ${formatPlace(sa)} epoch ${sa.epoch}`;
+      const cipher = sa.cipher === "aes-gcm" ? "" : ` ${sa.cipher}`;
+      return `xfrm state ${verb} ${formatPlace(sa)} epoch ${sa.epoch}${cipher}`;
     }
     case "limit-sa": {
       const { sa, limits: { hardPackets, hardBytes } } = operation;

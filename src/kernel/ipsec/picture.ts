@@ -19,8 +19,15 @@ export const BLOCK_PRIORITY = 1000;
 /** Priority of peers' policies. The lowest number wins, so they come before the blocks. */
 export const PEER_PRIORITY = 100;
 
-/** The kernel's name for the algorithm, and the lengths of its key material and ICV. */
-export const SA_ALGORITHM = { name: "rfc4106(gcm(aes))", keyBits: 288, icvBits: 128 } as const;
+/** The kernel's names for the ciphers, and the lengths of their key material and ICV. */
+export const SA_ALGORITHM = {
+  names: { "aes-gcm": "rfc4106(gcm(aes))", "chacha20-poly1305": "rfc7539esp(chacha20,poly1305)" },
+  keyBits: 288,
+  icvBits: 128,
+} as const;
+
+/** The journal says which of them an SA has: it is part of the key's context. */
+const ALGORITHM_NAMES: ReadonlySet<string> = new Set(Object.values(SA_ALGORITHM.names));
 
 /** Size of the replay window, in packets. */
 export const REPLAY_WINDOW = 1024;
@@ -80,7 +87,7 @@ export function readPictureSa(sa: Sa): PictureSa | null {
 function rightPort(sa: Sa, slot: number): number | null {
   const { selector, aead, replay, source, destination } = sa;
   if (selector === null || aead === null || replay === null || !sa.esn) return null;
-  const right = sa.mode === "transport" && aead.name === SA_ALGORITHM.name &&
+  const right = sa.mode === "transport" && ALGORITHM_NAMES.has(aead.name) &&
     aead.keyBits === SA_ALGORITHM.keyBits && aead.icvBits === SA_ALGORITHM.icvBits &&
     replay.windowPackets === REPLAY_WINDOW && sa.mark === null && sa.interfaceId === null &&
     decodeSpi(sa.spi)?.slot === slot && selector.protocol === IPPROTO_UDP &&

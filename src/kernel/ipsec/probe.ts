@@ -7,6 +7,7 @@ import {
   setLink,
   throwIfRefused,
 } from "../../lib/netlink/mod.ts";
+import type { Cipher } from "../../model/mod.ts";
 import {
   createTrialUnderlay,
   createTrialVxlan,
@@ -51,7 +52,7 @@ export async function probeEncryption(host: Host): Promise<string> {
     `this kernel cannot encrypt networks: ${reason} (Linux ${host.kernelRelease()}). ${remedy}, ` +
     "or create networks without encryption";
   try {
-    const arrived = await countArrivals(host);
+    const arrived = await countArrivals(host, "aes-gcm");
     return arrived === TRIAL_FLOWS ? "ok" : refusal(
       `${arrived} of ${TRIAL_FLOWS} flows came through ESP`,
       "Upgrade the agent, boot a different kernel",
@@ -63,6 +64,14 @@ export async function probeEncryption(host: Host): Promise<string> {
         "(on Ubuntu: the package linux-modules-extra of this kernel)",
     );
   }
+}
+
+/** Whether the same works with ChaCha20-Poly1305. */
+export function probeChacha(host: Host): Promise<boolean> {
+  return countArrivals(host, "chacha20-poly1305").then(
+    (arrived) => arrived === TRIAL_FLOWS,
+    () => false,
+  );
 }
 
 /** One of two hosts. As on a real one, the device is in a sandbox, and its socket is outside. */
@@ -92,12 +101,12 @@ function openHost(host: Host, own: TrialEnd, other: TrialEnd, opened: Disposable
 }
 
 /** Counts at the receiver's device. Its SA would also count the packets that the selector then refuses. */
-async function countArrivals(host: Host): Promise<number> {
+async function countArrivals(host: Host, cipher: Cipher): Promise<number> {
   using opened = new DisposableStack();
   const sender = openHost(host, TRIAL_SENDER, TRIAL_RECEIVER, opened);
   const receiver = openHost(host, TRIAL_RECEIVER, TRIAL_SENDER, opened);
   await ask(sender.route, [createTrialUnderlay(receiver.namespace)]);
-  for (const end of [receiver, sender]) await setUp(host, end);
+  for (const end of [receiver, sender]) await setUp(host, end, cipher);
   sendTrialFlows(host, sender.sandbox);
   for (let look = 1;; look++) {
     const counters = findLinkAt(receiver.inSandbox, TRIAL_VXLAN_INDEX)?.statistics;
@@ -108,10 +117,10 @@ async function countArrivals(host: Host): Promise<number> {
   }
 }
 
-async function setUp(host: Host, end: ProbeHost): Promise<void> {
+async function setUp(host: Host, end: ProbeHost, cipher: Cipher): Promise<void> {
   const { own, other, sandbox } = end;
   await ask(end.route, trialUnderlayRequests(own, other));
-  await ask(end.xfrm, ipsecRequests(own));
+  await ask(end.xfrm, ipsecRequests(own, cipher));
   const rangeEnd = findRangeEnd(host);
   for (const [name, value] of sourcePortSettings(TRIAL_PORT, rangeEnd)) {
     host.writeSysctl(sandbox, name, value);
@@ -126,10 +135,13 @@ async function ask(connection: Connection, requests: readonly Request[]): Promis
 }
 
 /** The blocks of one end, and its SAs and policies for both ways. */
-function ipsecRequests(own: TrialEnd): readonly Request[] {
+function ipsecRequests(own: TrialEnd, cipher: Cipher): readonly Request[] {
   const port = TRIAL_PORT;
   const blocks = blocksOf(4, SLOT, port).map((block) => xfrmRequest({ kind: "set-block", block }));
-  const ways = [saOf(TRIAL_SENDER, TRIAL_RECEIVER, 1), saOf(TRIAL_RECEIVER, TRIAL_SENDER, 2)];
+  const ways = [
+    saOf(TRIAL_SENDER, TRIAL_RECEIVER, 1, cipher),
+    saOf(TRIAL_RECEIVER, TRIAL_SENDER, 2, cipher),
+  ];
   return [
     ...blocks,
     ...ways.flatMap((sa) => {
@@ -142,13 +154,14 @@ function ipsecRequests(own: TrialEnd): readonly Request[] {
   ];
 }
 
-function saOf(from: TrialEnd, to: TrialEnd, sender: number): SaToMake {
+function saOf(from: TrialEnd, to: TrialEnd, sender: number, cipher: Cipher): SaToMake {
   return {
     slot: SLOT,
     port: TRIAL_PORT,
     epoch: 1,
     peer: "",
     direction: "out",
+    cipher,
     source: from.address,
     destination: to.address,
     spi: encodeSpi({ epoch: 1, slot: SLOT, sender }),

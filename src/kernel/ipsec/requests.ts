@@ -92,14 +92,14 @@ export function saRequest(sa: SaToMake, key: SecretBytes, how: "add" | "fill"): 
 
 function newSa(sa: SaToMake, key: SecretBytes): NewSa {
   const { source, destination, spi, slot, port } = sa;
-  const { name, icvBits } = SA_ALGORITHM;
+  const { names, icvBits } = SA_ALGORITHM;
   return {
     source,
     destination,
     spi,
     reqid: slotReqid(slot),
     mode: "transport",
-    aead: { name, key, icvBits },
+    aead: { name: names[sa.cipher], key, icvBits },
     esn: true,
     windowPackets: REPLAY_WINDOW,
     selector: pairSelector(source, destination, port),

@@ -7,20 +7,24 @@ import {
   type Id,
   SecretBytes,
 } from "../../base/mod.ts";
+import type { Cipher } from "../../model/mod.ts";
 import { PUBLIC_KEY_BYTES } from "./boot_key_pair.ts";
 
 /** Length of a network's secret, one per epoch. */
 export const NETWORK_SECRET_BYTES = 32;
 
-/** Length of an SA's key: 32 bytes for AES-256, then 4 of salt, as in the kernel's `rfc4106(gcm(aes))`. */
+/** Length of an SA's key: 32 bytes for the cipher, then 4 of salt, as in RFC 4106 and RFC 7634. */
 export const SA_KEY_BYTES = 36;
 
 const AGREED_BYTES = 32;
 const ID_BYTES = 16;
-/** Neither begins with the other, so no context of one side is one of the other. */
-const LABELS: Readonly<Record<KeySide, Bytes>> = {
-  near: encodeUtf8("agent/esp/1"),
-  far: encodeUtf8("agent/esp/far/1"),
+/** None begins with a different one, so no key serves two sides or two ciphers. */
+const LABELS: Readonly<Record<Cipher, Readonly<Record<KeySide, Bytes>>>> = {
+  "aes-gcm": { near: encodeUtf8("agent/esp/1"), far: encodeUtf8("agent/esp/far/1") },
+  "chacha20-poly1305": {
+    near: encodeUtf8("agent/esp/chacha/1"),
+    far: encodeUtf8("agent/esp/chacha/far/1"),
+  },
 };
 const LOAN_LABEL = encodeUtf8("agent/loan/1");
 const PARTY_BYTES = ID_BYTES + PUBLIC_KEY_BYTES;
@@ -55,6 +59,8 @@ export interface KeyInputs {
   readonly receiver: Party;
   /** By default `near`. */
   readonly side?: KeySide;
+  /** By default `aes-gcm`. */
+  readonly cipher?: Cipher;
 }
 
 /** The encoded inputs of a derivation, except the secrets. Equal contexts give equal keys. */
@@ -64,6 +70,7 @@ export interface KeyContext {
   /**
    * `agent/esp/1` ‖ epoch (u64, big endian) ‖ id of the sender ‖ id of the receiver ‖ public key of the
    * sender ‖ public key of the receiver: 115 bytes. Between sites the label is `agent/esp/far/1`: 119 bytes.
+   * For ChaCha20-Poly1305, `chacha/` follows `esp/` in both labels.
    */
   readonly info: Bytes;
 }
@@ -84,6 +91,7 @@ export function keyContext(inputs: KeyInputs): KeyContext {
     encodeParty(sender, "public key of the sender"),
     encodeParty(receiver, "public key of the receiver"),
     inputs.side,
+    inputs.cipher,
   );
 }
 
@@ -127,11 +135,12 @@ export function contextOf(
   sender: Uint8Array,
   receiver: Uint8Array,
   side: KeySide = "near",
+  cipher: Cipher = "aes-gcm",
 ): KeyContext {
   if (!Number.isSafeInteger(epoch) || epoch < 1) {
     throw new RangeError(`Cannot derive key: epoch ${epoch} is not a whole number from 1 on`);
   }
-  const label = LABELS[side];
+  const label = LABELS[cipher][side];
   const ids = label.length + 8;
   const info = new Uint8Array(ids + 2 * PARTY_BYTES);
   info.set(label);

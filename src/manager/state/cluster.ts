@@ -65,6 +65,7 @@ export const updateCluster: Decide<"cluster.update"> = (tables, body) => {
       const projected = settings.plainVxlanPort !== cluster.settings.plainVxlanPort ||
         settings.addressPool !== cluster.settings.addressPool ||
         settings.minUnderlayMtuBytes !== cluster.settings.minUnderlayMtuBytes ||
+        settings.cipher !== cluster.settings.cipher ||
         settings.workAlone !== cluster.settings.workAlone ||
         settings.podLinkLocal !== cluster.settings.podLinkLocal ||
         settings.siteMtuBytes !== cluster.settings.siteMtuBytes;

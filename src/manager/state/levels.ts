@@ -103,6 +103,19 @@ const SPOKE_ADDRESSES: FeatureOf<{ readonly settings: Partial<Settings> }> = {
   isIn: ({ settings }) => settings.spokeAddresses !== undefined,
 };
 
+const CIPHER: FeatureOf<{ readonly settings: Partial<Settings> }> = {
+  level: Level.spokes,
+  what: "The setting cipher",
+  isIn: ({ settings }) => settings.cipher !== undefined,
+};
+
+const CHACHA: Feature = { level: Level.spokes, what: "A host's stance on ChaCha20" };
+
+const CHACHA_OF_NODE: FeatureOf<{ readonly node: { readonly facts: NodeFacts } }> = {
+  ...CHACHA,
+  isIn: ({ node }) => node.facts.chacha !== undefined,
+};
+
 /** An older host would let a spoke's workloads pass by the names of the hubs. */
 export const SPOKE: Feature = { level: Level.spokes, what: "A spoke" };
 
@@ -213,9 +226,14 @@ const COMMAND_FEATURES: {
     WORK_ALONE,
     POD_LINK_LOCAL,
     SPOKE_ADDRESSES,
+    CIPHER,
+    CHACHA_OF_NODE,
   ],
-  "cluster.update": [SITE_MTU, WORK_ALONE, POD_LINK_LOCAL, SPOKE_ADDRESSES],
-  "cluster.recover": [{ ...PLACE, isIn: ({ node }) => hasPlace(node) }],
+  "cluster.update": [SITE_MTU, WORK_ALONE, POD_LINK_LOCAL, SPOKE_ADDRESSES, CIPHER],
+  "cluster.recover": [
+    { ...PLACE, isIn: ({ node }) => hasPlace(node) },
+    { ...CHACHA, isIn: ({ node }) => node?.facts.chacha !== undefined },
+  ],
   "cluster.raise": [{ level: Level.faults, what: "A higher level", isIn: () => true }],
   "token.create": [{
     level: Level.services,
@@ -227,11 +245,16 @@ const COMMAND_FEATURES: {
     isIn: ({ replacesNode }) => replacesNode !== undefined,
   }, { ...SPOKE, isIn: ({ isSpoke }) => isSpoke !== undefined }],
   "site.update": [{ ...SPOKE, isIn: () => true }],
-  "node.join": [{
-    level: Level.faults,
-    what: "A label in a join",
-    isIn: ({ node }) => node.claimedLabels !== undefined,
-  }, { ...PLACE, isIn: ({ node }) => hasPlace(node) }],
+  "node.join": [
+    {
+      level: Level.faults,
+      what: "A label in a join",
+      isIn: ({ node }) => node.claimedLabels !== undefined,
+    },
+    { ...PLACE, isIn: ({ node }) => hasPlace(node) },
+    CHACHA_OF_NODE,
+  ],
+  "node.describe": [{ ...CHACHA, isIn: ({ facts }) => facts.chacha !== undefined }],
   "node.update": [
     {
       level: Level.faults,

@@ -32,6 +32,7 @@ const fields = {
   workAlone: oneOf("on", "off"),
   podLinkLocal: array(linkLocal, 0, 16),
   spokeAddresses: integer(1, 16_384),
+  cipher: oneOf("aes-gcm", "auto"),
   controlPort: integer(1, 65535),
   plainVxlanPort: integer(1, 65535),
   encryptedVxlanPortBase: integer(1024, 65536 - SLOTS),

@@ -18,6 +18,7 @@ import type {
   AllowedNodes,
   Authority,
   CertificateRecord,
+  ChachaStance,
   DefaultAction,
   Labels,
   LabelsPatch,
@@ -282,6 +283,9 @@ export const publicAddresses: Check<readonly string[]> = (
 /** The new addresses of a member. */
 export const nodeMove = object({ id, controlAddress, vtepAddress }, {});
 
+/** What a host says to ChaCha20-Poly1305. */
+export const chachaStance: Check<ChachaStance> = oneOf("wanted", "able", "none");
+
 const reportedFacts = object({
   hostname,
   controlAddress,
@@ -291,7 +295,7 @@ const reportedFacts = object({
   encryption: text(1, 1024),
   agentVersion: text(1, 64),
   featureLevel: integer(1, 1_000_000),
-}, { autolockRevision: revision, gateway: text(1, 1024) });
+}, { autolockRevision: revision, gateway: text(1, 1024), chacha: chachaStance });
 
 /** What a node says of its host. */
 export const nodeFacts: Check<NodeFacts> = (value, at) => ({

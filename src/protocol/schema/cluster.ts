@@ -29,6 +29,7 @@ const settingFields = {
   workAlone: z.enum(["on", "off"]).optional(),
   podLinkLocal: z.array(addressText).optional(),
   spokeAddresses: wholeNumber.optional(),
+  cipher: z.enum(["aes-gcm", "auto"]).optional(),
   controlPort: wholeNumber,
   plainVxlanPort: wholeNumber,
   encryptedVxlanPortBase: wholeNumber,

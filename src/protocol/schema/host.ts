@@ -258,6 +258,7 @@ export const projection = named(
     plainVxlanPort: wholeNumber,
     workAlone: z.literal("off").exactOptional(),
     podLinkLocal: z.array(addressText).exactOptional(),
+    cipher: z.literal("auto").exactOptional(),
     node: modelShape("Projection.node", {
       id,
       index: wholeNumber,

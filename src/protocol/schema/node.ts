@@ -118,6 +118,7 @@ const facts: z.ZodType<NodeFacts> = modelShape("NodeFacts", {
   ...factFields,
   gateway: longText.default(GATEWAY_UNREPORTED),
   autolockRevision: wholeNumber.optional(),
+  chacha: z.enum(["wanted", "able", "none"]).optional(),
 });
 
 /** Maximum number of endpoints or networks of one host. More do not fit into a report. */

@@ -66,6 +66,7 @@ const PROJECTION: Rows<Projection> = {
     exchangedKeysOf(projection).map(({ id, encryption }) => `${id} ${encryption.epochs[0]?.epoch}`),
   // `off` deletes the copies.
   workAlone: "lazy",
+  cipher: "lazy",
   // The host's own records vouch for its places.
   keepsPlaces: "lazy",
   revoked: "lazy",

@@ -8,10 +8,16 @@
  * that was set back to a snapshot would otherwise borrow an epoch again, and install keys that it has used.
  */
 import { decodeBase64url, encodeBase64url, type Id } from "../../../base/mod.ts";
-import { agreeKey, type BootKeyPair, keyContext, maskSecret } from "../../../lib/esp/mod.ts";
+import {
+  agreeKey,
+  type BootKeyPair,
+  cipherOfPair,
+  keyContext,
+  maskSecret,
+} from "../../../lib/esp/mod.ts";
 import type { Projection } from "../../../model/mod.ts";
 import type { EpochByNetwork, EpochsByNetwork, KeyMessage, SecretByNetwork } from "./message.ts";
-import { encryptionIn, type ExchangePeer } from "./peers.ts";
+import { encryptionIn, type ExchangePeer, holderIn } from "./peers.ts";
 import type { Statement } from "./statements.ts";
 
 /** This host and a peer. */
@@ -60,8 +66,17 @@ export function loansTo(statement: Statement, parties: LoanParties): SecretByNet
   for (const { id } of parties.peer.shared) {
     const theirs = statement.behind?.[id];
     if (theirs === undefined || statement.receives[id]?.some((epoch) => epoch > theirs)) continue;
-    const newest = encryptionIn(parties.projection, id)?.epochs[0];
-    if (newest !== undefined) due[id] = newest;
+    const keys = encryptionIn(parties.projection, id);
+    const newest = keys?.epochs[0];
+    if (keys === null || newest === undefined) continue;
+    // The peer does not know the stances of an epoch that it has missed.
+    const stancesOf = (nodeId: Id) => holderIn(keys, nodeId)?.chacha;
+    const cipher = cipherOfPair(
+      stancesOf(parties.projection.node.id),
+      stancesOf(parties.peer.nodeId),
+      newest.epoch,
+    );
+    due[id] = { ...newest, ...(cipher !== "aes-gcm" && { cipher }) };
   }
   return masked(due, "to-peer", statement, parties);
 }
@@ -79,10 +94,10 @@ function masked(
   const [sender, receiver] = way === "to-peer" ? [here, there] : [there, here];
   const agreed = agreeKey(own, there.bootPublicKey);
   return Object.fromEntries(
-    Object.entries(secrets).map(([networkId, { epoch, secret }]) => {
+    Object.entries(secrets).map(([networkId, { epoch, secret, cipher }]) => {
       const context = keyContext({ clusterId, incarnation, networkId, epoch, sender, receiver });
       const bytes = maskSecret(decodeBase64url(secret), agreed, context);
-      return [networkId, { epoch, secret: encodeBase64url(bytes) }];
+      return [networkId, { epoch, secret: encodeBase64url(bytes), ...(cipher && { cipher }) }];
     }),
   );
 }

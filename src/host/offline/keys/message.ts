@@ -2,6 +2,7 @@
 import { type Bytes, type Id, isId, isObject } from "../../../base/mod.ts";
 import type { NodeSigner } from "../../../lib/ca/mod.ts";
 import { EPOCH_TAGS } from "../../../lib/esp/mod.ts";
+import type { BorrowedEpoch } from "../../../model/mod.ts";
 import type { Divisible } from "../message_parts.ts";
 import { decodeSigned, encodeSigned, type Realm, type Unverified } from "../signed_datagram.ts";
 
@@ -16,9 +17,7 @@ export type EpochsByNetwork = Readonly<Record<Id, readonly number[]>>;
 export type EpochByNetwork = Readonly<Record<Id, number>>;
 
 /** An epoch with its secret, 32 bytes in base64url, by the id of its network. */
-export type SecretByNetwork = Readonly<
-  Record<Id, { readonly epoch: number; readonly secret: string }>
->;
+export type SecretByNetwork = Readonly<Record<Id, Omit<BorrowedEpoch, "nodeId">>>;
 
 /** All that one host tells a peer. It repeats the whole state, so a lost message needs no repair of its own. */
 export interface KeyMessage extends Divisible {
@@ -75,7 +74,8 @@ export function isEpochByNetwork(value: unknown): value is EpochByNetwork {
 export function isSecretByNetwork(value: unknown): value is SecretByNetwork {
   return isObject(value) &&
     Object.entries(value).every(([id, one]) =>
-      isId(id) && isObject(one) && isEpoch(one.epoch) && is32Bytes(one.secret)
+      isId(id) && isObject(one) && isEpoch(one.epoch) && is32Bytes(one.secret) &&
+      (one.cipher === undefined || one.cipher === "chacha20-poly1305")
     );
 }
 

@@ -158,7 +158,7 @@ function loansOf(
       const loan = borrowedOn(network, statement, ownKey);
       if (loan === undefined) continue;
       const all = loans.get(network.id) ?? [];
-      all.push({ nodeId, epoch: loan.epoch, secret: loan.secret });
+      all.push({ ...loan, nodeId });
       loans.set(network.id, all);
     }
   }

@@ -6,6 +6,7 @@ import {
   type KeyContext,
   type KeySide,
 } from "../../../lib/esp/mod.ts";
+import type { Cipher } from "../../../model/mod.ts";
 
 /** Where an SA is. */
 export interface SaPlace {
@@ -21,6 +22,7 @@ export interface SaToMake extends SaPlace {
   readonly epoch: number;
   readonly peer: Id;
   readonly direction: "in" | "out";
+  readonly cipher: Cipher;
 }
 
 /** The inputs of an SA's key except its epoch and the secrets, as `contextOf` takes them. */
@@ -38,6 +40,7 @@ export class DesiredSa implements SaToMake {
   readonly epoch: number;
   readonly peer: Id;
   readonly direction: "in" | "out";
+  readonly cipher: Cipher;
   readonly source: IpAddress;
   readonly destination: IpAddress;
   readonly spi: number;
@@ -54,6 +57,7 @@ export class DesiredSa implements SaToMake {
     this.epoch = place.epoch;
     this.peer = place.peer;
     this.direction = place.direction;
+    this.cipher = place.cipher;
     this.source = place.source;
     this.destination = place.destination;
     this.spi = place.spi;
@@ -66,7 +70,7 @@ export class DesiredSa implements SaToMake {
   get context(): KeyContext | null {
     if (this.#parts === null) return null;
     const { salt, sender, receiver, side } = this.#parts;
-    return contextOf(salt, this.epoch, sender, receiver, side);
+    return contextOf(salt, this.epoch, sender, receiver, side, this.cipher);
   }
 
   /**

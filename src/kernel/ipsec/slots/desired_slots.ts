@@ -139,7 +139,9 @@ function isSamePeer(left: DesiredPeer | null, right: DesiredPeer): boolean {
     : equalNumbers(left.receives, right.receives);
   return receivesSame && left.index === right.index && left.vtepAddress === right.vtepAddress &&
     left.bootKey === right.bootKey && left.state === right.state &&
-    left.revision === right.revision && left.borrowed?.epoch === right.borrowed?.epoch;
+    left.revision === right.revision && left.borrowed?.epoch === right.borrowed?.epoch &&
+    (left.chachaEpochs === right.chachaEpochs ||
+      equalNumbers(left.chachaEpochs ?? [], right.chachaEpochs ?? []));
 }
 
 function isSamePlace(left: SlotPeer, right: SlotPeer): boolean {

@@ -89,7 +89,7 @@ export function makePeer(
 
 function makeSa(
   { networkId, slot, port, self, salt }: SlotOfSas,
-  { nodeId, index, borrowed }: DesiredPeer,
+  { nodeId, index, borrowed, chachaEpochs }: DesiredPeer,
   { address, other }: { readonly address: IpAddress; readonly other: Bytes | null },
   epoch: number,
   direction: "in" | "out",
@@ -100,6 +100,7 @@ function makeSa(
     port,
     epoch,
     direction,
+    cipher: chachaEpochs?.includes(epoch) ? "chacha20-poly1305" : "aes-gcm",
     peer: nodeId,
     source: out ? self.address : address,
     destination: out ? address : self.address,
@@ -113,6 +114,6 @@ function makeSa(
 
 function isSamePlace(left: DesiredSa, right: DesiredSa): boolean {
   return left.spi === right.spi && left.port === right.port &&
-    left.isBorrowed === right.isBorrowed &&
+    left.isBorrowed === right.isBorrowed && left.cipher === right.cipher &&
     left.source.equals(right.source) && left.destination.equals(right.destination);
 }

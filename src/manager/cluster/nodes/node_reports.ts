@@ -156,7 +156,10 @@ export class NodeReports {
   async #describe(node: Node, reported: NodeFacts, principal: Principal): Promise<void> {
     const { hostname } = reported.hostname === node.ownHostname ? node.facts : reported;
     // The state keeps routes in this order. In a different one, each report would look like a change.
-    const facts = { ...reported, hostname, hostRoutes: reported.hostRoutes.toSorted() };
+    // An agent that has just started has not tried its kernel yet.
+    const chacha = reported.chacha ?? (reported.featureLevel >= Level.spokes && node.facts.chacha);
+    const hostRoutes = reported.hostRoutes.toSorted();
+    const facts = { ...reported, hostname, hostRoutes, ...(chacha && { chacha }) };
     if (isSameJson(facts, node.facts)) {
       this.#equalFacts.set(reported, node.facts);
       return this.#settle(node.id);

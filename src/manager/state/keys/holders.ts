@@ -66,6 +66,7 @@ export function attach(keys: NetworkKeys, nodeIds: ReadonlySet<Id>, revision: nu
     ? keys.holders
     : keys.holders.filter((one) => !earlier.has(one));
   const attached = [...nodeIds].sort().map((nodeId) => ({
+    ...holderOf(keys, nodeId),
     nodeId,
     since: revision,
     leftAtEpoch: null,

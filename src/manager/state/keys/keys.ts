@@ -5,6 +5,7 @@ import type { Decide } from "../decision.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 import { beginEpoch, everyHolder, newestEpoch, retire } from "./holders.ts";
+import { withNewStances } from "./stances.ts";
 
 /** An encrypted network, or the transit keys. */
 interface Keyed {
@@ -58,7 +59,7 @@ export function planRotation(
     refuse(`${LIVE_EPOCHS_MAX} epochs are live, and one has to end first`);
   }
   return () => {
-    const next = beginEpoch(keys, epoch, tables.now);
+    const next = withNewStances(tables, beginEpoch(keys, epoch, tables.now));
     tables.putKeys(id, next);
     tables.keys.setSecrets(id, new Map([[epoch, secret], ...tables.keys.secretsOf(id)]));
     return next;

@@ -10,6 +10,7 @@ import { reject, rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 import { attach, dismiss, everyHolder, firstKeys, holderOf } from "./holders.ts";
 import { freeSlot, planRetirement, planRotation } from "./keys.ts";
+import { withFirstStances } from "./stances.ts";
 
 const NAME = "the transit keys";
 
@@ -25,7 +26,8 @@ export const openTransit: Decide<"transit.open"> = (tables, { id, secret }) => {
   const slot = freeSlot(tables);
   return change((revision) => {
     const able = [...tables.nodes.values()].filter(({ facts }) => lackForSites(facts) === null);
-    const keys = attach(firstKeys(slot, tables.now), new Set(able.map(({ id }) => id)), revision);
+    const ids = new Set(able.map(({ id }) => id));
+    const keys = withFirstStances(tables, attach(firstKeys(slot, tables.now), ids, revision), ids);
     tables.keys.slots.take(slot);
     tables.keys.setSecrets(id, new Map([[1, secret]]));
     tables.setTransit({ id, keys });

@@ -3,6 +3,7 @@ import type { CommandBodies, Endpoint, Network, Node, SilentNodes } from "../../
 import { MAX_KEPT_PLACES, spokeOf } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
 import { attach, holderOf, leave } from "../keys/holders.ts";
+import { withFirstStances } from "../keys/stances.ts";
 import { knowsSites, requireReachOn } from "../nodes/sites.ts";
 import { requireWithinQuota } from "../nodes/worker_quota.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
@@ -291,7 +292,8 @@ function attachNodes(
   if (keys === null) return [];
   const come = nodeIds.filter((nodeId) => holderOf(keys, nodeId)?.leftAtEpoch !== null);
   if (come.length === 0) return [];
-  const next = attach(keys, new Set(come), revision);
+  const newHolders = new Set(come.filter((nodeId) => holderOf(keys, nodeId) === null));
+  const next = withFirstStances(tables, attach(keys, new Set(come), revision), newHolders);
   tables.putNetwork({ ...network, keys: next });
   return next.holders.filter(({ leftAtEpoch }) => leftAtEpoch !== null).map(({ nodeId }) => nodeId);
 }

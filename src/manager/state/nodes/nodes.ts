@@ -7,6 +7,7 @@ import { checkBody } from "../bodies.ts";
 import type { Decide } from "../decision.ts";
 import { exchangesKeys, remove, signsStatements } from "../keys/holders.ts";
 import { withSharedKeys, withSharedNetworks } from "../keys/keys.ts";
+import { dropLostStances } from "../keys/stances.ts";
 import { changeTransitKeys, followAbility, makeRotationsDue } from "../keys/transit.ts";
 import { requireManagerLevel } from "../levels.ts";
 import { requireStillAllowed } from "../networks/allowed.ts";
@@ -215,6 +216,9 @@ export const describeNode: Decide<"node.describe"> = (tables, { id, facts, partn
           : node.underlayRevision;
         tables.putNode({ ...node, facts, underlayRevision, revision });
         followAbility(tables, { id: node.id, facts }, revision);
+        if (dropLostStances(tables, node.id, facts)) {
+          for (const other of withSharedKeys(tables, node.id)) nodes.add(other);
+        }
         noteLockedDisk(tables, node, facts);
         for (const other of projectedTogether(tables, node, facts)) nodes.add(other);
         subnets ||= isInSubnet(tables, node) || isInSubnet(tables, { facts });

@@ -73,6 +73,7 @@ export function project(
     ...(settings.workAlone === "off" && { workAlone: "off" }),
     ...(keepsPlaces(tables, nodeId) && { keepsPlaces: true }),
     ...(revoked.length > 0 && { revoked }),
+    ...(settings.cipher === "auto" && { cipher: settings.cipher }),
     ...(!!settings.podLinkLocal?.length && { podLinkLocal: settings.podLinkLocal }),
     node: {
       id: node.id,

@@ -159,6 +159,7 @@ function projectHolder(tables: Tables, holder: KeyHolder): ProjectedHolder {
     revision: revisionOf(tables, holder),
     state: holder.leftAtEpoch === null ? "attached" : "left",
     ...exchangeOf(tables, node),
+    ...(holder.chacha && { chacha: holder.chacha }),
   };
 }
 

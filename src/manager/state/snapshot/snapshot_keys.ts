@@ -5,7 +5,7 @@ import { array, type Check, integer, nullable, object, oneOf, text } from "../ch
 import type { RoundRobinState } from "../networks/round_robin.ts";
 import { rotationIntervalMs } from "../settings.ts";
 import type { Tables } from "../tables.ts";
-import { id, key32, moment, revision, time } from "../validate.ts";
+import { chachaStance, id, key32, moment, revision, time } from "../validate.ts";
 
 const ANY = Number.MAX_SAFE_INTEGER;
 
@@ -31,11 +31,15 @@ export const bootKey: Check<BootKey> = object({
   revision,
 }, {});
 
+const holder = object({ nodeId: id, since: revision, leftAtEpoch: nullable(epoch) }, {
+  chacha: array(object({ from: epoch, stance: chachaStance }, {}), 1, 6),
+});
+
 export const keys: Check<NetworkKeys> = object({
   slot: integer(0, SLOTS - 1),
   rotationIntervalMs: nullable(rotationIntervalMs),
   epochs: array(object({ epoch, since: moment, supersededMs: nullable(time) }, {}), 1, 6),
-  holders: array(object({ nodeId: id, since: revision, leftAtEpoch: nullable(epoch) }, {}), 0, ANY),
+  holders: array(holder, 0, ANY),
   formerHolders: array(id, 0, ANY),
   rotation: oneOf("by-interval", "due"),
 }, {});

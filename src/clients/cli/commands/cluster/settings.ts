@@ -32,6 +32,7 @@ const SETTINGS: {
   workAlone: ["work-alone", choice("SWITCH", ["on", "off"])],
   podLinkLocal: ["pod-link-local", addresses],
   spokeAddresses: ["spoke-addresses", integer("COUNT", 1)],
+  cipher: ["cipher", choice("CIPHER", ["aes-gcm", "auto"])],
 };
 
 const DEFAULTS: Settings = {
@@ -40,6 +41,7 @@ const DEFAULTS: Settings = {
   workAlone: "on",
   podLinkLocal: [],
   spokeAddresses: spokeAddressesOf({}),
+  cipher: "aes-gcm",
 };
 
 const KEYS = Object.keys(SETTINGS) as readonly (keyof Settings)[];
