@@ -16,6 +16,7 @@
  */
 import { messageOf, type Slicer } from "../../base/mod.ts";
 import { Connection, dumpLinks, GSO_MAX_SEGS, type Link, setLink } from "../../lib/netlink/mod.ts";
+import type { KnownFault } from "../../model/mod.ts";
 import { type BurstLimit, type Host, isOnlyFromOwnPort, LINK_GROUP } from "../access/mod.ts";
 import { GATEWAY } from "../gateway/mod.ts";
 import { type Desired, type KernelPart, maybeSandboxName, type Round } from "../round/mod.ts";
@@ -51,6 +52,7 @@ export class BurstPart implements KernelPart, BurstLimit {
   readonly #slicer: Slicer;
   #hasLooked = false;
   #hasOffload = false;
+  #encrypts = false;
   /** `right`: all devices agree with `#hasOffload`. `was-right`: they did, and are due to be read again. */
   #devices: "unknown" | "was-right" | "right" = "unknown";
 
@@ -68,6 +70,13 @@ export class BurstPart implements KernelPart, BurstLimit {
     if (this.#hasOffload && this.#devices === "right") this.#devices = "was-right";
   }
 
+  /** The limit does not reach the receiving half of the modules. `tests/bench/cost/forgery.ts` shows what that lets pass. */
+  faults(): readonly KnownFault[] {
+    return this.#hasOffload && this.#encrypts
+      ? [{ code: "esp-offload", subject: null, arguments: {} }]
+      : [];
+  }
+
   async plan({ desired }: Round): Promise<readonly string[]> {
     if (!encrypts(desired)) return [];
     await this.#lookAtModules();
@@ -80,7 +89,8 @@ export class BurstPart implements KernelPart, BurstLimit {
   }
 
   async apply(round: Round): Promise<void> {
-    if (!encrypts(round.desired) || round.problems.has(PROBLEM)) return;
+    this.#encrypts = encrypts(round.desired);
+    if (!this.#encrypts || round.problems.has(PROBLEM)) return;
     const failures = await this.#correct((name, line) =>
       round.note(name, 1, this.#devices === "was-right" ? [line] : [])
     );
