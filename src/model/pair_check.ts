@@ -20,6 +20,8 @@ export interface CheckOrder {
   readonly farPeers?: readonly Id[];
   /** Number of frames that each host sends once to each peer. Absent: the report has no `loss` and no `strayInterface`. */
   readonly countFrames?: number;
+  /** Present when each host also sends a GSO burst to each peer. */
+  readonly sendsBurst?: true;
 }
 
 /** What has become of the small frames that were sent only once. */
@@ -82,6 +84,8 @@ export interface CheckedPeer {
   readonly far?: CheckedFar;
   /** Of its counted frames. Absent: all have come, or none. */
   readonly loss?: FrameLoss;
+  /** Present when the check has GSO bursts, and that of the other end has not come. */
+  readonly missesBurst?: true;
   /** The interface of the route to it, if a different one has this host's address. */
   readonly strayInterface?: string;
 }

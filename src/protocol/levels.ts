@@ -86,6 +86,7 @@ export const Level = {
    * - An endpoint can have 32 aliases.
    * - A network's border can hold on Docker's own bridges, and a new one does. A rule can have an outside name of one label.
    * - A pair of hosts can use ChaCha20-Poly1305. The cluster has the setting `cipher`.
+   * - A check of a network can have GSO bursts.
    */
   spokes: 11,
 } as const;

@@ -78,6 +78,7 @@ function orderOf(header: Readonly<Record<string, unknown>>): CheckOrder | null {
     nodeIds,
     ...(isIdList(farPeers) && { farPeers }),
     ...(counts && { countFrames }),
+    ...(header.sendsBurst === true && { sendsBurst: true }),
   };
 }
 

@@ -1,4 +1,5 @@
 import type { Cancel } from "../../base/mod.ts";
+import { type FrameChoice } from "../../kernel/access/mod.ts";
 import type {
   FrameChannel,
   FrameListener,
@@ -122,7 +123,7 @@ export class MachineHost implements Host {
   /** Sends and hears frames of one EtherType at an interface of a namespace. */
   openFrames(
     namespace: Namespace,
-    what: { readonly interfaceIndex: number; readonly etherType: number },
+    what: FrameChoice,
     listener: FrameListener,
   ): FrameChannel {
     return this.#watcher.openFrames({ ...what, namespace: own(namespace) }, listener);

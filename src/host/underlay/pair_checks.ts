@@ -30,8 +30,8 @@ export async function checkAsOrdered(
   if (projection === null || network === undefined) {
     return { ...report, ...nothing, problem: "this host is not on the network" };
   }
-  const { countFrames } = order;
-  const near = { ...networkToCheck(order, projection, network), countFrames };
+  const { countFrames, sendsBurst } = order;
+  const near = { ...networkToCheck(order, projection, network), countFrames, sendsBurst };
   const far = farNetworkToCheck(order, projection, network);
   const encapsulation = { vtepAddress: near.self.vtepAddress, encrypted: near.encryption !== null };
   const neededMtuBytes = underlayMtuBytesFor(near.mtuBytes, encapsulation);
@@ -42,7 +42,9 @@ export async function checkAsOrdered(
   };
   const between = projection.sites ?? { mtuBytes: 0 };
   const checkingFar = far &&
-    checkFarPeers(ports, { ...far, countFrames }, { checkId, between }).catch(orElse([]));
+    checkFarPeers(ports, { ...far, countFrames, sendsBurst }, { checkId, between }).catch(
+      orElse([]),
+    );
   const { peers, refused } = far !== null && near.peers.length === 0
     ? nothing
     : await checkNearPeers(ports, network, near, checkId).catch(orElse(nothing));

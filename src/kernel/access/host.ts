@@ -62,6 +62,16 @@ export interface FrameSender {
   close(): void;
 }
 
+/** Which frames of an interface to receive, and how to send. */
+export interface FrameChoice {
+  readonly interfaceIndex: number;
+  readonly etherType: number;
+  /** Frames of any type with this source address are received, too. */
+  readonly orSource?: Uint8Array | undefined;
+  /** Whether each frame has a `struct virtio_net_hdr` before it. */
+  readonly hasVirtioHeader?: boolean;
+}
+
 /** An interface that is open for frames. */
 export interface FrameChannel {
   /** Sends one frame, its Ethernet header included. @throws when the interface is down */
@@ -182,7 +192,7 @@ export interface Host {
    */
   openFrames(
     namespace: Namespace,
-    what: { readonly interfaceIndex: number; readonly etherType: number },
+    what: FrameChoice,
     listener: FrameListener,
   ): FrameChannel;
   /** The frames of one EtherType that an interface without a queue sends during `action`. Takes some ms. */

@@ -29,6 +29,7 @@ export type { BurstLimit } from "./bursts.ts";
 export { encryptedVxlan } from "./encrypted_vxlan.ts";
 export type {
   FrameChannel,
+  FrameChoice,
   FrameListener,
   FrameSender,
   HeldPort,

@@ -1,7 +1,15 @@
-import { type Clock, type Id, inTurns, present, type Random, Slicer } from "../../base/mod.ts";
+import {
+  type Clock,
+  type Id,
+  inTurns,
+  parseMac,
+  present,
+  type Random,
+  Slicer,
+} from "../../base/mod.ts";
 import { Connection, dumpLinks, getLink, type Link, parseXfrmStat } from "../../lib/netlink/mod.ts";
 import type { CheckedEsp, CheckedPeer } from "../../model/mod.ts";
-import type { FrameChannel, Host, Namespace } from "../access/mod.ts";
+import { type FrameChannel, type Host, type Namespace, PROBE_SOURCE } from "../access/mod.ts";
 import { FAR_NAMESPACE } from "../far/mod.ts";
 import { FAR_VXLAN, networkAlias, sandboxName, VXLAN } from "../round/mod.ts";
 import { Conversation, type DueFrame } from "./conversation.ts";
@@ -79,6 +87,8 @@ class PairCheck {
   readonly #counters: PairCounters;
   readonly #vxlan: Link;
   readonly #frames: FrameChannel;
+  /** At the bridge; null: the check has no bursts. */
+  readonly #bursts: FrameChannel | null;
   readonly #complete = Promise.withResolvers<void>();
   #failure: Error | null = null;
 
@@ -102,9 +112,9 @@ class PairCheck {
     this.#network = network;
     this.#opened = opened;
     const { host, random } = ports;
-    const { self: { nodeId }, mtuBytes, countFrames } = network;
+    const { self: { nodeId }, mtuBytes, countFrames, sendsBurst } = network;
     const peers = chooseWays(network, host.processors(), random);
-    const ends = { checkId, nodeId, mtuBytes, countFrames, peers, ...network.far };
+    const ends = { checkId, nodeId, mtuBytes, countFrames, sendsBurst, peers, ...network.far };
     this.#conversation = new Conversation(ends, random);
     const sandbox = this.#keep(openSandbox(host, network.name));
     this.#sandbox = this.#keep(new Connection(host.openTransport(sandbox)));
@@ -119,13 +129,26 @@ class PairCheck {
     this.#frames = this.#keep(
       host.openFrames(
         sandbox,
-        { interfaceIndex: this.#vxlan.index, etherType: PROBE_ETHER_TYPE },
+        {
+          interfaceIndex: this.#vxlan.index,
+          etherType: PROBE_ETHER_TYPE,
+          orSource: sendsBurst && parseMac(PROBE_SOURCE),
+        },
         {
           onFrame: (frame) => this.#hear(frame),
           onLost: () => this.#fail(new Error(`${network.name}'s VXLAN device went down meanwhile`)),
         },
       ),
     );
+    this.#bursts = sendsBurst ? this.#keep(this.#openBursts(sandbox)) : null;
+  }
+
+  /** The kernel counts the segments of such a burst at its first device. Only the next one can hold it to `gso_max_segs`. */
+  #openBursts(sandbox: Namespace): FrameChannel {
+    const bridge = this.#vxlan.master;
+    if (bridge === null) throw new Error(`${this.#network.name}'s VXLAN device is on no bridge`);
+    const what = { interfaceIndex: bridge, etherType: PROBE_ETHER_TYPE, hasVirtioHeader: true };
+    return this.#ports.host.openFrames(sandbox, what, { onFrame: () => {}, onLost: () => {} });
   }
 
   async run(): Promise<PairFindings> {
@@ -203,7 +226,9 @@ class PairCheck {
     try {
       for (const [processor, frames] of Map.groupBy(due, (one) => one.processor)) {
         const send = () => {
-          for (const { frame } of frames) this.#frames.send(frame);
+          for (const { frame, isBurst } of frames) {
+            (isBurst ? this.#bursts : this.#frames)?.send(frame);
+          }
         };
         if (processor === null) send();
         else host.onProcessor(processor, send);

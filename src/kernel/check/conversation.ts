@@ -7,7 +7,15 @@ import {
   type Random,
 } from "../../base/mod.ts";
 import type { FrameLoss, ProbeSize, Share } from "../../model/mod.ts";
-import { decodeProbe, encodeProbe, NONCE_BYTES, pairTag, type Probe } from "./frame.ts";
+import { encodeBurst, withoutBurst } from "./burst.ts";
+import {
+  decodeProbe,
+  encodeProbe,
+  NONCE_BYTES,
+  pairTag,
+  type Probe,
+  SMALL_BYTES,
+} from "./frame.ts";
 import type { Way, WaysToPeer } from "./ways.ts";
 
 /** One end of a check, and its peers. */
@@ -23,6 +31,8 @@ export interface CheckEnds {
   readonly lesserBytes?: readonly number[];
   /** Number of frames that each end sends once, when its peer has first answered. */
   readonly countFrames?: number | undefined;
+  /** Whether each end also sends a burst from then on, until that is answered. */
+  readonly sendsBurst?: true | undefined;
 }
 
 /** What is known of the frames to and from a peer. */
@@ -31,6 +41,8 @@ export interface Exchanged {
   readonly answered: Readonly<Record<ProbeSize, Share>>;
   /** Present if only a part of the peer's counted frames has come. */
   readonly loss?: FrameLoss;
+  /** Present if the peer's burst has not come. */
+  readonly missesBurst?: true;
 }
 
 /** A frame to send now. */
@@ -38,6 +50,8 @@ export interface DueFrame {
   readonly frame: Bytes;
   /** The processor to send it from; null for any. */
   readonly processor: number | null;
+  /** Present if it is a burst, with its virtio header. */
+  readonly isBurst?: true;
 }
 
 /** Maximum number of times that a frame from a peer makes this end repeat its unanswered frames. */
@@ -67,6 +81,9 @@ interface Talk {
   readonly heardOf: Record<ProbeSize, number>;
   /** The numbers of the counted frames that have come. */
   readonly counted: Set<number>;
+  /** The nonce of the own burst; null: it was answered, or the check has none. */
+  openBurst: Bytes | null;
+  missesBurst: boolean;
   reminders: number;
   /** Whether the full frame waits for a sign that the peer listens. */
   holdsFull: boolean;
@@ -86,7 +103,8 @@ export class Conversation {
 
   /** Each frame has its own random number: only its receiver can return that. */
   constructor(
-    { checkId, nodeId: own, mtuBytes, peers, lesserBytes = [], countFrames = 0 }: CheckEnds,
+    { checkId, nodeId: own, mtuBytes, peers, lesserBytes = [], countFrames = 0, sendsBurst }:
+      CheckEnds,
     random: Random,
   ) {
     this.#lesserBytes = lesserBytes;
@@ -110,6 +128,8 @@ export class Conversation {
         heard: { small: new Set(), full: new Set() },
         heardOf: { small: 0, full: 0 },
         counted: new Set(),
+        openBurst: sendsBurst ? random.bytes(NONCE_BYTES) : null,
+        missesBurst: sendsBurst === true,
         reminders: 0,
         holdsFull: false,
       };
@@ -125,7 +145,7 @@ export class Conversation {
 
   /** Which frames have passed to and from a peer. */
   exchanged(nodeId: Id): Exchanged {
-    const { questions, heard, heardOf, counted } = present(
+    const { questions, heard, heardOf, counted, missesBurst } = present(
       this.#talks.get(nodeId),
       "a peer of the check",
     );
@@ -136,6 +156,7 @@ export class Conversation {
     const loss = { sent: this.#countFrames, lost: this.#countFrames - counted.size };
     return {
       ...(counted.size > 0 && loss.lost > 0 && { loss }),
+      ...(missesBurst && { missesBurst }),
       heard: {
         small: shareOf(heard.small.size, heardOf.small),
         full: shareOf(heard.full.size, heardOf.full),
@@ -158,7 +179,8 @@ export class Conversation {
 
   /** Frames for a peer that it has not answered yet. */
   due(nodeId: Id): readonly DueFrame[] {
-    return this.#due(present(this.#talks.get(nodeId), "a peer of the check"));
+    const talk = present(this.#talks.get(nodeId), "a peer of the check");
+    return [...this.#due(talk), ...this.#burst(talk)];
   }
 
   /** Frames that find out how much passes to a peer that answers small frames, and not the full one. */
@@ -189,7 +211,7 @@ export class Conversation {
    * the peer has answered none: it may have begun to listen just now.
    */
   hear(frame: Uint8Array): readonly DueFrame[] {
-    const probe = decodeProbe(frame, this.#mtuBytes);
+    const probe = decodeProbe(withoutBurst(frame, SMALL_BYTES), this.#mtuBytes);
     if (probe === null) return [];
     // The frame is of a different check, for a different host, or from a host that is not part of the check.
     const talk = this.#byPair.get(encodeHex(probe.pair));
@@ -197,6 +219,16 @@ export class Conversation {
     const { kind, way, ways, nonce } = probe;
     if (kind === "counted") {
       if (way < this.#countFrames) talk.counted.add(way);
+      this.#noteProgress(talk);
+      return [];
+    }
+    if (kind === "burst") {
+      talk.missesBurst = false;
+      this.#noteProgress(talk);
+      return [this.#answer(talk, nonce)];
+    }
+    if (kind === "answer" && talk.openBurst !== null && equalBytes(talk.openBurst, nonce)) {
+      talk.openBurst = null;
       this.#noteProgress(talk);
       return [];
     }
@@ -210,17 +242,29 @@ export class Conversation {
       this.#noteProgress(talk);
       return [
         ...talk.holdsFull ? this.#due(talk, "full") : [],
-        ...isFirst ? this.#countedFrames(talk, question) : [],
+        ...isFirst ? [...this.#countedFrames(talk, question), ...this.#burst(talk)] : [],
       ];
     }
     talk.heard[kind].add(way);
     talk.heardOf[kind] = ways;
     this.#noteProgress(talk);
-    const answer = this.#frame(talk, { kind: "answer", way: 0, ways: 1, nonce });
     // The peer's full frame comes right after its small ones, before any answer to a reminder can.
     const isFirstOfBurst = way === 0 && (kind === "small" || !talk.heard.small.has(0));
     const reminds = isFirstOfBurst && !hasAnswered(talk) && talk.reminders++ < REMINDERS;
-    return [{ frame: answer, processor: null }, ...reminds ? this.#due(talk) : []];
+    return [this.#answer(talk, nonce), ...reminds ? this.#due(talk) : []];
+  }
+
+  #answer(talk: Talk, nonce: Bytes): DueFrame {
+    return {
+      frame: this.#frame(talk, { kind: "answer", way: 0, ways: 1, nonce }),
+      processor: null,
+    };
+  }
+
+  #burst(talk: Talk): readonly DueFrame[] {
+    if (talk.openBurst === null || !hasAnswered(talk)) return [];
+    const probe = this.#frame(talk, { kind: "burst", way: 0, ways: 1, nonce: talk.openBurst });
+    return [{ frame: encodeBurst(probe), processor: null, isBurst: true }];
   }
 
   /** An answer shows that the peer listens, and that the way of its question works. */
@@ -235,8 +279,8 @@ export class Conversation {
     });
   }
 
-  #noteProgress({ nodeId, counted }: Talk): void {
-    if (counted.size < this.#countFrames) return;
+  #noteProgress({ nodeId, counted, openBurst, missesBurst }: Talk): void {
+    if (counted.size < this.#countFrames || openBurst !== null || missesBurst) return;
     const { heard, answered } = this.exchanged(nodeId);
     const shares = [heard.small, heard.full, answered.small, answered.full];
     if (shares.every((share) => share === "all")) this.#waiting.delete(nodeId);

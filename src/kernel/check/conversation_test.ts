@@ -196,3 +196,25 @@ Deno.test("counted frames follow the first answer, are never repeated, and show 
   for (const { frame } of counted) two.hear(frame);
   assert.deepEqual([two.exchanged("one").loss, two.isComplete], [undefined, true]);
 });
+
+Deno.test("a burst follows the first answer, and is repeated until it is answered", () => {
+  const [one, two] = [["one", "two"], ["two", "one"]].map(([own, peer]) =>
+    converse(own, [peer], { sendsBurst: true })
+  );
+  const bursts = (end, peer) => end.due(peer).filter(({ isBurst }) => isBurst);
+  assert.deepEqual(bursts(one, "two"), []);
+  for (const [end, peer, other] of [[one, "two", two], [two, "one", one]]) {
+    for (const frame of due(end, peer)) end.hear(other.hear(frame)[0].frame);
+  }
+  assert.deepEqual(two.exchanged("one"), { heard: ALL, answered: ALL, missesBurst: true });
+  for (const [end, peer, other] of [[one, "two", two], [two, "one", one]]) {
+    assert(!other.isComplete);
+    const [{ frame }] = bursts(end, peer);
+    const withoutVirtio = frame.subarray(10);
+    assert.deepEqual(other.hear(withoutVirtio.subarray(0, 54 + 64)), [], "the first segment");
+    end.hear(other.hear(withoutVirtio)[0].frame);
+    assert.deepEqual(end.due(peer), []);
+  }
+  assert.deepEqual(two.exchanged("one"), { heard: ALL, answered: ALL });
+  assert(one.isComplete && two.isComplete);
+});

@@ -18,14 +18,20 @@ const PAIR_BYTES = 16;
 
 /** The Ethernet header. */
 const HEADER_BYTES = 14;
-const SMALL_BYTES = 64;
+export const SMALL_BYTES = 64;
 const MAGIC = new TextEncoder().encode("AGPC");
 const VERSION = 2;
 
-/** `small` and `full` ask for an answer. `counted` is sent once, and its `way` is its number. */
-export type ProbeKind = ProbeSize | "answer" | "counted";
+/** `small`, `full` and `burst` ask for an answer. `counted` is sent once, and its `way` is its number. */
+export type ProbeKind = ProbeSize | "answer" | "counted" | "burst";
 
-const KINDS: Readonly<Record<ProbeKind, number>> = { small: 1, full: 2, answer: 3, counted: 4 };
+const KINDS: Readonly<Record<ProbeKind, number>> = {
+  small: 1,
+  full: 2,
+  answer: 3,
+  counted: 4,
+  burst: 5,
+};
 
 /** A frame between the two ends of a pair. */
 export interface Probe {
@@ -53,7 +59,7 @@ export function pairTag(checkId: Id, sender: Id, receiver: Id): Bytes {
  * | 12     | 2     | EtherType 0x88b5                                                  |
  * | 14     | 4     | "AGPC"                                                            |
  * | 18     | 1     | version, 2                                                        |
- * | 19     | 1     | kind: 1 small, 2 full, 3 answer, 4 counted                        |
+ * | 19     | 1     | kind: 1 small, 2 full, 3 answer, 4 counted, 5 burst               |
  * | 20     | 2 + 2 | way, number of ways                                               |
  * | 24     | 16    | pair                                                              |
  * | 40     | 16    | nonce                                                             |
@@ -102,7 +108,7 @@ export function decodeProbe(frame: Uint8Array, mtuBytes: number): Probe | null {
 }
 
 function kindOf(value: number): ProbeKind | null {
-  for (const kind of ["small", "full", "answer", "counted"] as const) {
+  for (const kind of ["small", "full", "answer", "counted", "burst"] as const) {
     if (KINDS[kind] === value) return kind;
   }
   return null;

@@ -20,6 +20,8 @@ export interface NetworkToCheck {
   readonly encryption: EncryptionToCheck | null;
   /** As in the order of the check. */
   readonly countFrames?: number | undefined;
+  /** As in the order of the check. */
+  readonly sendsBurst?: true | undefined;
   /** Present when the peers are in other sites. Then all addresses are far ones. */
   readonly far?: {
     /** Sizes below the MTU, to try with a peer that answers only small frames. */

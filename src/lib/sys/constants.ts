@@ -97,6 +97,7 @@ export const NETLINK_GET_STRICT_CHK = 12;
 // linux/if_packet.h, linux/if_ether.h, linux/filter.h, linux/bpf_common.h
 export const SOL_PACKET = 263;
 export const PACKET_OUTGOING = 4;
+export const PACKET_VNET_HDR = 15;
 export const PACKET_IGNORE_OUTGOING = 23;
 export const ETH_P_ALL = 3;
 export const ETH_P_IP = 0x0800;

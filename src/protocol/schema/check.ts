@@ -32,6 +32,7 @@ const checkedPeer: z.ZodType<CheckedPeer> = modelShape("CheckedPeer", {
   far: modelShape("CheckedFar", { path: checkedPath, fittingMtuBytes: wholeNumber.nullable() })
     .exactOptional(),
   loss,
+  missesBurst: z.literal(true).exactOptional(),
   strayInterface: lineOfText(1, 16).exactOptional(),
 });
 

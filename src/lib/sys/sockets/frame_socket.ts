@@ -3,11 +3,13 @@ import {
   AF_PACKET,
   BPF_JMP_JEQ_K,
   BPF_LD_H_ABS,
+  BPF_LD_W_ABS,
   BPF_RET_K,
   EAGAIN,
   ETH_P_ALL,
   MSG_DONTWAIT,
   PACKET_IGNORE_OUTGOING,
+  PACKET_VNET_HDR,
   SOCK_CLOEXEC,
   SOCK_RAW,
   SOL_PACKET,
@@ -28,6 +30,10 @@ export interface FrameFilter {
   readonly interfaceIndex: number;
   /** Only frames of this type. */
   readonly etherType: number;
+  /** And those of any type with this source address, of 6 bytes. */
+  readonly orSource?: Uint8Array | undefined;
+  /** Whether each frame has a `struct virtio_net_hdr` before it, by which the kernel can send it as a GSO burst. */
+  readonly hasVirtioHeader?: boolean;
 }
 
 /** Callbacks for received frames. */
@@ -68,6 +74,7 @@ export function captureSent(filter: FrameFilter, action: () => void): readonly B
 
 /** struct sockaddr_ll, see `packet_socket.ts`. */
 const SOCKADDR_LL_BYTES = 20;
+const SOURCE_OFFSET = 6;
 const ETHER_TYPE_OFFSET = 12;
 /** Longer than any frame. All sockets share it, because receiving is synchronous. */
 const receiveBuffer = new Uint8Array(128 * 1024);
@@ -82,7 +89,7 @@ export class FrameSocket {
 
   /** @throws {SyscallError} `ENODEV` when there is no such interface */
   constructor(
-    { namespace, interfaceIndex, etherType }: FrameFilter,
+    { namespace, interfaceIndex, etherType, orSource, hasVirtioHeader }: FrameFilter,
     frames: "received" | "all" = "received",
   ) {
     // Protocol 0: the socket receives nothing before the filter is installed.
@@ -91,7 +98,10 @@ export class FrameSocket {
       () => check(libc.socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0), "socket", "packet"),
     );
     try {
-      this.#attachFilter(etherType);
+      this.#attachFilter(etherType, orSource);
+      if (hasVirtioHeader) {
+        setSocketOption(this.fd, SOL_PACKET, PACKET_VNET_HDR, 1, "PACKET_VNET_HDR");
+      }
       enlargeQueue(this.fd);
       setSocketOption(
         this.fd,
@@ -120,11 +130,20 @@ export class FrameSocket {
     check(libc.send(this.fd, ffiBytes(frame), BigInt(frame.length), 0), "send", "packet");
   }
 
-  #attachFilter(etherType: number): void {
+  #attachFilter(etherType: number, orSource: Uint8Array | undefined): void {
+    const take = { code: BPF_RET_K, otherwise: 0, operand: 0xffff };
+    const source = orSource && new DataView(orSource.buffer, orSource.byteOffset);
     attachFilter(this.fd, [
       { code: BPF_LD_H_ABS, otherwise: 0, operand: ETHER_TYPE_OFFSET },
       { code: BPF_JMP_JEQ_K, otherwise: 1, operand: etherType },
-      { code: BPF_RET_K, otherwise: 0, operand: 0xffff },
+      take,
+      ...source === undefined ? [] : [
+        { code: BPF_LD_W_ABS, otherwise: 0, operand: SOURCE_OFFSET },
+        { code: BPF_JMP_JEQ_K, otherwise: 3, operand: source.getUint32(0) },
+        { code: BPF_LD_H_ABS, otherwise: 0, operand: SOURCE_OFFSET + 4 },
+        { code: BPF_JMP_JEQ_K, otherwise: 1, operand: source.getUint16(4) },
+        take,
+      ],
       { code: BPF_RET_K, otherwise: 0, operand: 0 },
     ]);
   }

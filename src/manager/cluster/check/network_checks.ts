@@ -23,7 +23,7 @@ import { diagnoseFar, farSurroundings } from "./diagnose_far.ts";
 import { type CheckedEnd, type CheckedNetwork, diagnose } from "./diagnose_pair.ts";
 import { Faults } from "./faults.ts";
 import { ownSiteProposer } from "./own_site.ts";
-import { countingFor, withLoss } from "./partial_loss.ts";
+import { countingFor, withBurst, withLoss } from "./partial_loss.ts";
 
 /** Maximum time that a connected host may take. It needs three seconds when a peer does not answer, and eight for a far one. */
 const REPORTS_WITHIN_MS = 30_000;
@@ -240,7 +240,7 @@ export class NetworkChecks {
         const diagnosed = scope.isFar(from.nodeId, to.nodeId)
           ? diagnoseFar(from, to, surroundings)
           : diagnose(from, to, network);
-        const verdict = withLoss(diagnosed, from, to);
+        const verdict = withBurst(withLoss(diagnosed, from, to), from, to);
         this.faults.take(networkId, verdict, begun.cause);
         const isGood = verdict.small.outcome === "ok" && verdict.full.outcome === "ok";
         if (isGood) passed++;

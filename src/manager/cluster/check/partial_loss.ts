@@ -1,4 +1,4 @@
-/** A check repeats its frames until they arrive, which hides a loss. So hosts also count frames that are sent once. */
+/** A check repeats its frames until they arrive, which hides a loss. So hosts also count frames that are sent once, and send a GSO burst. */
 import type { Id } from "../../../base/mod.ts";
 import type { CheckCause, CheckOrder, DirectionVerdict } from "../../../model/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
@@ -17,11 +17,30 @@ export function countingFor(
   state: ClusterState,
   cause: CheckCause,
   participants: readonly Id[],
-): Pick<CheckOrder, "countFrames"> {
-  const isAble = (id: Id) => (state.nodes.get(id)?.facts.featureLevel ?? 0) >= Level.services;
-  if ((cause !== "asked" && cause !== "fault") || !participants.every(isAble)) return {};
+): Pick<CheckOrder, "countFrames" | "sendsBurst"> {
+  const allHave = (level: number) =>
+    participants.every((id) => (state.nodes.get(id)?.facts.featureLevel ?? 0) >= level);
+  if ((cause !== "asked" && cause !== "fault") || !allHave(Level.services)) return {};
   const frames = Math.min(FRAMES_PER_PEER, Math.floor(FRAMES_PER_HOST / participants.length));
-  return { countFrames: frames < 2 * FAULTY_LOSS ? 0 : frames };
+  return {
+    countFrames: frames < 2 * FAULTY_LOSS ? 0 : frames,
+    ...(state.level >= Level.spokes && allHave(Level.spokes) && { sendsBurst: true }),
+  };
+}
+
+/** A missing burst is a fault of its own only where all other frames pass, and the sender has had the answer that it waits for. */
+export function withBurst(
+  verdict: DirectionVerdict,
+  from: CheckedEnd,
+  to: CheckedEnd,
+): DirectionVerdict {
+  const isWell = verdict.small.outcome === "ok" && verdict.full.outcome === "ok";
+  const wasSent = (from.peers.get(to.nodeId)?.answered.small ?? "none") !== "none";
+  if (!isWell || !wasSent || !to.peers.get(from.nodeId)?.missesBurst) return verdict;
+  const reason =
+    `single packets from ${from.hostname} reach ${to.hostname}, but GSO bursts do not, so bulk TCP stalls: an offload of ` +
+    `${from.hostname} is faulty. Try ethtool -K INTERFACE tx-udp_tnl-segmentation off tx-udp_tnl-csum-segmentation off there, and see agent doctor`;
+  return { ...verdict, full: blame("route", reason) };
 }
 
 /** Adds what the receiver has counted. A loss explains missing frames of any size, so it replaces a guess at the MTU. */

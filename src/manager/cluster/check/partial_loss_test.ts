@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { blame, OK } from "./diagnose_pair.ts";
-import { withLoss } from "./partial_loss.ts";
+import { withBurst, withLoss } from "./partial_loss.ts";
 
 Deno.test("a loss of a tenth replaces the MTU as the cause, except on a path by TCP", () => {
   const outcomes = (lost: number, more = {}) => {
@@ -12,4 +12,16 @@ Deno.test("a loss of a tenth replaces the MTU as the cause, except on a path by 
   assert.deepEqual(outcomes(4), ["ok", "mtu", 4]);
   assert.deepEqual(outcomes(5), ["route", "route", 5]);
   assert.deepEqual(outcomes(20, { path: { isByTcp: true } }), ["ok", "mtu", undefined]);
+});
+
+Deno.test("a missing burst is a fault only if it was sent, and all other frames pass", () => {
+  const outcome = ({ full = OK, small = "all", missesBurst = true }) => {
+    const from = { nodeId: "a", peers: new Map([["b", { answered: { small } }]]) };
+    const to = { nodeId: "b", peers: new Map([["a", { missesBurst }]]) };
+    return withBurst({ from: "a", to: "b", small: OK, full }, from, to).full.outcome;
+  };
+  assert.equal(outcome({}), "route");
+  assert.equal(outcome({ missesBurst: false }), "ok");
+  assert.equal(outcome({ small: "none" }), "ok");
+  assert.equal(outcome({ full: blame("mtu", "narrow") }), "mtu");
 });

@@ -21,7 +21,7 @@ const PATIENCE_MS = 60_000;
 export const check = command("check", {
   brief: "Test whether the hosts of a network reach each other.",
   description:
-    "Makes every host of a network send frames to every other one, on the same path as packets of workloads: small frames, and frames as large as the network's MTU allows. Shows which do not arrive, and whether the cause is a route, a firewall, the MTU, or on an encrypted network ESP or the key. It counts a partial loss, too. For hosts of different sites it shows the path, direct or by which relay, and its round trip. On a network with default deny it names the connections that rules have lately refused. It changes nothing. Ends with 5 when a frame does not arrive.",
+    "Makes every host of a network send frames to every other one, on the same path as packets of workloads: small frames, and frames as large as the network's MTU allows. Shows which do not arrive, and whether the cause is a route, a firewall, the MTU, or on an encrypted network ESP or the key. It counts a partial loss, too, and sends a GSO burst, as bulk TCP does. For hosts of different sites it shows the path, direct or by which relay, and its round trip. On a network with default deny it names the connections that rules have lately refused. It changes nothing. Ends with 5 when a frame does not arrive.",
   examples: ["agent network check shop", "agent network check shop --json"],
   parameters: { ...client, network: argument(reference("NETWORK"), "Id or name.") },
   run: async (ports, { runDir, format, network }) => {
