@@ -10,9 +10,10 @@ import type { ClusterHost, Workload } from "../lab/cluster/cluster.ts";
 import { pause, waitFor } from "../lab/cluster/wait.ts";
 import { isWell } from "../lab/sites/doctor.ts";
 import { FAR } from "../lab/sites/world.ts";
+import { Capture } from "../lab/traffic/capture.ts";
 import { readProcNet, TcpPair } from "../lab/traffic/sockets.ts";
-import { opens } from "./flows.ts";
-import type { Scene } from "./scene.ts";
+import { carriesEveryFlow, opens } from "./flows.ts";
+import { onlyInEsp, type Scene } from "./scene.ts";
 
 const MODULE = "esp4_offload";
 
@@ -141,12 +142,54 @@ export function offloadChecks(scene: Scene): Readonly<Record<string, () => Promi
       assert(!await modprobe("--remove"), "the new SAs have the module");
     },
 
-    async "a new device has the limit, and the agent has nothing to change or to report"() {
+    async "with the module, every flow is only in ESP, and a mirror gets nothing else"() {
+      await manager.sh(`ip link add mirror0 up type dummy; tc qdisc add dev eth0 clsact
+        tc filter add dev eth0 egress matchall action mirred egress mirror dev mirror0`);
+      const mirror = await Capture.start({ host: manager.lab, device: "mirror0" });
+      await onlyInEsp(scene, async () => {
+        for (const from of peers) {
+          await carriesEveryFlow({ from, to: first, ip: first.ip, port: 5000 });
+        }
+        using pair = TcpPair.connect(first.netns, near.netns, near.ip, 5101);
+        await carry(pair, BULK_BYTES / 4);
+      });
+      assert.deepEqual(await mirror.stop("udp portrange 20000-28191"), []);
+      assert((await mirror.packets("esp")).length > 100);
+      await manager.sh("tc qdisc delete dev eth0 clsact; ip link delete mirror0");
+    },
+
+    async "without the limit, a check fails exactly if the kernel drops bursts"() {
+      const unlimited = "ip -n agent-vault link set vxlan0 gso_max_segs 65535";
+      await manager.must("network", "check", "vault");
+      using pair = TcpPair.connect(first.netns, near.netns, near.ip, 5102);
+      const repeatedBefore = repeatedSegments(first);
+      // The agent repairs the limit every 30 seconds, and has just done that.
+      await comesTo(SEALED);
+      await manager.sh(unlimited);
+      const { status, stdout } = await manager.agent("network", "check", "vault");
+      await manager.sh(unlimited);
+      await carry(pair, BULK_BYTES / 4);
+      const stalls = repeatedSegments(first) - repeatedBefore > FEW_REPEATS;
+      console.log(`bulk TCP ${stalls ? "stalls" : "passes"} without the limit`);
+      assert.deepEqual(
+        [status, /cloud1 reach cloud2, but GSO\s+bursts/.test(stdout)],
+        stalls ? [5, true] : [0, false],
+        stdout,
+      );
+      await comesTo(SEALED);
+      await manager.must("network", "check", "vault");
+    },
+
+    async "a new device has the limit, the agent has nothing to change, and the doctor names the module"() {
       await manager.createNetwork("young", { encrypted: true });
       await manager.addWorkload("young-first", ["young"]);
       assert.deepEqual(await limitedDevices(manager), [...SEALED, "agent-young vxlan0"].sort());
       assert.deepEqual(await manager.plan(), []);
-      await waitFor("the doctor", () => isWell(manager, /have refused connections/));
+      assert.match((await manager.agent("doctor")).stdout, /cloud1 has the offload of ESP/);
+      await waitFor(
+        "the doctor",
+        () => isWell(manager, /have refused connections|the offload of ESP/),
+      );
     },
   };
 }

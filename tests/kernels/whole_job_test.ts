@@ -1,5 +1,6 @@
 // needs: root esp nft rules
 import assert from "node:assert/strict";
+import { hideAes, rotateTo } from "../lab/cluster/encryption.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 import { isWell } from "../lab/sites/doctor.ts";
 import { withWorld } from "../lab/sites/world.ts";
@@ -170,6 +171,19 @@ const JOB: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     assert.match(said, new RegExp(`bytes from .*${vault.first.ip}`));
   },
 
+  async "pairs with a host without AES change to ChaCha20, and carry every flow only in ESP"(
+    scene,
+  ) {
+    const { manager } = scene.world;
+    await manager.must("settings", "set", "cipher=auto");
+    await rotateTo(manager, "vault", manager, (ciphers) => ciphers.includes("far chacha"));
+    await onlyInEsp(scene, () => carriesEveryFlow(routesOf(scene.vault)[1]));
+  },
+
+  async "a check passes with its bursts, in a site and between sites"({ world: { manager } }) {
+    for (const name of ["plain", "vault"]) await manager.must("network", "check", name);
+  },
+
   async "the doctors are content, and no agent has anything to change or has repaired anything"(
     { world },
   ) {
@@ -184,6 +198,7 @@ const JOB: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
 
 Deno.test("init and join make a cluster of two sites behind NATs", (t) =>
   withWorld(LAYOUT, async (world) => {
+    await hideAes(world.host("home1"));
     await world.form();
     const scene = await populate(world);
     let isWhole = true;

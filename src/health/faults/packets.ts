@@ -210,7 +210,7 @@ export const PACKET_FAULTS = {
       subject: "keys",
       tone: "warn",
       title: `The CPU of ${host} has no AES instructions`,
-      text: "Its encrypted traffic takes about four times the instructions that ChaCha20 would. " +
+      text: "Its encrypted traffic takes several times the instructions that ChaCha20 would. " +
         "In a virtual machine, choose a CPU model with AES. Otherwise let its pairs use ChaCha20, from their next keys on.",
       command: "agent settings set cipher=auto",
     }),

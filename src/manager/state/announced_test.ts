@@ -54,6 +54,8 @@ const line = fc.oneof(
     `delete ${NETWORK}`,
     "network plain",
     "set siteMtuBytes=1300|siteMtuBytes=1500|minUnderlayMtuBytes=1400|addressPool=10.80.0.0/12",
+    "set cipher=auto|cipher=auto|cipher=aes-gcm",
+    `describe ${HOST} level=${OWN_LEVEL} chacha=wanted|chacha=able|chacha=none`,
     "free slots=0,1,2 indexes=2,3,4",
   ].map(lineOf),
 );
@@ -99,6 +101,14 @@ const GETS_NEW_NAME = [
   `describe host1 level=${OWN_LEVEL} hostname=other`,
 ];
 
+const LOSES_CHACHA = [
+  "set cipher=auto",
+  `describe host2 level=${OWN_LEVEL} chacha=wanted`,
+  "endpoint sealed/x1@host1",
+  "endpoint sealed/x2@host2",
+  `describe host2 level=${OWN_LEVEL} chacha=none`,
+];
+
 function digests(state: ClusterState): Map<string, string | undefined> {
   return new Map(
     state.nodes.keys().map((id) => [id, project(state, id, NOTHING_INSTALLED)?.digest]),
@@ -130,6 +140,6 @@ Deno.test("with sites, ports and routes, a command names each node whose project
         before = after;
       }
     }),
-    { numRuns: 40, examples: [[LOSES_ENCRYPTION], [GETS_NEW_NAME], [GETS_STANDBY]] },
+    { numRuns: 40, examples: [[LOSES_ENCRYPTION], [GETS_NEW_NAME], [GETS_STANDBY], [LOSES_CHACHA]] },
   );
 });

@@ -50,6 +50,7 @@ export function factsOf(hostname: string, options: Options = {}): NodeFacts {
     gateway: options.gateway ?? "ok",
     agentVersion: "0.1.0",
     featureLevel: Number(options.level ?? 1),
+    ...(options.chacha && { chacha: options.chacha }),
   };
 }
 
@@ -490,7 +491,7 @@ function labelsOf(text: string | undefined): Labels {
 }
 
 function settingsOf(options: Options) {
-  const { addressPool, workAlone, ...others } = options;
+  const { addressPool, workAlone, cipher, ...others } = options;
   const numbers = Object.entries(others).filter(([key]) =>
     key in DEFAULT_SETTINGS || key === "siteMtuBytes" || key === "spokeAddresses"
   )
@@ -499,6 +500,7 @@ function settingsOf(options: Options) {
     ...Object.fromEntries(numbers),
     ...(addressPool && { addressPool }),
     ...(workAlone && { workAlone }),
+    ...(cipher && { cipher }),
   };
 }
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import type { ClusterHost } from "./cluster.ts";
+import { waitFor } from "./wait.ts";
 
 /** An SA in the kernel of a host. */
 export interface SaLine {
@@ -22,5 +23,40 @@ export async function sasOf(host: ClusterHost): Promise<SaLine[]> {
     const added = /^\s+add (.*) use /m.exec(block)?.[1];
     assert(key !== undefined && added !== undefined, `an SA of ours: ${block}`);
     return { src, dst, spi, key, added };
+  });
+}
+
+/** Makes the host's CPU look like that of a Raspberry Pi 4, until its next boot. Call it before its agent starts. */
+export async function hideAes(host: ClusterHost): Promise<void> {
+  await host.sh(
+    `printf 'processor\\t: 0\\nFeatures\\t: fp asimd evtstrm crc32 cpuid\\n' >/run/cpuinfo
+    mount --bind /run/cpuinfo /proc/cpuinfo`,
+  );
+}
+
+/** The ciphers of a host's SAs on both sides, as `PEER CIPHER`, each once. */
+export async function ciphersOf(host: ClusterHost): Promise<readonly string[]> {
+  const text = await host.sh("ip xfrm state; ip -n agent_far xfrm state 2>/dev/null || true");
+  const sas = text.matchAll(/^src (\S+) dst (\S+)\n(?:\s.*\n)*?\s+aead (\S+)/gm);
+  const lines = [...sas].map(([, from, to, name]) => {
+    const peer = from.startsWith("240.") ? "far" : from === host.address ? to : from;
+    return `${peer} ${
+      { "rfc4106(gcm(aes))": "aes", "rfc7539esp(chacha20,poly1305)": "chacha" }[name]
+    }`;
+  });
+  return [...new Set(lines)].sort();
+}
+
+/** Rotates until the SAs of a host have these ciphers: an epoch may begin before each host has said what it has. */
+export async function rotateTo(
+  manager: ClusterHost,
+  network: string,
+  host: ClusterHost,
+  isRight: (ciphers: readonly string[]) => boolean,
+): Promise<void> {
+  await waitFor(`the ciphers of ${host.name}`, async () => {
+    await manager.must("network", "rotate", network, "--wait");
+    const ciphers = await ciphersOf(host);
+    return isRight(ciphers) || assert.fail(`${ciphers}`);
   });
 }

@@ -1,0 +1,140 @@
+// needs: root netns vxlan esp flower nft by-name
+/** A cluster with a host whose CPU has no AES instructions. */
+import assert from "node:assert/strict";
+import { ciphersOf, hideAes, rotateTo, sasOf } from "../../lab/cluster/encryption.ts";
+import { Cluster, withHosts } from "../../lab/cluster/cluster.ts";
+import { powerCycle } from "../../lab/cluster/power.ts";
+import { waitFor } from "../../lab/cluster/wait.ts";
+import { EncryptedScene } from "../../lab/esp/encrypted_scene.ts";
+import { opens } from "../../lab/esp/esp_open.ts";
+import { KeyLedger, readKeyedSas } from "../../lab/esp/key_ledger.ts";
+import { Capture } from "../../lab/traffic/capture.ts";
+import { Flow } from "../../lab/traffic/flow.ts";
+import { espOf, MARKER } from "../../lab/traffic/frames.ts";
+import { addNamed, alone, leaderKnowsAll, onDisk, reaches, setLine } from "../offline/scene.ts";
+import { damage } from "./encrypted_damage.ts";
+import { wire } from "./encrypted_wire.ts";
+
+const hasChacha = (peers: number) => (ciphers: readonly string[]) =>
+  ciphers.filter((one) => one.endsWith("chacha")).length === peers;
+
+Deno.test("pairs with a host without AES change to ChaCha20 and back", (t) =>
+  EncryptedScene.run(3, async (scene) => {
+    const { manager, hosts: [, pi, other] } = scene;
+    await pi.killAgent("TERM");
+    await hideAes(pi);
+    await pi.restartAgent();
+    const trio = await scene.add("trio");
+    const doctor = async () => (await manager.agent("doctor")).stdout;
+
+    await t.step("the doctor names the host, and AES-GCM stays the default", async () => {
+      await waitFor(
+        "the notice",
+        async () => /host2 has no AES[^]*cipher=auto/.test(await doctor()),
+      );
+      assert.doesNotMatch(await doctor(), /host[13] has no AES/);
+      await manager.must("network", "rotate", "trio", "--wait");
+      assert.deepEqual(await ciphersOf(pi), ["192.0.2.1 aes", "192.0.2.3 aes"]);
+      const refused = await manager.agent("settings", "set", "cipher=chacha");
+      assert.match(refused.stderr, /aes-gcm.*auto/);
+    });
+
+    await t.step("only its pairs change, with the next epoch and without loss", async () => {
+      using flow = await Flow.start(trio.workloads);
+      const keys = await sasOf(other);
+      await manager.must("settings", "set", "cipher=auto");
+      await waitFor("the notice to go", async () => !/no AES/.test(await doctor()));
+      await scene.settled("trio");
+      assert((await sasOf(other)).every(({ key }) => keys.some((one) => one.key === key)));
+      await rotateTo(manager, "trio", pi, hasChacha(2));
+      await scene.settled("trio");
+      await flow.lostNothing();
+      await waitFor("the old SAs to go", async () => (await ciphersOf(other)).length === 2);
+      assert.deepEqual(await ciphersOf(other), ["192.0.2.1 aes", "192.0.2.2 chacha"]);
+    });
+
+    await t.step("only ChaCha20 opens their packets, and a restart changes no key", async () => {
+      const from = await scene.watch.mark();
+      const sas = readKeyedSas(pi.lab.netns).filter((sa) => sa.from === pi.address);
+      using flow = await Flow.start(trio.workloads);
+      await pi.killAgent();
+      await pi.restartAgent();
+      await flow.lostNothing();
+      const packets = (await scene.watch.frames()).slice(from).flatMap((one) => espOf(one) ?? [])
+        .filter(({ spi }) => sas.some((sa) => sa.spi === spi));
+      assert(packets.length >= 10);
+      for (const packet of packets) {
+        assert(sas.some(({ key }) => opens(key, packet, "chacha20-poly1305")));
+        assert(!sas.some(({ key }) => opens(key, packet)));
+      }
+      await scene.repaired(pi);
+    });
+
+    await t.step("the default comes back without loss", async () => {
+      using flow = await Flow.start(trio.workloads);
+      await manager.must("settings", "set", "cipher=default");
+      await manager.must("network", "rotate", "trio", "--wait");
+      await waitFor("the old SAs to go", async () => hasChacha(0)(await ciphersOf(pi)));
+      await flow.lostNothing();
+    });
+
+    await t.step("a new network has it at once, and nothing readable leaves", async (t) => {
+      for (const workload of trio.workloads) await workload.leave();
+      await manager.must("network", "rm", "trio");
+      await manager.must("settings", "set", "cipher=auto");
+      const two = scene.first(2);
+      const shop = await two.add("shop");
+      assert(hasChacha(1)(await ciphersOf(pi)));
+      for (const part of [wire, damage]) await t.step(part.name, (t) => part(t, two, shop));
+    });
+  }));
+
+Deno.test("a till without AES that has missed the change finds its back office after a boot offline", () =>
+  withHosts(3, async (lab, hosts) => {
+    const [cloud, back, front] = hosts;
+    await hideAes(front);
+    await Cluster.form(hosts);
+    await cloud.createNetwork("vault", { encrypted: true, internal: true });
+    await addNamed(back, "stock", "vault");
+    const first = await addNamed(front, "till", "vault");
+    await reaches(first, "stock");
+    const revisions = async () => (await cloud.list("nodes")).map(({ revision }) => revision);
+    const before = Math.max(...await revisions());
+    await cloud.must("settings", "set", "cipher=auto");
+    await waitFor("each host's stance", async () => Math.min(...await revisions()) > before);
+    await onDisk([back, front], first.ip);
+
+    const wire = await Capture.start({ host: lab.underlay, device: "any" });
+    const ledger = new KeyLedger();
+    const bootAlone = async () => {
+      await setLine(cloud, "down");
+      await hideAes(front);
+      front.startAgent();
+      await alone(back, front);
+      await reaches(await addNamed(front, "till", "vault"), "stock");
+      assert((await ciphersOf(front)).includes("192.0.2.2 chacha"));
+      await setLine(cloud, "up");
+      await leaderKnowsAll(back, front);
+    };
+    try {
+      await ledger.watch(back.lab);
+      await powerCycle(lab, front);
+      await ledger.watch(front.lab);
+      await cloud.must("settings", "set", "epoch-limit=10s");
+      await cloud.must("network", "rotate", "vault");
+      await waitFor(
+        "the first epoch to retire",
+        async () => `${await ciphersOf(back)}` === "192.0.2.3 chacha",
+      );
+      // First with a borrowed epoch, then with the one on its disk.
+      await bootAlone();
+      assert(await wire.contains('"lends"'));
+      await onDisk([front], "wanted");
+      await ledger.outlast(front.lab, () => powerCycle(lab, front).then(() => front.lab));
+      await bootAlone();
+      await wire.sees(/ESP/);
+      assert(!await wire.contains(MARKER));
+    } finally {
+      assert(await ledger.close() > 0);
+    }
+  }));
