@@ -3,7 +3,6 @@ import { IpsecCounters, PlainRates } from "../host/counters/mod.ts";
 import {
   EncryptionFile,
   EncryptionProbe,
-  HostCiphers,
   inTime,
   LastingSubnets,
   ReconciledOverlay,
@@ -164,12 +163,6 @@ export async function startHost(
       kubernetes.changed();
     },
   );
-  const ciphers: HostCiphers = new HostCiphers({
-    clock: systemClock,
-    projection: () => agent.projection(),
-    probe: () => probeChacha(host),
-    onChange: () => agent.factsChanged(),
-  });
   const description = new HostDescription({
     host,
     addresses: () => addresses.current,
@@ -239,11 +232,8 @@ export async function startHost(
     bootKeys,
     ownLeader: manager,
     ...ports,
-    facts: () => ({
-      ...description.facts(),
-      autolockRevision: files.revision || undefined,
-      chacha: ciphers.stance(),
-    }),
+    facts: () => ({ ...description.facts(), autolockRevision: files.revision || undefined }),
+    probeChacha: () => probeChacha(host),
     addresses: addressWatch,
     check: (order, projection) => checkAsOrdered(checkPorts, order, projection),
     findUses,
@@ -299,7 +289,6 @@ export async function startHost(
   agent.addFaults(() => nameFaults(nameServer, podman, agent.projection()));
   agent.addFaults(() => readiness.faults());
   agent.addFaults(() => peerWatch.faults());
-  agent.addFaults(() => ciphers.faults());
   agent.addFaults(() => resolved.faults());
   agent.addFaults(() => farPaths.faults());
   agent.addFaults(() => publicCleartextFaults(agent.projection()));

@@ -69,6 +69,8 @@ export interface HostAgentOptions {
   readonly logger: Logger;
   /** Present facts about the host. */
   readonly facts: () => NodeFacts;
+  /** Whether the kernel carries ESP with ChaCha20-Poly1305. Absent: the host says nothing of ciphers. */
+  readonly probeChacha?: () => Promise<boolean>;
   /** Whether this machine is where the cluster knows the node. */
   readonly addresses: AddressState;
   /** IPsec traffic and errors, a few seconds old. */

@@ -54,6 +54,7 @@ export {
 export { buildDesired } from "./build_desired.ts";
 export type {
   FrameChannel,
+  FrameChoice,
   FrameListener,
   FrameSender,
   HeldPort,

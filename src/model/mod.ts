@@ -33,7 +33,6 @@
  * @module
  */
 export type * from "./authority.ts";
-export type * from "./ciphers.ts";
 export type * from "./cluster.ts";
 export type * from "./command.ts";
 export type * from "./dial_trial.ts";

@@ -1,6 +1,5 @@
 import type { Id, MacText } from "../base/mod.ts";
-import type { Cipher, EpochStance } from "./ciphers.ts";
-import type { PublishedPort } from "./cluster.ts";
+import type { Cipher, EpochStance, PublishedPort } from "./cluster.ts";
 import type { EndpointNames } from "./command.ts";
 import type { ProjectedOptions } from "./network_options.ts";
 import type { KubernetesRanges, ProjectedRoute, RealPrefix } from "./routes.ts";

@@ -6,6 +6,5 @@
  */
 export { EncryptionFile } from "./encryption_memory.ts";
 export { EncryptionProbe, inTime } from "./encryption_probe.ts";
-export { HostCiphers } from "./host_ciphers.ts";
 export { LastingSubnets } from "./lasting_subnets.ts";
 export { ReconciledOverlay } from "./overlay_adapter.ts";

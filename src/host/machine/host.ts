@@ -1,7 +1,7 @@
 import type { Cancel } from "../../base/mod.ts";
-import { type FrameChoice } from "../../kernel/access/mod.ts";
 import type {
   FrameChannel,
+  FrameChoice,
   FrameListener,
   FrameSender,
   HeldPort,

@@ -26,6 +26,7 @@ import type { DesiredState } from "../offline/mod.ts";
 import type { OverlayStatus } from "../ports.ts";
 import type { HostWorkloads } from "../workloads/host_workloads.ts";
 import type { FaultSources } from "./fault_sources.ts";
+import { HostCiphers } from "./host_ciphers.ts";
 import { KernelLag } from "./kernel_lag.ts";
 import { PathNews } from "./path_news.ts";
 import { outlineOf, reportOf, type ReportParts } from "./report.ts";
@@ -62,6 +63,7 @@ export class HostCondition {
   readonly #parts: Parts;
   readonly #pathNews: PathNews;
   readonly #lag: KernelLag;
+  readonly #ciphers: HostCiphers | undefined;
   readonly #ready = Promise.withResolvers<void>();
   /** Whether the leader has accepted a report of this process. */
   #isHeard = false;
@@ -81,6 +83,13 @@ export class HostCondition {
     this.#parts = parts;
     this.#lag = new KernelLag(options.clock);
     this.#pathNews = new PathNews(options.clock, () => options.paths?.() ?? null);
+    this.#ciphers = options.probeChacha && new HostCiphers({
+      clock: options.clock,
+      projection: () => parts.desired.leader.value,
+      probe: options.probeChacha,
+      onChange: () => void parts.reporter.send(),
+    });
+    parts.faultSources.add(() => this.#ciphers?.faults() ?? []);
   }
 
   get ready(): Promise<void> {
@@ -148,6 +157,7 @@ export class HostCondition {
       .#options;
     const { stream, workloads, renewal, faultSources, level } = this.#parts;
     const addressFault = addresses.fault();
+    const chacha = this.#ciphers?.stance();
     const report = reportOf({
       received: stream.received,
       status,
@@ -158,7 +168,7 @@ export class HostCondition {
       bootKeys,
       ipsec: ipsec(),
       pathRevision: pathRevision(),
-      facts: facts(),
+      facts: { ...facts(), ...(chacha && { chacha }) },
     });
     const verdicts = this.#options.verdicts?.() ?? [];
     const stopped = addressFault === null ? workloads.stopped() : [];

@@ -5,7 +5,7 @@
 import type { ChachaStance, Cipher, EpochStance } from "../../model/mod.ts";
 
 /** A holder's stances, newest first. Absent: `none` in all epochs. */
-type Stances = readonly EpochStance[] | undefined;
+export type Stances = readonly EpochStance[] | undefined;
 
 /** ChaCha20-Poly1305 if one of the two wants it, and the other has it. */
 export function cipherOfPair(one: Stances, other: Stances, epoch: number): Cipher {

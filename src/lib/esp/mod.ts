@@ -52,7 +52,7 @@ export {
   KeyAgreementError,
   PUBLIC_KEY_BYTES,
 } from "./boot_key_pair.ts";
-export { cipherOfPair, withStance } from "./ciphers.ts";
+export { cipherOfPair, type Stances, withStance } from "./ciphers.ts";
 export { decideSa, type KernelSa, type SaDecision } from "./decide_sa.ts";
 export {
   cutOffMembers,

@@ -140,6 +140,9 @@ Deno.test("with sites, ports and routes, a command names each node whose project
         before = after;
       }
     }),
-    { numRuns: 40, examples: [[LOSES_ENCRYPTION], [GETS_NEW_NAME], [GETS_STANDBY], [LOSES_CHACHA]] },
+    {
+      numRuns: 40,
+      examples: [[LOSES_ENCRYPTION], [GETS_NEW_NAME], [GETS_STANDBY], [LOSES_CHACHA]],
+    },
   );
 });
