@@ -102,7 +102,8 @@ export interface StatementSituation {
   /** The VTEP address that this machine has. */
   readonly address: string;
   readonly uses: PlaceUses;
-  readonly verdicts: readonly WorkloadVerdict[];
+  /** Absent: the host has judged no workload. */
+  readonly verdicts?: readonly WorkloadVerdict[];
   readonly spares: readonly Spare[];
   readonly isOffline: boolean;
   /** Whether the projection is the leader's present word. During an election, a host is neither led nor offline. */
@@ -297,7 +298,8 @@ export class StatementExchange {
   }
 
   #placesFor({ ownEndpoints }: StatementPeer): StatedPlaces {
-    return statePlaces(ownEndpoints.flat(), this.#situation.uses, this.#situation.verdicts);
+    const { uses, verdicts = [] } = this.#situation;
+    return statePlaces(ownEndpoints.flat(), uses, verdicts);
   }
 
   #repeatMs({ isFar }: StatementPeer): number {
