@@ -131,7 +131,7 @@ function effectOf(
       // The host keeps its route, but forwards no packet of the subnet once it has a container there.
       const bridges = guard.own.filter(({ isOfRuntime }) => isOfRuntime).map(({ interfaceName }) =>
         interfaceName
-      );
+      ).filter((name) => !isUnusedDefault(name, links));
       return {
         closed: guard.closed,
         routes: own.filter(({ interfaceName }) => bridges.includes(interfaceName)),
@@ -154,6 +154,12 @@ function effectOf(
       // No route keeps it open. A node without a default route has one to the whole range, for kube-proxy.
       return { closed: [prefix], routes: own.filter((route) => route.prefix !== `${prefix}`) };
   }
+}
+
+/** Each host with Docker has its default bridge, also where nobody uses it. Programs choose subnets inside it. */
+function isUnusedDefault(bridge: string, links: readonly Link[]): boolean {
+  const index = links.find(({ name }) => name === bridge)?.index;
+  return bridge === "docker0" && !links.some(({ master }) => master === index);
 }
 
 /** The other machines that an address of the host talks to. The address of a Service is translated, and no machine's. */

@@ -88,3 +88,19 @@ Deno.test("a connection is read from the kernel's list, and a listener is not", 
   using _accepted = await listener.accept();
   assert(isListed().includes(client.localAddr.hostname));
 });
+
+Deno.test("a subnet may lie in Docker's default bridge only while that has no container", () => {
+  const inBridge = (name: string, ports: readonly object[]) =>
+    lost("subnet", "172.17.0.0/24", {
+      links: [
+        { index: 2, name: "eth0", alias: null, master: null },
+        { index: 3, name, alias: null, master: null, info: { kind: "bridge" } },
+        ...ports,
+      ],
+      routes: [{ ...route("172.17.0.0/16"), nextHops: [{ index: 3 }] }],
+    });
+  const container = { index: 4, name: "veth0", alias: null, master: 3, info: { kind: "veth" } };
+  assert.equal(inBridge("docker0", []), "");
+  assert.equal(inBridge("docker0", [container]), "route 172.17.0.0/16");
+  assert.equal(inBridge("br-5f0c", []), "route 172.17.0.0/16");
+});
