@@ -333,8 +333,8 @@ function textOf(result: ReconcileResult): string {
   return JSON.stringify({ ...result, desired: null, encryption: [...result.encryption] });
 }
 
-/** These follow from the networks that a user has chosen for a workload. Nothing has failed. */
-const CHOSEN_FAULTS: readonly string[] = ["egress-undone", "border-bypassed"];
+/** These follow from what a user has chosen: the networks of a workload, or a module. Nothing has failed. */
+const CHOSEN_FAULTS: readonly string[] = ["egress-undone", "border-bypassed", "esp-offload"];
 
 /** A fault as a line of the log. It leaves out arguments such as counts, so that a lasting fault is logged once. */
 function lineOf({ code, subject, arguments: { reason } }: Fault): string {
