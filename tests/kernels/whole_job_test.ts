@@ -177,7 +177,9 @@ const JOB: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     const { manager } = scene.world;
     await manager.must("settings", "set", "cipher=auto");
     await rotateTo(manager, "vault", manager, (ciphers) => ciphers.includes("far chacha"));
-    await onlyInEsp(scene, () => carriesEveryFlow(routesOf(scene.vault)[1]));
+    await onlyInEsp(scene, async () => {
+      for (const route of routesOf(scene.vault)) await carriesEveryFlow(route);
+    });
   },
 
   async "a check passes with its bursts, in a site and between sites"({ world: { manager } }) {
