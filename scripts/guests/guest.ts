@@ -26,6 +26,8 @@ export interface GuestOptions {
   readonly hidden: readonly string[];
   /** Directories in which the guest's writes go to this machine. */
   readonly shares: readonly string[];
+  /** A TAP device of this machine, which becomes its `eth0`. Without one it has no network. */
+  readonly tap?: string | undefined;
 }
 
 const quote = (text: string) => `'${text.replaceAll("'", `'\\''`)}'`;
@@ -123,6 +125,7 @@ export class Guest {
       "con0=null,fd:1",
       "ssl0=null,fd:3",
       "ssl1=null,fd:4",
+      ...options.tap === undefined ? [] : [`eth0=tuntap,${options.tap}`],
       "panic=-1",
       "quiet",
     ], {

@@ -32,6 +32,7 @@ and each --share; all else is gone with the guest.
   --timeout SECONDS          ends it after that time, with exit status 124
   --share DIR                the guest's writes below DIR stay, too; may be repeated
   --memory MIB               the guest's memory (default: 2048)
+  --tap NAME                 this TAP device is the guest's eth0 (default: it has no network)
 
 Exit status 125: the lab itself failed.`;
 
@@ -50,6 +51,7 @@ function parse(args: string[]) {
       timeout: { type: "string" },
       share: { type: "string", multiple: true, default: [] },
       memory: { type: "string", default: "2048" },
+      tap: { type: "string" },
       help: { type: "boolean" },
     },
   });
@@ -74,6 +76,7 @@ function parse(args: string[]) {
       ? availableCpus().at(-1) ?? 0
       : natural("--cpu", values.cpu),
     memoryMiB: natural("--memory", values.memory),
+    tap: values.tap,
     timeoutMs: values.timeout === undefined
       ? undefined
       : natural("--timeout", values.timeout) * 1000,
