@@ -155,9 +155,9 @@ export class NodeReports {
    */
   async #describe(node: Node, reported: NodeFacts, principal: Principal): Promise<void> {
     const { hostname } = reported.hostname === node.ownHostname ? node.facts : reported;
-    // The state keeps routes in this order. In a different one, each report would look like a change.
     // An agent that has just started has not tried its kernel yet.
     const chacha = reported.chacha ?? (reported.featureLevel >= Level.spokes && node.facts.chacha);
+    // The state keeps routes in this order. In a different one, each report would look like a change.
     const hostRoutes = reported.hostRoutes.toSorted();
     const facts = { ...reported, hostname, hostRoutes, ...(chacha && { chacha }) };
     if (isSameJson(facts, node.facts)) {
