@@ -11,7 +11,7 @@ const UDP = { protocol: "udp" } as const;
 /** What the agent has in a host's namespace. */
 const stateOf = async (host: ClusterHost) =>
   (await host.sh("nft -s list ruleset; grep . /proc/sys/net/ipv4/conf/*/forwarding"))
-    .split(/^(?=table )/m).sort().join("");
+    .split(/^(?=table |\/proc\/)/m).sort().join("");
 
 for (const internal of [false, true]) {
   const what = internal ? "a LAN" : "a LAN and a gateway";
