@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
+import { SecretBytes } from "../../base/mod.ts";
 import { cipherOfPair, withStance } from "./ciphers.ts";
+import { contextOf, deriveSaKey } from "./key_schedule.ts";
 
 const since = (from, stance) => [{ from, stance }];
 
@@ -40,4 +42,15 @@ Deno.test("stances that do not change stay the same object, and none at all is a
   assert.equal(withStance(undefined, { from: 9, stance: "none" }, [8]), undefined);
   const ending = withStance(able, { from: 9, stance: "none" }, [8]);
   assert.equal(withStance(ending, { from: 10, stance: "none" }, [9]), undefined);
+});
+
+Deno.test("no key serves two ciphers, in a site or between sites", () => {
+  const [salt, party] = [new Uint8Array(48), new Uint8Array(48)];
+  const secret = new SecretBytes(new Uint8Array(32).fill(1));
+  const keys = ["aes-gcm", "chacha20-poly1305"].flatMap((cipher) =>
+    ["near", "far"].map((side) =>
+      deriveSaKey(secret, secret, contextOf(salt, 1, party, party, side, cipher)).reveal().join()
+    )
+  );
+  assert.equal(new Set(keys).size, 4);
 });
