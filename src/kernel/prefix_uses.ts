@@ -156,7 +156,7 @@ function effectOf(
   }
 }
 
-/** Each host with Docker has its default bridge, also where nobody uses it. Programs choose subnets inside it. */
+/** Docker makes `docker0` on every host. While it has no container, a subnet inside it cuts nothing off. */
 function isUnusedDefault(bridge: string, links: readonly Link[]): boolean {
   const index = links.find(({ name }) => name === bridge)?.index;
   return bridge === "docker0" && !links.some(({ master }) => master === index);

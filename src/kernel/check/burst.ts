@@ -4,6 +4,7 @@
  * The source is the group address of all probes, so no bridge passes a segment on.
  */
 import { type Bytes, concatBytes } from "../../base/mod.ts";
+import { IPPROTO } from "../../lib/netlink/mod.ts";
 
 const SEGMENTS = 4;
 const ETHERNET_BYTES = 14;
@@ -11,7 +12,6 @@ const IP_BYTES = 20;
 const TCP_BYTES = 20;
 const HEADERS_BYTES = ETHERNET_BYTES + IP_BYTES + TCP_BYTES;
 const ETH_P_IP = 0x0800;
-const IPPROTO_TCP = 6;
 /** 192.0.0.8, the dummy address of RFC 7600. */
 const DUMMY_ADDRESS = 0xc0000008;
 
@@ -39,7 +39,7 @@ export function encodeBurst(probe: Bytes): Bytes {
   ip.setUint8(0, 0x45);
   ip.setUint16(2, frame.length - ETHERNET_BYTES);
   ip.setUint8(8, 1);
-  ip.setUint8(9, IPPROTO_TCP);
+  ip.setUint8(9, IPPROTO.tcp);
   ip.setUint32(12, DUMMY_ADDRESS);
   ip.setUint32(16, DUMMY_ADDRESS);
   ip.setUint8(IP_BYTES + 12, (TCP_BYTES / 4) << 4);

@@ -10,6 +10,7 @@ import {
   type Connection,
   dumpNftElements,
   hasNftTable,
+  IPPROTO,
   IPPROTO_ESP,
   type NftField,
   type NftRule,
@@ -33,7 +34,6 @@ export type GuardSide = "egress" | "ingress";
 export const GUARD_SIDES: readonly GuardSide[] = ["egress", "ingress"];
 
 const IPPROTO_ICMP = 1;
-const IPPROTO_TCP = 6;
 const IPPROTO_ICMPV6 = 58;
 
 /** Destination unreachable, source quench, redirect, time exceeded, parameter problem: RFC 1122, 3.2.2. */
@@ -134,7 +134,7 @@ export function guardTable(ports: readonly number[]): NftTable {
         rules: [
           [{ field: rtIpsec, is: 1 }, "accept"],
           // No rule below concerns them. A packet comes by here again once it is encrypted.
-          ...[IPPROTO_ESP, IPPROTO_TCP].map((is): NftRule => [{ field: l4proto, is }, "accept"]),
+          ...[IPPROTO_ESP, IPPROTO.tcp].map((is): NftRule => [{ field: l4proto, is }, "accept"]),
           ...OF_CARRIER.map((rule): NftRule => [isUdp, ...rule, "accept"]),
           [isUdp, { fields: [thDport], in: "egress" }, "drop"],
           [isUdp, { fields: [thSport], in: "egress" }, "drop"],

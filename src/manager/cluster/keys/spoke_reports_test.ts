@@ -44,7 +44,7 @@ Deno.test("reports about a spoke's keys reach only that spoke and the hubs", () 
   assert.equal(seenBy("shop2a").digest, before.digest);
 });
 
-Deno.test("a hub sees of a report whether it is as new as the hubs, and no more", () => {
+Deno.test("a report shows a hub at most the newest revision of the hubs", () => {
   const { talk, networkId, report, seenBy } = scene();
   const [cloud] = talk.state.keysOf(networkId).holders.filter((one) =>
     one.nodeId === idOf("cloud1")
