@@ -218,6 +218,10 @@ export class HostPair {
   /** A new, authentic ping has come. `seen` is where it came from, as this host or the relay has seen it. */
   onPing(leg: Leg, seen: UdpPlace, counter: number, flags: number, nowMs: number): void {
     const via = typeof leg === "number" ? leg : null;
+    const isDetour = typeof leg !== "number" && isTcp(leg) && !isTcp(this.#flow);
+    if (isDetour && this.#flow !== null && !this.#tcp.mayAnswer(nowMs)) {
+      return this.#ask(this.#flow, 0, nowMs);
+    }
     const follows = via === null && (flags & Flag.follow) !== 0 && !this.leads;
     const isBehind = follows && this.#wantsDirect(nowMs) && !isSameLeg(leg, this.#flow);
     const tally = this.#context.hasFreshCounts(nowMs) ? this.deliveries.tally : 0;
@@ -264,7 +268,10 @@ export class HostPair {
       typeof asked === "number" ? asked !== leg : typeof leg === "number" || asked.place !== from
     ) return;
     this.#questions.delete(pong.echo);
-    if (typeof asked !== "number" && !isTcp(asked)) this.#unanswered = null;
+    if (typeof asked !== "number" && !isTcp(asked)) {
+      this.#unanswered = null;
+      this.#tcp.udpHasAnswered();
+    }
     const [flow, hop] = [this.#flow, this.#hop];
     if (hop !== null) {
       const told = { tally: decodeTally(pong.flags), askedAtMs: question.atMs };

@@ -27,6 +27,21 @@ export class TcpNeed {
   /** The search after which it has last connected. */
   #triedAfterMs = -Infinity;
   #neededAtMs = -Infinity;
+  /** When the first ping has come by TCP since the last answer by UDP. */
+  #pingedAtMs: number | null = null;
+
+  /**
+   * Whether to answer a ping by TCP, at an end that still sends by UDP. The silence may have been that of its own agent, so UDP has
+   * one more turn. A detour would lose packets: no change of carrier is atomic, and TCP ends with the agent.
+   */
+  mayAnswer(nowMs: number): boolean {
+    this.#pingedAtMs ??= nowMs;
+    return nowMs - this.#pingedAtMs >= PathTiming.deadMs;
+  }
+
+  udpHasAnswered(): void {
+    this.#pingedAtMs = null;
+  }
 
   /** Null: nothing is to be done. */
   step(

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { isTcp } from "../../../src/lib/paths/mod.ts";
 import type { Host } from "./host.ts";
 import { forSeeds, wayOf, type World } from "./world.ts";
 
@@ -89,5 +90,29 @@ Deno.test("paths: a relay that comes back gets no connection from hosts whose UD
     const before = dials();
     world.run(30_000);
     assert.deepEqual([dials(), relay.connected.size], [before, 0]);
+  });
+});
+
+Deno.test("paths: no packet takes a connection that was made while the relay's agent started", () => {
+  forSeeds(20, (world) => {
+    const [relay, home] = [addManager(world), world.add("masquerade")];
+    world.share(relay, home);
+    world.start();
+    for (const [from, to] of world.pairs()) world.stream(from, to, 100);
+    world.run(5_000);
+    relay.stopAgent();
+    world.run(8_000 + world.prng.below(2_000));
+    // An agent that starts may serve TCP first.
+    const mend = blockUdp(world, home);
+    relay.startAgent();
+    while (home.connected.size === 0) world.run(1);
+    mend();
+    world.weather = { loss: 0, jitterMs: 100 };
+    for (let ms = 0; ms < 3_000; ms++) {
+      world.run(1);
+      const entries = [relay, home].flatMap((host) => [...host.kernel.values()]);
+      assert.deepEqual(entries.filter(isTcp), []);
+    }
+    assert.deepEqual([wayOf(home, relay), wayOf(relay, home)], ["direct", "direct"]);
   });
 });
