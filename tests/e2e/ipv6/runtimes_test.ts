@@ -94,18 +94,19 @@ Deno.test("IPv6 in container runtimes", (t) =>
     );
 
     await t.step(
-      "Docker refuses --ipv6 and --ip6, and has no IPv6 way out to wait for",
+      "Docker takes only the IPv6 that the network has, and has no IPv6 way out to wait for",
       async () => {
+        await one.createNetwork("four");
         await assert.rejects(
           one.sh(
-            "docker network create -d agent --ipam-driver agent --ipam-opt network=shop --ipv6 mine",
+            "docker network create -d agent --ipam-driver agent --ipam-opt network=four --ipv6 mine",
           ),
-          /Leave out --ipv6/,
+          /four has no IPv6/,
         );
-        await assert.rejects(
-          one.sh("docker run --rm --network shop --ip6 fd00:64::63 busybox true"),
-          /subnet/,
-        );
+        const run = (ip) =>
+          one.sh(`docker run --rm --network shop --ip ${ip} --ip6 fd00:64::63 busybox ip address`);
+        await assert.rejects(run("10.64.0.98"), /10\.64\.0\.98 has fd00:64::62, not fd00:64::63/);
+        assert.match(await run("10.64.0.99"), /inet6 fd00:64::63\/64/);
         await assert.rejects(one.sh("docker exec web ip route get 2001:db8::1"), /unreachable/);
       },
     );
