@@ -104,7 +104,10 @@ Deno.test("the options of a service", (t) =>
           replica.sh(
             "nft 'table inet crash { chain in { type filter hook input priority 0; tcp dport 80 reject with tcp reset; }; }'",
           );
-        for (const [dead, living] of [[web1, "web2"], [web2, "web1"]]) {
+        // The gateway remembers for some seconds which host has refused a client's port, so each crash gets other ports.
+        const crashes = [[web1, "web2", "20000 25000"], [web2, "web1", "32768 60999"]];
+        for (const [dead, living, ports] of crashes) {
+          await outside.sh(`echo ${ports} >/proc/sys/net/ipv4/ip_local_port_range`);
           await crash(dead);
           assert.equal(await answerers(outside, one.address, { port: 8080 }), living);
           await dead.sh("nft flush ruleset");
