@@ -50,6 +50,8 @@ interface ForeignChain extends ForwardChain {
 /** The losses of one {@linkcode Opener}. */
 interface Drops {
   readonly count: DropCount;
+  /** By the name of a counter: its reading when all had passed. While it stays, an idle host reads no more. */
+  readonly settled: Map<string, bigint>;
   lastAtMs: number;
   /** Whether the drops since the last reading have a cause that is gone. */
   isMended: boolean;
@@ -125,16 +127,20 @@ export class Firewalls {
     const read = (chain: string) =>
       connection.dump(dumpNftCounters(HOST_TABLES[opener.family], chain)).flat()
         .reduce((sum, { packets }) => sum + packets, 0n);
+    const drops = this.#dropsOf(opener);
     const sum = { atLeast: 0n, atMost: 0n };
     for (const { name, isAllOrNothing } of opener.share?.watched?.counted ?? []) {
       const [before, after] = countersOf(name);
-      const [arrived, passed] = [read(before), read(after)];
+      const arrived = read(before);
+      if (arrived === drops.settled.get(name)) continue;
+      const passed = read(after);
+      if (passed === arrived) drops.settled.set(name, arrived);
+      else drops.settled.delete(name);
       if (isAllOrNothing && passed > 0n) continue;
       const { atLeast, atMost } = boundDrops(arrived, passed, read(before));
       sum.atLeast += atLeast;
       sum.atMost += atMost;
     }
-    const drops = this.#dropsOf(opener);
     if (drops.isMended) drops.count.dismiss(sum);
     const isNew = drops.count.note(sum);
     if (drops.isMended) drops.lastAtMs = -Infinity;
@@ -163,7 +169,13 @@ export class Firewalls {
   #dropsOf({ feature, family }: Opener): Drops {
     const key = `${feature} ${family}`;
     const drops = this.#drops.get(key) ??
-      { count: new DropCount(), lastAtMs: -Infinity, isMended: false, alarm: null };
+      {
+        count: new DropCount(),
+        settled: new Map(),
+        lastAtMs: -Infinity,
+        isMended: false,
+        alarm: null,
+      };
     this.#drops.set(key, drops);
     return drops;
   }
