@@ -16,9 +16,8 @@ const direction = z.enum(["egress", "ingress"]);
 const PORT_RANGE = { error: "A port is a whole number from 1 to 65535" };
 const rulePort = z.int(PORT_RANGE).min(1, PORT_RANGE).max(65535, PORT_RANGE);
 const portRange = modelShape("PortRange", { first: rulePort, last: rulePort });
-// The published schema has no bounds for the short forms: a comparison with that of 0.4.0 would take them for new limits of `ports`.
-const portNumber = z.number().refine((port) => rulePort.safeParse(port).success, PORT_RANGE)
-  .meta({ type: "integer" });
+// With `minimum`, `maximum` or `pattern` on the short forms, a comparison with the API of 0.4.0 would report new limits of `ports`.
+const portNumber = z.int(PORT_RANGE).gt(0, PORT_RANGE).lt(65536, PORT_RANGE);
 const portText = z.string().refine((text) => /^[0-9]{1,5}(-[0-9]{1,5})?$/.test(text), {
   error: 'A port is written like 5432 or 8000-8100. "protocol" says whether it is of TCP or UDP',
 });
