@@ -28,7 +28,8 @@ Deno.test("a rule is read as people write it, and refused or warned of with the 
       [{ from: "WEB" }, /^from web to db$/],
       [{ ports: [port(443), port(81, 90), port(80)] }, /db port 80-90\/tcp,443\/tcp$/],
       [{ ports: [443, "80-90"] }, /db port 80-90\/tcp,443\/tcp$/],
-      ...[0, 1.5, 65_536].map((one) => [{ ports: [one] }, /whole number from 1 to 65535/] as const),
+      ...[0, 65_536].map((one) => [{ ports: [one] }, /whole number from 1 to 65535/] as const),
+      [{ ports: [1.5] }, /must be a whole number/],
       [{ ports: ["80-"] }, /written like 5432 or 8000-8100/],
       [{ from: "host:HOST1", protocol: "icmp" }, /^from host:host1 to db protocol icmp$/],
       [{ from: "10.64.0.9" }, /^from 10.64.0.9\/32 to db$/],
@@ -67,7 +68,7 @@ Deno.test("a rule is read as people write it, and refused or warned of with the 
     const said = status === 200
       ? [formatRule(json.items[0]), ...json.items[0].warnings].join(" | ")
       : `${json.code} ${json.field}: ${json.detail}`;
-    assert.match(said, expected, JSON.stringify(asked));
+    assert.match(said, expected, `${JSON.stringify(asked)}: ${said}`);
   }
 });
 
