@@ -16,9 +16,7 @@ const direction = z.enum(["egress", "ingress"]);
 const PORT_RANGE = { error: "A port is a whole number from 1 to 65535" };
 const rulePort = z.int(PORT_RANGE).min(1, PORT_RANGE).max(65535, PORT_RANGE);
 const portRange = modelShape("PortRange", { first: rulePort, last: rulePort });
-// With `minimum`, `maximum` or `pattern` on the short forms, a comparison with the API of 0.4.0 would report new limits of `ports`.
-const portNumber = z.int(PORT_RANGE).gt(0, PORT_RANGE).lt(65536, PORT_RANGE);
-const portText = z.string().refine((text) => /^[0-9]{1,5}(-[0-9]{1,5})?$/.test(text), {
+const portText = z.string().regex(/^[0-9]{1,5}(-[0-9]{1,5})?$/, {
   error: 'A port is written like 5432 or 8000-8100. "protocol" says whether it is of TCP or UDP',
 });
 const TOO_MANY_PORTS =
@@ -51,9 +49,9 @@ export const ruleFields = {
   to: [end, TO],
   protocol: [protocol.optional(), "By default `tcp` with ports, and `any` without."],
   ports: [
-    listOf(z.union([portNumber, portText, portRange]), 0, MAX_RULES.portRanges, TOO_MANY_PORTS)
+    listOf(z.union([rulePort, portText, portRange]), 0, MAX_RULES.portRanges, TOO_MANY_PORTS)
       .optional(),
-    'Of the destination, from 1 to 65535: `5432`, `"8000-8100"`, `{"first": 8000, "last": 8100}`. Absent or empty: all.',
+    'Of the destination: `5432`, `"8000-8100"`, `{"first": 8000, "last": 8100}`. Absent or empty: all.',
   ],
   nodes: [
     listOf(
