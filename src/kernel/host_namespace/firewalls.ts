@@ -50,7 +50,7 @@ interface ForeignChain extends ForwardChain {
 /** The losses of one {@linkcode Opener}. */
 interface Drops {
   readonly count: DropCount;
-  /** By the name of a counter: its reading when all had passed. While it stays, an idle host reads no more. */
+  /** By counter: the number of arrivals when none had been dropped. An equal number needs no further reading. */
   readonly settled: Map<string, bigint>;
   lastAtMs: number;
   /** Whether the drops since the last reading have a cause that is gone. */
