@@ -70,6 +70,8 @@ Deno.test("a busy pair gets new keys without a leader", (t) =>
           await back.killAgent();
           await setLine();
           await alone(front);
+          // The answers of the step before count for some seconds.
+          await doctorSays(front, RegExp(`gets no answer from ${back.address}`));
           assert.notEqual(await wearOut(front, HARD_PACKETS), 0);
           await doctorSays(front, RegExp(`no key left for ${back.address} on vault`));
           assert.deepEqual([sasOf(front), bootKeyOf(front)], [[], bootKey]);
