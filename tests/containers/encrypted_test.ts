@@ -1,7 +1,7 @@
 // needs: root esp
 import assert from "node:assert/strict";
 import { waitFor } from "../lab/cluster/wait.ts";
-import { Capture } from "../lab/traffic/capture.ts";
+import { Capture, NEITHER_ESP_NOR_KEYS } from "../lab/traffic/capture.ts";
 import { preparePodman, serving } from "./podman.ts";
 import { startDocker, withRuntimeCluster } from "./runtimes.ts";
 
@@ -39,7 +39,7 @@ Deno.test(
       }
       await wire.sees(/192\.0\.2\.1 > 192\.0\.2\.2: ESP/);
       await wire.sees(/192\.0\.2\.2 > 192\.0\.2\.1: ESP/);
-      assert.deepEqual(await wire.stop("not esp"), []);
+      assert.deepEqual(await wire.stop(NEITHER_ESP_NOR_KEYS), []);
       assert(!await wire.contains(SECRET));
     }),
 );

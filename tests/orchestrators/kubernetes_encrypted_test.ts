@@ -1,6 +1,6 @@
 // needs: root esp nft bridge-nf all-cpus
 import assert from "node:assert/strict";
-import { Capture } from "../lab/traffic/capture.ts";
+import { Capture, NEITHER_ESP_NOR_KEYS } from "../lab/traffic/capture.ts";
 import { KubeProxy } from "./kubernetes/node.ts";
 import { pod, service } from "./kubernetes/objects.ts";
 import { answers } from "./kubernetes/points.ts";
@@ -30,6 +30,6 @@ Deno.test("between the pods of an encrypted network, the wire has only ESP", () 
     }
     await wire.sees(/192\.0\.2\.1 > 192\.0\.2\.2: ESP/);
     await wire.sees(/192\.0\.2\.2 > 192\.0\.2\.1: ESP/);
-    assert.deepEqual(await wire.stop("not esp"), []);
+    assert.deepEqual(await wire.stop(NEITHER_ESP_NOR_KEYS), []);
     assert(!await wire.contains(SECRET));
   }));

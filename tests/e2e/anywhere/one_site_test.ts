@@ -10,8 +10,8 @@ import { populate, talk } from "./scene.ts";
 
 const layout = { cloud: { nat: "public", hosts: 2 }, home: { nat: "masquerade" } } as const;
 
-/** All but TLS, ESP, plain VXLAN, and questions to the name server. */
-const NEW_PACKETS = "ip and not (tcp port 7443 or esp or udp port 19999 or udp port 53)";
+/** All but the control port, ESP, plain VXLAN, and questions to the name server. */
+const NEW_PACKETS = "ip and not (port 7443 or esp or udp port 19999 or udp port 53)";
 
 /** What a host has that only sites need. */
 async function extrasOf(host: ClusterHost): Promise<string[]> {

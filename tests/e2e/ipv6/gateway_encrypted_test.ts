@@ -1,6 +1,6 @@
 // needs: root vxlan nft esp by-name
 import assert from "node:assert/strict";
-import { Capture } from "../../lab/traffic/capture.ts";
+import { Capture, NEITHER_ESP_NOR_KEYS } from "../../lab/traffic/capture.ts";
 import { BEYOND, carriesLarge, ip6Of, leadsIn, leadsOut, withScene } from "./gateway_scene.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 
@@ -17,7 +17,7 @@ Deno.test(
       await carriesLarge(outside, ip6Of(entry), 9001);
       await wire.end();
       assert.notDeepEqual(await wire.packets("esp"), []);
-      assert.deepEqual(await wire.packets("not esp"), []);
+      assert.deepEqual(await wire.packets(NEITHER_ESP_NOR_KEYS), []);
       assert.equal(await wire.contains(" sees "), false);
 
       await leadsOut(scene, web);

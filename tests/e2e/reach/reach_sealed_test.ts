@@ -14,7 +14,7 @@ import {
 } from "../../lab/cluster/greetings.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 import type { TestLab } from "../../lab/hosts.ts";
-import { Capture } from "../../lab/traffic/capture.ts";
+import { Capture, NEITHER_ESP_NOR_KEYS } from "../../lab/traffic/capture.ts";
 import { EchoClient } from "../../lab/traffic/echo_client.ts";
 import { MARKER } from "../../lab/traffic/frames.ts";
 
@@ -80,8 +80,8 @@ async function watch(
   return capture;
 }
 
-/** All but ESP and the ping that ends a capture. */
-const NOT_ESP = "not esp and not (icmp and (icmp[0] = 0 or icmp[0] = 8))";
+/** Also leaves out the ping that ends a capture. */
+const NOT_ESP = `${NEITHER_ESP_NOR_KEYS} and not (icmp and (icmp[0] = 0 or icmp[0] = 8))`;
 
 async function assertOnlyEsp(scene: Scene, action: () => Promise<void>): Promise<Capture> {
   const capture = await watch(scene, action);

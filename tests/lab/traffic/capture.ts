@@ -26,6 +26,9 @@ const SNAP_BYTES = 2048;
 /** Size of that buffer. It has to last until a busy machine lets tcpdump run. */
 const BUFFER_KIB = 32 * 1024;
 
+/** A filter for all but ESP and the messages about boot keys, which a host sends whenever its leader is slow. */
+export const NEITHER_ESP_NOR_KEYS = "not esp and not udp dst port 7443";
+
 let captures = 0;
 
 /**
