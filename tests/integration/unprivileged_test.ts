@@ -1,4 +1,4 @@
-// needs: root
+// needs: root by-name
 // uses: strace
 import assert from "node:assert/strict";
 import { missingFeatures } from "../../scripts/guests/kernel_probe.ts";

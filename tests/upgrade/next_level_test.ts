@@ -1,4 +1,4 @@
-// needs: root netns vxlan nft
+// needs: root netns vxlan nft by-name
 import assert from "node:assert/strict";
 import { OWN_LEVEL } from "../../src/protocol/mod.ts";
 import { AGENT, withHosts } from "../lab/cluster/cluster.ts";
