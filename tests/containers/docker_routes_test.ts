@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { waitFor } from "../lab/cluster/wait.ts";
 import { Capture } from "../lab/traffic/capture.ts";
+import { NO_REPLY } from "../lab/traffic/pinger.ts";
 import { prints, serve } from "./docker_scene.ts";
 import { startDocker, withRuntimeCluster } from "./runtimes.ts";
 
@@ -67,9 +68,18 @@ Deno.test("containers of Docker and the routes of their network", (test) =>
       );
       await host.sh(`kill -STOP ${host.agentPid()}`);
       await inWeb(`ip route delete ${REMOTE} && ip route delete ${LAN}`);
-      for (const ip of [IN_REMOTE, PRINTER]) await assert.rejects(inWeb(`ping -c 1 -W 1 ${ip}`));
+      for (const ip of [IN_REMOTE, PRINTER]) {
+        await assert.rejects(inWeb(`ping -c 1 -W 1 ${ip}`), NO_REPLY);
+      }
       await host.sh(`kill -CONT ${host.agentPid()}`);
-      for (const capture of captures) assert.deepEqual(await capture.stop(), []);
+      // Each capture gets one broadcast of the host itself, after all that the container has sent.
+      await host.sh(
+        "for link in eth0 lan0; do ping -b -c 1 -W 0.1 -I $link 255.255.255.255; done; :",
+      );
+      for (const capture of captures) {
+        await capture.sees(/> 255\.255\.255\.255: ICMP/);
+        assert.deepEqual(await capture.stop("not dst 255.255.255.255"), []);
+      }
       await reaches(IN_REMOTE);
     });
   }));

@@ -26,7 +26,7 @@ async function extrasOf(host: ClusterHost): Promise<string[]> {
 Deno.test("a cluster of one site", (t) =>
   withWorld(layout, async (world) => {
     const { hosts, bridge } = world.site("cloud");
-    const point = { host: world.lab.underlay, device: bridge, filter: NEW_PACKETS };
+    const point = { host: world.lab.underlay, device: bridge, filter: "ip" };
     const capture = await Capture.start(point);
     await world.manager.must("init");
     await world.join(world.host("cloud2"));
@@ -35,7 +35,8 @@ Deno.test("a cluster of one site", (t) =>
 
     await t.step("has no namespace, socket or packet for sites", async () => {
       for (const host of hosts) assert.deepEqual(await extrasOf(host), []);
-      assert.deepEqual(await capture.packets(), []);
+      await capture.sees(/: ESP\(/);
+      assert.deepEqual(await capture.packets(NEW_PACKETS), []);
     });
 
     await t.step("the control: it gets all of them with a second site", async () => {

@@ -44,8 +44,8 @@ Deno.test("multicast on a plain network", (t) =>
     const a = await one.addWorkload("a", ["quiet", "lab"]);
     const b = await one.addWorkload("b", ["lab"]);
     const c = await two.addWorkload("c", ["lab"]);
-    await three.addWorkload("stranger", ["other"]);
-    await one.addWorkload("neighbour", ["other"]);
+    const stranger = await three.addWorkload("stranger", ["other"]);
+    const neighbour = await one.addWorkload("neighbour", ["other"]);
 
     await t.step(
       "each workload of the network gets a datagram once, and no other host or network sees it",
@@ -70,6 +70,8 @@ Deno.test("multicast on a plain network", (t) =>
           await far.reachesOnce([sender, near], SECRET.repeat(250));
         }
         await finish(wire, one, three);
+        await waitFor("a packet for the neighbour", () => stranger.reaches(neighbour.ip));
+        await beside.sees(/ICMP echo request/);
         await beside.end();
         assert(!await wire.contains(SECRET) && !await beside.contains(SECRET));
       },

@@ -47,7 +47,7 @@ Deno.test("new workloads start on spare endpoints", (t) =>
     const wire = await Capture.start({
       host: lab.underlay,
       device: "any",
-      filter: "udp port 7443",
+      filter: "port 7443",
     });
     let stock, till;
 
@@ -56,6 +56,7 @@ Deno.test("new workloads start on spare endpoints", (t) =>
       await hasSpares(4, 0);
       assert.match(await back.must("status"), /Spare endpoints:? +2 of 2 left on shop/);
       assert.match(await cloud.must("endpoint", "ls"), /unattached \(spare\)/);
+      await wire.sees(/\.7443: Flags/);
       assert.deepEqual(await wire.stop("udp"), []);
     });
 

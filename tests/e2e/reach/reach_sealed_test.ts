@@ -16,7 +16,7 @@ import { waitFor } from "../../lab/cluster/wait.ts";
 import type { TestLab } from "../../lab/hosts.ts";
 import { Capture, NEITHER_ESP_NOR_KEYS } from "../../lab/traffic/capture.ts";
 import { EchoClient } from "../../lab/traffic/echo_client.ts";
-import { MARKER } from "../../lab/traffic/frames.ts";
+import { MARKER, recordsOf } from "../../lab/traffic/frames.ts";
 
 /** Ports of every host that lead to an echo: of the encrypted network, of the plain one, and of one after the other. */
 const [SEALED, PLAIN, CHANGING] = [7000, 7001, 7002];
@@ -195,9 +195,11 @@ async function refusesPlain(scene: Scene): Promise<void> {
     return Promise.resolve();
   });
   assert.equal((await capture.packets(`udp port 19999 and src ${entry.address}`)).length, 10);
-  assert.deepEqual(await inside.stop(), []);
+  const early = recordsOf(inside.bytes());
   await entry.restartAgent();
   await client.getsThrough();
+  assert.notDeepEqual(await inside.stop(), [], "the capture sees what reaches the workload");
+  assert.deepEqual(early, []);
   await assertOnlyEsp(scene, () => Promise.resolve(assert.ok(client.ask() && fresh.ask())));
   await after.detach();
 }

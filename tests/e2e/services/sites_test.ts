@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { addReplica, addService, answerers, leadsTo } from "../../lab/services/replicas.ts";
 import { withWorldCluster } from "../../lab/sites/world.ts";
-import { Capture } from "../../lab/traffic/capture.ts";
+import { Capture, CARRIED_ESP } from "../../lab/traffic/capture.ts";
 
 Deno.test("a service of a closed, encrypted network spans sites, and nothing of it is in the clear", () =>
   withWorldCluster({ cloud: { nat: "one-to-one" }, home: { nat: "masquerade" } }, async (world) => {
@@ -26,6 +26,6 @@ Deno.test("a service of a closed, encrypted network spans sites, and nothing of 
       "nft 'table ip t { chain c { type filter hook input priority 0; tcp dport 80 drop; }; }'",
     );
     assert.equal(await answerers(client, ip), "far");
-    assert.notDeepEqual(await cable.stop("udp port 19998"), []);
+    assert.notDeepEqual(await cable.stop(CARRIED_ESP), []);
     for (const text of ["GET / HTTP", "far sees"]) assert.equal(await cable.contains(text), false);
   }));

@@ -268,9 +268,12 @@ export class Workload {
     return this.host.start(["ip", "netns", "exec", this.name, "sh", "-c", `exec ${script}`]);
   }
 
-  /** Whether a ping is answered. */
+  /** Whether a ping is answered. Throws if ping has not run. */
   async reaches(ip: string): Promise<boolean> {
-    return (await this.tries(`ping -c 1 -W 2 ${ip}`)).status === 0;
+    const { status, stderr } = await this.tries(`ping -c 1 -W 2 ${ip}`);
+    // ping ends with 1 without an answer, and with 2 without a route or an address.
+    assert(status <= 2, `ping in ${this.name} ended with status ${status}: ${stderr}`);
+    return status === 0;
   }
 
   #first() {

@@ -127,6 +127,7 @@ export class Wire {
 
 /** Describes the first packets that show the workloads' marker, or are in the carrier without ESP. */
 export function leaksIn(packets: readonly WirePacket[]): string[] {
+  assert(packets.length > 0, "the capture has seen no packet, so it proves nothing");
   return packets.filter(({ kind, frame }) => kind === "unsealed" || contains(frame, MARKER))
     .slice(0, LEAKS_TOLD).map(({ kind, frame }) => `${kind}: ${describeFrame(frame)}`);
 }

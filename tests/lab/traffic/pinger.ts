@@ -4,6 +4,9 @@ import { waitFor } from "../cluster/wait.ts";
 import type { TestProcess } from "../hosts.ts";
 import { MARKER } from "./frames.ts";
 
+/** What the ping of iputils or of BusyBox says when no packet was answered. */
+export const NO_REPLY = /, 0 (packets )?received/;
+
 /** For ping's `-p`. */
 export const MARKER_HEX = new TextEncoder().encode(MARKER).toHex();
 

@@ -73,7 +73,9 @@ export class UnderlayWatch {
 
   /** Judges the frames since a {@linkcode mark}. */
   async look(from = 0): Promise<Sighting> {
-    return this.#judge((await this.frames()).slice(from));
+    const frames = await this.frames();
+    assert(frames.length > 0, "the capture has seen no packet of a host, so it proves nothing");
+    return this.#judge(frames.slice(from));
   }
 
   #judge(frames: readonly Uint8Array<ArrayBuffer>[]): Sighting {
