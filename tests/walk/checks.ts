@@ -5,10 +5,10 @@
  */
 import assert from "node:assert/strict";
 import type { ClusterHost } from "../lab/cluster/cluster.ts";
-import { refusedFrames } from "../lab/traffic/false_frames.ts";
-import { expectations } from "./expectations.ts";
+import { expectations, ipv6Of } from "./expectations.ts";
 import type { Model } from "./model.ts";
 import { wrongAnswers } from "./probes.ts";
+import { unexplainedRefusals, watchRefusals } from "./refusals.ts";
 import { PATIENCE_MS, type Walk } from "./walk.ts";
 
 /** How long a probe waits for its answer, in the first round and at most. */
@@ -47,21 +47,20 @@ export function assertNone(title: string, differences: readonly string[]): void 
   assert(differences.length === 0, lines.join("\n  "));
 }
 
-/** No host of a walk forges a frame. But hosts hear of a move one after the other, and until then they disagree on its owner. */
 async function refusals(model: Model): Promise<string[]> {
   model.noteMoves();
-  const movers = [...model.movers].map((host) => model.addressOf(host));
-  const unexplained: string[] = [];
-  await Promise.all(model.present.map(async (host) => {
-    for (const [sender, count] of Object.entries(await refusedFrames(host))) {
-      const pair = `${host.name} ${sender}`;
-      if (movers.includes(sender.split(" ")[0]) || count <= (model.explained.get(pair) ?? 0)) {
-        model.explained.set(pair, count);
-      } else unexplained.push(`${host.name} has refused ${count} of ${sender}`);
-    }
-  }));
-  if (model.isWhole) model.movers.clear();
-  return unexplained;
+  const moves = model.moves.flatMap(({ host, ...endpoint }) =>
+    [endpoint.ip, ...ipv6Of(endpoint)].map((address) => ({
+      address,
+      sender: model.addressOf(host),
+    }))
+  );
+  const found = await Promise.all(model.present.map((host) => unexplainedRefusals(host, moves)));
+  if (model.isWhole) {
+    model.moves = [];
+    await Promise.all(model.hosts.map(watchRefusals));
+  }
+  return found.flat();
 }
 
 /** What the program says about itself, where that is not what the model says. */

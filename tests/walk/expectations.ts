@@ -39,7 +39,7 @@ function connection(from: Party, to: string, port: string, servers: readonly str
 const isDocker = ({ request }: Party): boolean => request?.runtime === "docker";
 
 /** docs/network/ipv6.md: the address follows from that of IPv4. */
-function ipv6Of({ network, ip }: Pick<Endpoint, "network" | "ip">): string[] {
+export function ipv6Of({ network, ip }: Pick<Endpoint, "network" | "ip">): string[] {
   return network.stem6 ? [network.stem6 + Number(ip.split(".")[3]).toString(16)] : [];
 }
 

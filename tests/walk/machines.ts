@@ -12,6 +12,7 @@ import { pause, waitFor } from "../lab/cluster/wait.ts";
 import { assertNone, checkLog } from "./checks.ts";
 import { LAN, ROUTER, type Stopped, underlay6 } from "./model.ts";
 import { PROBE } from "./probes.ts";
+import { watchRefusals, WITNESS_TABLE } from "./refusals.ts";
 import type { Walk } from "./walk.ts";
 import { serve } from "./workloads.ts";
 
@@ -73,6 +74,7 @@ export async function setUpDocker(walk: Walk, host: ClusterHost): Promise<void> 
 }
 
 async function plugIn(walk: Walk, host: ClusterHost): Promise<void> {
+  await watchRefusals(host);
   await configureLink(walk, host);
   if (host.name !== LAN.via) return;
   const peer = `name eth1 address 02:00:00:00:07:02 netns ${host.lab.netns}`;
@@ -159,7 +161,8 @@ async function traces(host: ClusterHost): Promise<Set<string>> {
     "-c",
     `ip -br link | sed 's/[@ ].*//'
     ip route show table all; ip rule; ip -6 rule; ip neigh show nud permanent
-    nft -s list ruleset; tc qdisc; ip xfrm state; ip xfrm policy
+    nft -s list ruleset | sed '/^table ${WITNESS_TABLE} /,/^}/d'
+    tc qdisc; ip xfrm state; ip xfrm policy
     find /run/netns /etc/netns /run/agent -mindepth 1; grep nsfs /proc/mounts
     grep . /proc/sys/net/ipv[46]/conf/*/{*forwarding,rp_filter,route_localnet,accept_ra,arp_ignore}`,
   );

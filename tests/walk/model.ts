@@ -139,10 +139,8 @@ export class Model {
   offline: readonly ClusterHost[] = [];
   /** The underlay addresses that differ from a host's first one. */
   readonly leases = new Map<ClusterHost, string>();
-  /** The hosts from or to which an address has moved since the last check of a whole cluster. */
-  readonly movers = new Set<ClusterHost>();
-  /** The refused frames that such moves explain, by receiver and sender. */
-  readonly explained = new Map<string, number>();
+  /** The addresses that have moved since the last check of a whole cluster, once for each host that has had them. */
+  moves: { readonly network: Network; readonly ip: string; readonly host: ClusterHost }[] = [];
   readonly #lastHolders = new Map<string, ClusterHost>();
   /** The site of each host that is in a spoke. */
   readonly spokes = new Map<ClusterHost, string>();
@@ -153,9 +151,9 @@ export class Model {
   }
 
   noteMoves(): void {
-    for (const { ip, party: { host } } of this.endpoints) {
+    for (const { network, ip, party: { host } } of this.endpoints) {
       const last = this.#lastHolders.get(ip) ?? host;
-      if (last !== host) this.movers.add(last).add(host);
+      if (last !== host) this.moves.push({ network, ip, host: last }, { network, ip, host });
       this.#lastHolders.set(ip, host);
     }
   }

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { withRuntimeHosts } from "../containers/runtimes.ts";
 import { Cluster, type ClusterHost } from "../lab/cluster/cluster.ts";
 import { KeyLedger } from "../lab/esp/key_ledger.ts";
-import { Capture } from "../lab/traffic/capture.ts";
+import { Capture, CARRIED_ESP } from "../lab/traffic/capture.ts";
 import { checkLog } from "./checks.ts";
 import { hasDocker, joinSpoke, setUpDocker, setUpMachines } from "./machines.ts";
 import { Model } from "./model.ts";
@@ -101,8 +101,7 @@ async function watchEncryption(walk: Walk, play: () => Promise<void>): Promise<v
   } finally {
     await keys.close();
   }
-  // Between sites, it travels in UDP.
-  const esp = await wire.stop(walk.model.spokes.size > 0 ? "udp port 19998" : "esp");
+  const esp = await wire.stop(walk.model.spokes.size > 0 ? CARRIED_ESP : "esp");
   assert(esp.length > 0, "the capture has no ESP, so it proves nothing");
   assert(!await wire.contains(SECRET), "a packet of an encrypted network was sent in the clear");
 }

@@ -16,6 +16,7 @@ import {
 } from "../machines.ts";
 import { without } from "../model.ts";
 import { wrongAnswers } from "../probes.ts";
+import { watchRefusals } from "../refusals.ts";
 import type { Steps, Walk } from "../walk.ts";
 import { newRequest, revive, start } from "../workloads.ts";
 import { commands } from "./commands.ts";
@@ -75,6 +76,7 @@ const localEvents = {
       const isUnseen = walk.chance(0.3);
       if (isUnseen) await killAgent(walk, host, "KILL");
       await walk.sh(host, "nft flush ruleset");
+      await watchRefusals(host);
       if (isUnseen) await runAgent(walk, host);
     },
   },
