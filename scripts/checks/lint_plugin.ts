@@ -3,7 +3,8 @@
  *
  * - `agent/pure`: pure folders take time, randomness and the machine as arguments;
  * - `agent/peer-verdict`: no code reads the TLS runtime's verdict on a peer;
- * - `agent/no-fetch`: no code uses `fetch`.
+ * - `agent/no-fetch`: no code uses `fetch`;
+ * - `agent/named-error`: a test that expects an error says which.
  *
  * @module
  */
@@ -162,9 +163,32 @@ const noFetchRule: Deno.lint.Rule = {
   },
 };
 
+const namedErrorRule: Deno.lint.Rule = {
+  create(context) {
+    const message = "any error passes, also a mistake of the test: name the expected one";
+    return {
+      CallExpression(node) {
+        const path = node.callee.type === "MemberExpression" ? pathOf(node.callee) : undefined;
+        if (path !== "assert.rejects" && path !== "assert.throws") return;
+        const [, expected] = node.arguments;
+        // A text in that place is only the message of the assertion.
+        const takesAny = expected === undefined || expected.type === "TemplateLiteral" ||
+          expected.type === "Literal" && typeof expected.value === "string" ||
+          expected.type === "Identifier" && expected.name === "Error";
+        if (takesAny) context.report({ node, message });
+      },
+    };
+  },
+};
+
 const plugin: Deno.lint.Plugin = {
   name: "agent",
-  rules: { "pure": pureRule, "peer-verdict": peerVerdictRule, "no-fetch": noFetchRule },
+  rules: {
+    "pure": pureRule,
+    "peer-verdict": peerVerdictRule,
+    "no-fetch": noFetchRule,
+    "named-error": namedErrorRule,
+  },
 };
 
 export default plugin;

@@ -96,3 +96,14 @@ for (const code of ['await fetch("https://a");', 'globalThis.fetch("https://a");
     assert.deepEqual(lint("src/manager/api/app.ts", "app.fetch(request);"), []);
   });
 }
+
+Deno.test("a test that expects an error has to name it", () => {
+  for (const call of ["assert.rejects", "assert.throws"]) {
+    for (const rest of ["", ', "why"', ", `why ${it}`", ", Error"]) {
+      assert.deepEqual(lint("tests/a_test.ts", `${call}(f${rest});`), ["agent/named-error"], rest);
+    }
+    for (const rest of [", /refused/", ", TypeError", ', { code: "taken" }, "why"', ", words"]) {
+      assert.deepEqual(lint("tests/a_test.ts", `${call}(f${rest});`), [], rest);
+    }
+  }
+});

@@ -18,7 +18,11 @@ Deno.test("a manager that did not start at an address is tried again there", asy
     onStranger: () => {},
     stop: () => {},
   });
-  await assert.rejects(role.setAddress(cluster.address));
-  await assert.rejects(role.setAddress(cluster.address), "the second try has done nothing");
+  await assert.rejects(role.setAddress(cluster.address), { name: "DataLostError" });
+  await assert.rejects(
+    role.setAddress(cluster.address),
+    { name: "DataLostError" },
+    "the second try has done nothing",
+  );
   await role.close();
 });

@@ -142,9 +142,9 @@ Deno.test("the tables of traces are on record while they exist, and a sweep remo
   forget();
   assert.deepEqual(files.texts, {});
 
-  for (const damaged of ["[", "null"]) {
+  for (const [damaged, error] of [["[", SyntaxError], ["null", TypeError]]) {
     files.texts[name] = damaged;
-    assert.throws(() => new Leftovers(files).sweep({}));
+    assert.throws(() => new Leftovers(files).sweep({}), error);
     assert.deepEqual(files.texts, {});
   }
 });

@@ -36,7 +36,11 @@ const STEPS: Record<string, (scene: Scene) => Promise<void>> = {
     await host.sh(
       "nsenter -n -t $(docker inspect -f '{{.State.Pid}}' web) bash -c 'echo >/dev/udp/127.0.0.11/53'",
     );
-    await assert.rejects(ask(), "at first, nothing answers in the agent's place");
+    await assert.rejects(
+      ask(),
+      /no servers could be reached/,
+      "at first, nothing answers in the agent's place",
+    );
     assert.equal(await waitFor("dockerd to answer alone", ask), `${WEB}\n`);
     await host.sh("docker run --rm busybox true");
     await host.restartAgent();

@@ -98,7 +98,7 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
   ) {
     await serve(one, "smtp", "--network mail --cap-add NET_ADMIN");
     const [smtp] = await endpointsOf(cluster, "mail");
-    await assert.rejects(client.sh(wget(`${smtp?.ip}`)));
+    await assert.rejects(client.sh(wget(`${smtp?.ip}`)), /wget: can't connect.*No route to host/);
     await two.sh("docker network connect mail client");
     await prints(client, wget("smtp"), "smtp");
     await one.sh("docker rename smtp post");

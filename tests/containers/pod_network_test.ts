@@ -5,6 +5,7 @@ import type { KubernetesStatus } from "../../src/model/mod.ts";
 import type { ClusterHost } from "../lab/cluster/cluster.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 import { doctorFinds, isWell } from "../lab/sites/doctor.ts";
+import { NO_REPLY } from "../lab/traffic/pinger.ts";
 import { addPod, deletePod, loadBridgeNetfilter } from "./pods.ts";
 import { withRuntimeCluster } from "./runtimes.ts";
 
@@ -160,7 +161,7 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
       for (const [add, remove] of policies) {
         await waitFor("an answer without the policy", () => ping("barred"));
         await two.sh(add);
-        await assert.rejects(ping("barred"));
+        await assert.rejects(ping("barred"), NO_REPLY);
         await waitFor("an answer to the allowed pod", () => ping("a"));
         assert.deepEqual(await two.plan(), []);
         assert(await isWell(two));
@@ -228,7 +229,7 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
     await t.step("after a reboot, no pod starts before the guard is up", async () => {
       await one.killAgent();
       await one.sh("rm -r /run/agent/kubernetes && ip link delete cni0");
-      await assert.rejects(addPod(one, "early", CONFIGURATION));
+      await assert.rejects(addPod(one, "early", CONFIGURATION), /agent-ready: file exists/);
       assert.equal(await one.sh("ip -n early -4 -o address show scope global"), "");
       await one.sh("ip -n early link delete eth0");
       await one.restartAgent();
@@ -245,7 +246,7 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
       await one.must("kubernetes", "enable", "inner");
       await addPod(one, "e", CONFIGURATION);
       await one.sh("ip netns exec e ping -c 1 10.245.0.1");
-      await assert.rejects(one.sh(`ip netns exec e ping -c 1 -W 1 ${two.address}`));
+      await assert.rejects(one.sh(`ip netns exec e ping -c 1 -W 1 ${two.address}`), NO_REPLY);
       await two.sh(`ip netns exec b ping -c 1 ${one.address}`);
     });
 

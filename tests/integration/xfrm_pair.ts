@@ -47,8 +47,9 @@ export class Host implements Disposable {
       args: ["netns", "exec", this.name, ...command],
       stdin: "null",
     }).output();
-    assert.ok(success, `${command.join(" ")}: ${new TextDecoder().decode(stderr)}`);
-    return new TextDecoder().decode(stdout);
+    const [output, errors] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes));
+    assert.ok(success, `${command.join(" ")}: ${errors}${output}`);
+    return output;
   }
 
   [Symbol.dispose](): void {

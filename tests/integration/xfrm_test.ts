@@ -34,6 +34,7 @@ import {
 } from "../../src/lib/netlink/testing/xfrm.ts";
 import { Watcher } from "../../src/lib/sys/mod.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
+import { NO_REPLY } from "../lab/traffic/pinger.ts";
 import {
   address,
   assertPrinted,
@@ -233,7 +234,10 @@ Deno.test("sequence numbers cross 2³²", sanitized, async () => {
   pair.hosts[0].xfrm.request(
     setReplayState(target, { inbound: 0n, outbound: near, windowPackets: 1024 }),
   );
-  await assert.rejects(pair.hosts[0].run("ping", "-q", "-c", "1", "-W", "1", `${address(4, 1)}`));
+  await assert.rejects(
+    pair.hosts[0].run("ping", "-q", "-c", "1", "-W", "1", `${address(4, 1)}`),
+    NO_REPLY,
+  );
   const { refused } = pair.hosts[1].xfrm.get(getSa({ ...target, source: address(4, 0) }));
   assert.deepEqual(refused, { late: 0, replayed: 1, integrity: 0 });
 });
@@ -278,7 +282,7 @@ Deno.test(
     const [one] = pair.hosts;
     await using listener = new Listener(one, [XFRMNLGRP_ACQUIRE]);
     one.xfrm.request(addPolicy(policy(4, 0, 0, spiOf(0))));
-    await assert.rejects(one.run("ping", "-q", "-c", "1", "-W", "1", `${address(4, 1)}`));
+    await assert.rejects(one.run("ping", "-q", "-c", "1", "-W", "1", `${address(4, 1)}`), NO_REPLY);
     await listener.until(({ kind }) => kind === "acquire");
     const [first] = listener.received;
     assert.ok(first?.kind === "acquire");

@@ -129,7 +129,7 @@ async function rebootNode({ lab, two, plane }: Scene): Promise<void> {
   const isRefused = () => two.sh("grep -q 'agent-ready: file exists' /var/log/kubelet.log");
   await waitFor("a pod to be refused its address", isRefused, PATIENCE_MS);
   assert.equal(await two.sh("ip -o -4 address show to 10.244.0.0/16"), "");
-  await assert.rejects(two.sh("ip link show other0"));
+  await assert.rejects(two.sh("ip link show other0"), /"other0" does not exist/);
 
   await two.restartAgent();
   await KubeProxy.start(two, "nftables");

@@ -73,7 +73,7 @@ Deno.test("a wrong prefix is refused, and the error names the mistake", () => {
       "10.64.0.0/-1",
     ]
   ) {
-    assert.throws(() => Cidr.parse(text), Error, text);
+    assert.throws(() => Cidr.parse(text), /Cannot (parse|make) (prefix|IP address)/, text);
   }
 });
 

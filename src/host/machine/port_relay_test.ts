@@ -43,6 +43,9 @@ Deno.test("a UDP client beyond the limit takes the place of an earlier one", asy
 
 Deno.test("a relay that cannot listen says so at once", () => {
   for (const protocol of ["tcp", "udp"] as const) {
-    assert.throws(() => open(protocol, 45_322, "2001:db8::77"));
+    assert.throws(
+      () => open(protocol, 45_322, "2001:db8::77"),
+      /Cannot assign requested address|EADDRNOTAVAIL|not supported|EAFNOSUPPORT/,
+    );
   }
 });

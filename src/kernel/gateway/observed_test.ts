@@ -16,5 +16,5 @@ Deno.test("a link that goes while the gateway is read is left out", () => {
     return readGateway(connection, { workloads: new Map(), otherLinks: [7] }, 4);
   };
   assert.equal(readWith("ENODEV").links.size, 0);
-  assert.throws(() => readWith("EPERM"));
+  assert.throws(() => readWith("EPERM"), { code: "EPERM" });
 });

@@ -68,7 +68,10 @@ Deno.test("the lab's sites behave like real ones", (t) =>
     await t.step("names resolve, and faults come and go", async () => {
       await internet.setName("open.example.com", target);
       assert(await pings(home.host(), "open.example.com"));
-      await assert.rejects(home.host().sh("getent hosts nobody.example.com"));
+      await assert.rejects(
+        home.host().sh("getent hosts nobody.example.com"),
+        /ended with status 2: $/,
+      );
       const mend = await internet.cut(home, open);
       assert(!await pings(home.host(), target));
       assert(await pings(world.host("shop1"), target));

@@ -150,8 +150,13 @@ Deno.test(`what count does not list, deny does not break (seed ${SEED})`, () =>
     const capture = await scene.capture();
     for (const job of jobs.toReversed()) await run(job);
     await talks();
-    for (const to of ["203-0-113-40.secret.example.com", "203.0.113.41"]) {
-      await assert.rejects(run({ workload: "job", script: `${GET} -m 1 ${to}` }));
+    for (
+      const [to, error] of [["203-0-113-40.secret.example.com", /Could not resolve host/], [
+        "203.0.113.41",
+        /Connection timed out/,
+      ]]
+    ) {
+      await assert.rejects(run({ workload: "job", script: `${GET} -m 1 ${to}` }), error);
     }
     const used = jobs.map(({ last, port }) => `(dst 203.0.113.${last} and dst port ${port})`);
     const expected = [...new Set(used), "dst port 7", "udp port 53", "icmp"].join(" or ");

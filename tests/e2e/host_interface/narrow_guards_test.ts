@@ -85,12 +85,14 @@ Deno.test("a guard is as narrow as what it guards", (t) =>
         const ask = (to: string) =>
           one.sh(`ip netns exec pod curl -sS -m 2 telnet://${to} </dev/null`);
         for (const ip of [NAME_SERVER, CACHE]) assert.match(await ask(`${ip}:53`), /^names/);
-        for (const ip of [NAME_SERVER, CACHE, METADATA]) await assert.rejects(ask(`${ip}:81`));
+        for (const ip of [NAME_SERVER, CACHE, METADATA]) {
+          await assert.rejects(ask(`${ip}:81`), /curl: \(7\)/);
+        }
         const { stderr } = await one.agent("settings", "set", "pod-link-local=169.254.0.0/16");
         assert.match(stderr, /a single address/);
         await one.must("settings", "set", `pod-link-local=${METADATA}`);
         assert.match(await waitFor("the opened address", () => ask(`${METADATA}:81`)), /^secrets/);
-        for (const ip of [NAME_SERVER, CACHE]) await assert.rejects(ask(`${ip}:81`));
+        for (const ip of [NAME_SERVER, CACHE]) await assert.rejects(ask(`${ip}:81`), /curl: \(7\)/);
         await closed(near, METADATA, 81);
       },
     );

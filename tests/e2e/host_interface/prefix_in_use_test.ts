@@ -42,7 +42,7 @@ Deno.test("a command that would cut off something in use refuses", (t) =>
       await refuses(two, /this host has a connection with 192\.168\.7\.20\./, "host attach shop");
       await logIn(DESK);
       await two.must("host", "attach", "shop", "--force");
-      await assert.rejects(logIn(DESK));
+      await assert.rejects(logIn(DESK), /curl: \(28\)/);
       await one.must("route", "rm", "shop", "192.168.7.0/24");
       await waitFor("the login", () => logIn(DESK));
       await refuses(one, /host2 has a connection with 192\.168\.7\.20\./, route("192.168.7.0/24"));

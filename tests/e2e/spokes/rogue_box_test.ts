@@ -75,7 +75,10 @@ Deno.test("root in one shop takes nothing from the cloud or a different shop", (
         await db.detach();
         const impostor = await north.addWorkload("db", ["pos"], { name: "db" });
         assert.notEqual(impostor.ip, ip);
-        await assert.rejects(north.addWorkload("squatter", ["pos"], { ip }));
+        await assert.rejects(
+          north.addWorkload("squatter", ["pos"], { ip }),
+          /409 .*"code":"address-taken"/,
+        );
         assert.deepEqual(await resolve(api, "db.pos"), []);
         db = await cloud.attachWorkload("db", ["pos"], { name: "db" });
         assert.equal(db.ip, ip);

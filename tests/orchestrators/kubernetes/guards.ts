@@ -41,7 +41,10 @@ async function linkLocal(scene: Scene): Promise<void> {
   await answers(() => one.sh(askFromHost(LINK_LOCAL)), `outside ${one.address}`);
   const filter = `ip and (host ${LINK_LOCAL} or udp port ${OPEN_PORT})`;
   const wire = await Capture.start({ host: outside.lab, device: "eth0", filter });
-  await assert.rejects(plane.inside("far", askFromImage(LINK_LOCAL)));
+  await assert.rejects(
+    plane.inside("far", askFromImage(LINK_LOCAL)),
+    /exit code 143|wget: can.t connect/,
+  );
   await sendFromFar(scene, [[OUTSIDE, OPEN_PORT]]);
   await wire.sees(new RegExp(`\\.${OPEN_PORT}: UDP`));
   assert.deepEqual(await wire.stop(FIRST_PACKETS), []);

@@ -115,5 +115,8 @@ Deno.test(
 );
 
 Deno.test("the TLS runtime does not accept a worker as a server either", sanitized, async () => {
-  await assert.rejects(exchange("worker", managerServerName(CLUSTER)));
+  await assert.rejects(
+    exchange("worker", managerServerName(CLUSTER)),
+    /unable to verify the first certificate/,
+  );
 });

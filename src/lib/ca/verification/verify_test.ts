@@ -159,7 +159,7 @@ Deno.test("a certificate is valid from its first to its last second, if the root
   rejects(leaf, "not-yet-valid", { nowMs: from - 1 });
   rejects(leaf, "expired", { nowMs: to + 1 });
   // A clock that is not a number must not make a certificate valid.
-  assert.throws(() => verifyPeer(leaf, trust, Number.NaN));
+  assert.throws(() => verifyPeer(leaf, trust, Number.NaN), /Invalid time value/);
 
   const { notBeforeMs: rootFrom, notAfterMs: rootTo } = readCertificate(root.certificate);
   const long = signedByRoot({

@@ -113,7 +113,7 @@ Deno.test("all addresses of a name are tried, and it is resolved again when the 
   await first[Symbol.asyncDispose]();
   await using moved = await serve(wanted, { host: "127.0.0.3", port: first.port });
   hosts = ["127.0.0.3"];
-  await assert.rejects(dialer.get(name));
+  await assert.rejects(dialer.get(name), /127\.0\.0\.2:\d+: /);
   await eventually(() => dialer.reachedAt(name) === moved.address);
   assert.equal((await dialer.get(name)).status, 200);
 

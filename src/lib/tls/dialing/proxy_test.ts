@@ -148,6 +148,7 @@ Deno.test("a search hears that the proxy has accepted the connection, and a time
   const onConnected = () => queueMicrotask(() => ended.abort());
   await assert.rejects(
     sightManager(address, { clusterId, identity: null, signal: ended.signal, onConnected }),
+    /ended before the answer was complete/,
   );
   await assert.rejects(
     fetchRootUnverified({ address, timeoutMs: 1, clock }),

@@ -138,7 +138,7 @@ Deno.test(
     await using planes = await three();
     const { first, principal } = ownerOf(planes);
     const demotion = { kind: "node.update", body: { id: first.id, role: "worker" } } as const;
-    await assert.rejects(commit(first.plane, principal, demotion));
+    await assert.rejects(commit(first.plane, principal, demotion), { name: "UnavailableError" });
     const next = await planes.leader(planes.all.filter((one) => one !== first));
     // The change of membership waits for the first entry of its term, and so does this.
     await next.plane.leader().read();

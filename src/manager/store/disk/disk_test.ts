@@ -213,7 +213,10 @@ Deno.test("each transaction with a promise is synced, also after one that needs 
     assert.equal(synchronous(), FULL);
     database.transactionWithoutSync(() => assert.equal(synchronous(), 1));
     assert.equal(synchronous(), FULL);
-    assert.throws(() => database.transactionWithoutSync(() => database.run("nonsense")));
+    assert.throws(
+      () => database.transactionWithoutSync(() => database.run("nonsense")),
+      /syntax error/,
+    );
     assert.equal(synchronous(), FULL);
     database.close();
     floor.close();

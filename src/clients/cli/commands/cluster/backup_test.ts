@@ -74,7 +74,10 @@ Deno.test("a new file is private and complete, and never replaces a file", CLEAN
     );
     assert.deepEqual(Deno.readFileSync(path), new Uint8Array([1, 2, 3]));
     Deno.mkdirSync(`${directory}/c.partial`);
-    assert.throws(() => systemProcess.writeNewFile(`${directory}/c`, new Uint8Array([1])));
+    assert.throws(
+      () => systemProcess.writeNewFile(`${directory}/c`, new Uint8Array([1])),
+      Deno.errors.AlreadyExists,
+    );
     assert.deepEqual([...Deno.readDirSync(directory)].map(({ name }) => name).sort(), [
       "b",
       "c.partial",
