@@ -1,5 +1,6 @@
 // needs: root vxlan nft by-name
 import assert from "node:assert/strict";
+import { alone } from "../e2e/offline/scene.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 import { COMPOSE, prints, serve, wget } from "./docker_scene.ts";
 import { startDocker, withRuntimeCluster } from "./runtimes.ts";
@@ -149,19 +150,18 @@ Deno.test("a Compose file on two hosts", (t) =>
     );
 
     await t.step("it comes up again after a restart of the agent without a leader", async () => {
-      await compose(two, "down");
-      await two.killAgent();
+      // The line goes first: while a leader answers, a removed container loses its endpoints.
       await two.sh(
         "nft 'table ip cut { chain out { type filter hook output priority 0; tcp dport 7443 reject; }; }'",
       );
+      await compose(two, "down");
+      await two.killAgent();
       two.startAgent();
-      await waitFor("the agent to work alone", async () =>
-        /offline/.test(await two.sh("tail -n 5 /var/lib/agent/agent.log")));
+      await alone(two);
       await compose(two, "up -d client");
       await prints(
         {
-          sh: (line) =>
-            compose(two, `exec -T client ${line}`),
+          sh: (line) => compose(two, `exec -T client ${line}`),
         },
         wget("mail_api"),
         "api",
@@ -203,8 +203,7 @@ Deno.test("a Compose file on two hosts", (t) =>
       await one.must(...create, "--force");
       await waitFor(
         "doctor to name it",
-        async () =>
-          /Docker's\s+network\s+old\s+has/.test((await one.agent("doctor")).stdout),
+        async () => /Docker's\s+network\s+old\s+has/.test((await one.agent("doctor")).stdout),
       );
       assert.match(
         await refusal(two, "docker run --rm --network new busybox true"),
