@@ -31,6 +31,8 @@ jobs:
           persist-credentials: false
       - run: ./scripts/demo --form ${{ matrix.form }}
       - run: ./scripts/test --form ${{ matrix.form }}
+      - run: ./scripts/test static
+        if: matrix.form == 'self-extracting'
 
   all:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

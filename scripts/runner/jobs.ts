@@ -9,7 +9,7 @@ import { pathToFileURL } from "node:url";
 import { withoutProxies } from "../../tests/lab/namespaces.ts";
 import { Child, type ChildOptions } from "./child.ts";
 import { hasOwnNetwork, type Supply } from "./supplies.ts";
-import { casesOf, type Place, readReport, type TestRun } from "./test_plan.ts";
+import { casesOf, partsOf, type Place, readReport, type TestRun } from "./test_plan.ts";
 
 /** How long one job may take. */
 const LIMIT_SECONDS = 1500;
@@ -18,7 +18,11 @@ export interface Job {
   readonly title: string;
   /** Its name in `times.json`. */
   readonly group: string;
+  /** What it runs, by the names that `--failed` knows. */
+  readonly parts: readonly string[];
   readonly place: Place;
+  /** Whether it starts the lab's guest. */
+  readonly needsGuest: boolean;
   run(setting: Setting): Promise<Outcome>;
 }
 
@@ -40,17 +44,19 @@ export interface Outcome {
   readonly details: string;
 }
 
-/** The static checks: the arguments for Deno, and what else each uses. */
+/** The static checks by their titles: the arguments for Deno, and what else each uses. */
 export const staticChecks: Readonly<Record<string, { args: string[]; uses?: Supply[] }>> = {
-  format: { args: ["fmt", "--check"] },
-  lint: { args: ["lint"] },
-  types: { args: ["task", "check-types"] },
-  "types of the page": { args: ["task", "check-page"] },
-  documentation: { args: ["task", "check-docs"] },
-  layers: { args: ["task", "check-layers"] },
-  imports: { args: ["task", "check-imports"] },
-  shell: { args: ["task", "check-shell"], uses: ["shellcheck"] },
+  "static: format": { args: ["fmt", "--check"] },
+  "static: lint": { args: ["lint"] },
+  "static: types": { args: ["task", "check-types"] },
+  "static: types of the page": { args: ["task", "check-page"] },
+  "static: documentation": { args: ["task", "check-docs"] },
+  "static: layers": { args: ["task", "check-layers"] },
+  "static: imports": { args: ["task", "check-imports"] },
+  "static: shell": { args: ["task", "check-shell"], uses: ["shellcheck"] },
 };
+
+export const staticTitles: readonly string[] = Object.keys(staticChecks);
 
 /** Runs a command to its end, with both outputs as one text. */
 async function capture(
@@ -86,7 +92,9 @@ export function checkJob(title: string, command: readonly string[]): Job {
   return {
     title,
     group: title,
+    parts: [title],
     place: "host",
+    needsGuest: false,
     run: async ({ cpu, signal }) => {
       const { status, output, seconds } = await capture(command, { cpu }, signal);
       return status === 0
@@ -106,7 +114,14 @@ export interface TestOptions {
 /** One `deno test`, in this kernel or in a guest. */
 export function testJob(run: TestRun, options: TestOptions): Job {
   const { title, group, place } = run;
-  return { title, group, place, run: (setting) => runTests(run, options, setting) };
+  return {
+    title,
+    group,
+    parts: partsOf(run),
+    place,
+    needsGuest: place === "guest" && run.kernel === undefined,
+    run: (setting) => runTests(run, options, setting),
+  };
 }
 
 async function runTests(

@@ -6,15 +6,17 @@
 import { type Feature, features, missingFeatures, parseNeeds } from "../guests/kernel_probe.ts";
 import { type StockKernel, stockKernels } from "../guests/stock_kernels.ts";
 import { mustRun } from "../packing/commands.ts";
-import { checkJob, type Job, staticChecks, testJob } from "./jobs.ts";
+import type { Failure } from "./failures.ts";
+import { checkJob, type Job, staticChecks, staticTitles, testJob } from "./jobs.ts";
 import { isPrivileged } from "./privileges.ts";
 import type { Request } from "./request.ts";
 import { filesOfShard, filesOfSize, tierOf } from "./sizes.ts";
-import { Supplies, type Supply } from "./supplies.ts";
+import { setUpGuest, Supplies, type Supply } from "./supplies.ts";
 import { usesOf } from "./test_files.ts";
 import {
   needsLab,
   needsProgram,
+  partsOf,
   planKernelRuns,
   planRuns,
   suiteOf,
@@ -29,11 +31,32 @@ export interface Choice {
   /** The filter, if it is a part of the names of tests. */
   readonly testName: string | undefined;
   readonly kernel: StockKernel | undefined;
-  readonly hasStatic: boolean;
+  /** The titles of the static checks. */
+  readonly checks: readonly string[];
   readonly includes: (run: TestRun) => boolean;
+  /** The parts whose jobs start before all others. */
+  readonly first: ReadonlySet<string>;
 }
 
-export function choose(all: readonly TestFile[], { size, suite, filter, shard }: Request): Choice {
+/** @param failures with `--failed`, all that may be chosen */
+export function choose(
+  all: readonly TestFile[],
+  request: Request,
+  failures?: ReadonlyMap<string, Failure>,
+): Choice {
+  const whole = chooseWhole(all, request);
+  if (failures === undefined) return whole;
+  const paths = new Set(failures.keys().map((part) => part.split(", ")[0]));
+  return {
+    ...whole,
+    files: whole.files.filter(({ path }) => paths.has(path)),
+    checks: whole.checks.filter((title) => failures.has(title)),
+    includes: (run) => whole.includes(run) && partsOf(run).some((part) => failures.has(part)),
+    first: new Set(failures.keys().filter((part) => failures.get(part) === "failed")),
+  };
+}
+
+function chooseWhole(all: readonly TestFile[], { size, suite, filter, shard }: Request): Choice {
   const wide = size === undefined
     ? all.filter(({ path }) => suiteOf(path) === suite)
     : filesOfSize(all, size);
@@ -45,12 +68,13 @@ export function choose(all: readonly TestFile[], { size, suite, filter, shard }:
   );
   const isOfFiles = isByName || matching.length > 0;
   const files = isOfFiles ? matching : wide;
-  const isWhole = filter === undefined && (size === "main" || size === "all");
+  const hasChecks = filter === undefined && size === "all" || suite === "static";
   return {
     files: shard === undefined ? files : filesOfShard(files, shard, secondsOf),
     testName: isOfFiles || kernel !== undefined ? undefined : filter,
     kernel,
-    hasStatic: (isWhole || suite === "static") && (shard?.index ?? 1) === 1,
+    checks: hasChecks && (shard?.index ?? 1) === 1 ? staticTitles : [],
+    first: new Set(),
     includes: ({ hostKind, files }) =>
       hostKind === "real"
         ? size === undefined || size === "all"
@@ -61,8 +85,10 @@ export function choose(all: readonly TestFile[], { size, suite, filter, shard }:
 export interface Prepared {
   /** Comes before all others. Absent: no test runs the program. */
   readonly build: Job | undefined;
-  /** The longest first. */
+  /** In the order in which they start. */
   readonly jobs: readonly Job[];
+  /** Resolves to whether the jobs that need the lab's guest can run. */
+  readonly setUpGuest: (signal: AbortSignal) => Promise<boolean>;
   /** The files and checks that cannot run here, each with what it lacks. */
   readonly unable: ReadonlyMap<string, Supply | "root">;
 }
@@ -82,15 +108,16 @@ export async function prepare(choice: Choice, options: PrepareOptions): Promise<
     return missing === undefined;
   };
   const jobs: Job[] = [];
-  for (const [name, { args, uses = [] }] of choice.hasStatic ? Object.entries(staticChecks) : []) {
-    const title = `static: ${name}`;
-    if (await has(title, uses)) jobs.push(checkJob(title, [Deno.execPath(), ...args]));
+  for (const [title, { args, uses = [] }] of Object.entries(staticChecks)) {
+    if (choice.checks.includes(title) && await has(title, uses)) {
+      jobs.push(checkJob(title, [Deno.execPath(), ...args]));
+    }
   }
   const files: TestFile[] = [];
   for (const file of choice.files) {
     const lacksRoot = needsLab(file) && !isPrivileged();
     // The guest has a root of its own, and that is enough for the main job.
-    const lab: Supply[] = lacksRoot ? ["lab", "guest"] : needsLab(file) ? ["lab"] : [];
+    const lab: Supply[] = lacksRoot ? ["lab", "guest-tools"] : needsLab(file) ? ["lab"] : [];
     if (lacksRoot && tierOf(file) !== "main") unable.set(file.path, "root");
     else if (await has(file.path, [...lab, ...usesOf(file.path)])) files.push(file);
   }
@@ -103,20 +130,22 @@ export async function prepare(choice: Choice, options: PrepareOptions): Promise<
     isPrivileged() && usual.some(needsLab) ? await missingFeatures(features) : features,
   );
   for (const run of planRuns(usual, missing).filter(choice.includes)) {
-    if (await has(run.title, run.place === "guest" ? ["guest"] : [])) {
+    if (await has(run.title, run.place === "guest" ? ["guest-tools"] : [])) {
       jobs.push(testJob(run, testOptions));
     }
   }
   for (const run of stock.length > 0 ? planKernelRuns(stock, choice.kernel) : []) {
-    if (!await has(run.title, ["qemu"])) continue;
+    if (!choice.includes(run) || !await has(run.title, ["qemu"])) continue;
     const title = `${run.title}, Linux ${await releaseOf(run.kernel)}`;
     jobs.push({ ...testJob(run, testOptions), title });
   }
   const targets = stock.length > 0 ? ["--target", "all"] : [];
   const build = checkJob("build", ["scripts/build", "--form", options.form, ...targets]);
+  const rank = ({ parts }: Job): number => parts.some((part) => choice.first.has(part)) ? 0 : 1;
   return {
     build: files.some(needsProgram) ? build : undefined,
-    jobs: jobs.sort((a, b) => secondsOf(b.group) - secondsOf(a.group)),
+    jobs: jobs.sort((a, b) => rank(a) - rank(b) || secondsOf(b.group) - secondsOf(a.group)),
+    setUpGuest: jobs.some((job) => job.needsGuest) ? setUpGuest : () => Promise.resolve(false),
     unable,
   };
 }

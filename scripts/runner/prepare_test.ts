@@ -16,10 +16,11 @@ const FILES = Object.entries({
   "tests/service/boot_test.ts": "root",
 }).map(([path, needs]) => ({ path, firstLine: `// needs: ${needs}` }));
 
-const request = (line) => parseRequest(line.split(" ").filter(Boolean), ["e2e", "service"]);
+const request = (line) =>
+  parseRequest(line.split(" ").filter(Boolean), ["e2e", "service", "static"]);
 
-function titles(line) {
-  const { files, includes } = choose(FILES, request(line));
+function titles(line, failures) {
+  const { files, includes } = choose(FILES, request(line), failures);
   return planRuns(files, new Set()).filter(includes).map(({ title }) => title).sort();
 }
 
@@ -37,13 +38,39 @@ Deno.test("the runs of CI and the runs by name are all runs, each once", () => {
     "e2e esp, real hosts (in the guest)",
     "e2e long",
   ]);
-  assert.deepEqual(["", "rest", "e2e by-name", "service"].flatMap(titles).sort(), titles("all"));
+  assert.deepEqual(
+    ["", "rest", "e2e by-name", "service"].flatMap((line) => titles(line)).sort(),
+    titles("all"),
+  );
 });
 
 Deno.test("a filter is a part of a path, or else of a test's name", () => {
   assert.deepEqual(titles("e2e long"), ["e2e long"]);
   assert.deepEqual(titles("e2e leader"), titles("e2e"));
   assert.equal(choose(FILES, request("e2e leader")).testName, "leader");
+});
+
+Deno.test("only all and the suite static have the static checks", () => {
+  const lines = ["", "quick", "rest", "e2e", "all e2e", "all", "static"];
+  const checked = lines.filter((line) => choose(FILES, request(line)).checks.length > 0);
+  assert.deepEqual(checked, ["all", "static"]);
+});
+
+Deno.test("--failed chooses the noted runs of any size, and a size or a suite narrows them", () => {
+  const failures = new Map([
+    ["src/base/ip_test.ts", "not run"],
+    ["tests/e2e/both_test.ts, real hosts", "failed"],
+    ["tests/e2e/esp_test.ts", "not run"],
+    ["tests/e2e/deleted_test.ts", "not run"],
+    ["static: lint", "failed"],
+  ]);
+  const onRealHosts = "e2e both, real hosts (in the guest)";
+  assert.deepEqual(titles("--failed", failures), [onRealHosts, "e2e esp", "unit src/base"]);
+  assert.deepEqual(titles("e2e --failed", failures), [onRealHosts, "e2e esp"]);
+  assert.deepEqual(titles("rest --failed", failures), ["e2e esp"]);
+  const { checks, first } = choose(FILES, request("--failed"), failures);
+  assert.deepEqual(checks, ["static: lint"]);
+  assert.deepEqual([...first], ["tests/e2e/both_test.ts, real hosts", "static: lint"]);
 });
 
 Deno.test("a size says in two lines what it leaves out", () => {
@@ -63,7 +90,7 @@ Deno.test("the shards of this tree have each file once, and the static checks on
     assert(shards.every(({ files }) => files.length > 0));
     const paths = shards.flatMap(({ files }) => files.map(({ path }) => path));
     assert.deepEqual(paths.sort(), all.map(({ path }) => path));
-    assert.equal(shards.filter(({ hasStatic }) => hasStatic).length, 1);
+    assert.equal(shards.filter(({ checks }) => checks.length > 0).length, 1);
   }
 });
 
@@ -90,6 +117,7 @@ Deno.test("a wrong command line is refused with its cause", () => {
     assert.throws(() => request(`all --shard ${shard}`), /is not K\/N/);
   }
   assert.throws(() => request("e3e"), /no suite "e3e"/);
+  assert.throws(() => request("--failed --continue"), /give only one/);
   assert.throws(() => request("e2e a b"), /second filter/);
   assert.throws(() => request("--form auto"), /none of self-extracting, compiled/);
   assert.throws(() => request("e2e --release sid"), /only the suite containers/);

@@ -11,9 +11,9 @@ export const usage: string = `Usage: scripts/test [SIZE | SUITE [FILTER]] [OPTIO
 
 Sizes:
   quick   the tests that need only Deno; "deno task test" runs these
-  main    the default: quick, the static checks, and the main job on real hosts
-  rest    what .ci/run runs after the demo and main
-  all     every file
+  main    the default: quick, and the main job on real hosts
+  rest    what .ci/run runs after the demo, main and the suite static
+  all     every file, and the static checks
 
 A SUITE is static (format, lint, types, documentation, layers, imports, shell), unit (beside the code in src and
 scripts), or a folder of tests. FILTER is a part of a file's path, or else of a test's name. In the suite kernels it
@@ -21,6 +21,9 @@ can also be one of ${
   stockKernels.join(", ")
 }. The filter "by-name" chooses what .ci/run leaves out of a suite.
 
+  --fail-fast       ends all jobs when one has failed
+  --failed          runs only what has failed or what --fail-fast has left out, and has not passed since,
+                    also after an edit; the failures come first, and a SIZE or a SUITE narrows the choice
   --shard K/N       runs part K of N
   --continue        goes on with an interrupted run of the same files and arguments; its results stand
   --list            prints the files, and runs nothing
@@ -47,6 +50,8 @@ export interface Request {
   readonly form: string | undefined;
   readonly release: string | undefined;
   readonly continues: boolean;
+  readonly failsFast: boolean;
+  readonly onlyFailed: boolean;
   readonly lists: boolean;
   readonly coverage: boolean;
   readonly savesTimes: boolean;
@@ -54,7 +59,7 @@ export interface Request {
 
 /** @throws {Error} with a message for the user */
 export function parseRequest(args: readonly string[], suites: readonly string[]): Request {
-  const { values, positionals: [what = "main", filter, surplus] } = parseArgs({
+  const { values, positionals } = parseArgs({
     args: [...args],
     allowPositionals: true,
     options: {
@@ -62,16 +67,22 @@ export function parseRequest(args: readonly string[], suites: readonly string[])
       form: { type: "string" },
       release: { type: "string" },
       continue: { type: "boolean", default: false },
+      "fail-fast": { type: "boolean", default: false },
+      failed: { type: "boolean", default: false },
       list: { type: "boolean", default: false },
       coverage: { type: "boolean", default: false },
       "save-times": { type: "boolean", default: false },
     },
   });
+  const [what = values.failed ? "all" : "main", filter, surplus] = positionals;
   if (!isSize(what) && !suites.includes(what)) {
     throw new Error(`there is no suite "${what}"; there are ${suites.join(", ")}, and all`);
   }
   if (surplus !== undefined) throw new Error(`"${surplus}" is a second filter; give only one`);
-  if (values.release !== undefined && what !== "containers") {
+  if (values.failed && values.continue) {
+    throw new Error("--continue keeps the failures that --failed runs again; give only one");
+  }
+  if (values.release !== undefined && what !== "containers" && !values.failed) {
     throw new Error("only the suite containers takes --release");
   }
   if (values.form !== undefined && !["self-extracting", "compiled"].includes(values.form)) {
@@ -85,6 +96,8 @@ export function parseRequest(args: readonly string[], suites: readonly string[])
     form: values.form,
     release: values.release,
     continues: values.continue,
+    failsFast: values["fail-fast"],
+    onlyFailed: values.failed,
     lists: values.list,
     coverage: values.coverage,
     savesTimes: values["save-times"],

@@ -7,17 +7,18 @@ import { rmSync } from "node:fs";
 import process from "node:process";
 import { availableCpus, onInterrupt } from "./child.ts";
 import { fillDenoCache } from "./deno_cache.ts";
-import type { Job, Outcome } from "./jobs.ts";
+import { Failures } from "./failures.ts";
+import { type Outcome, staticTitles } from "./jobs.ts";
 import { choose, prepare, type Prepared } from "./prepare.ts";
 import { isPrivileged } from "./privileges.ts";
 import { Progress, runName } from "./progress.ts";
 import { parseRequest, type Request, usage } from "./request.ts";
 import { RunDirectory } from "./run_directory.ts";
-import { schedule } from "./scheduler.ts";
+import { type Ran, runJobs, type RunOptions } from "./run_jobs.ts";
 import { leftOutBy } from "./sizes.ts";
 import { isOnPath } from "./supplies.ts";
 import { allTestFiles, pathsIn } from "./test_files.ts";
-import { suiteOf } from "./test_plan.ts";
+import { groupOf, suiteOf } from "./test_plan.ts";
 import { saveTimes } from "./times.ts";
 
 const COVERAGE = `${Deno.cwd()}/dist/coverage`;
@@ -33,43 +34,48 @@ function progressOf(request: Request): Progress | undefined {
   if (request.size === "quick" || request.size === "main" || !isPrivileged()) return undefined;
   const variables = Object.entries(Deno.env.toObject())
     .filter(([name]) => /^(AGENT|WALK)|_SEEDS$/.test(name)).sort();
-  const name = runName([{ ...request, continues: false }, variables], [
+  const name = runName([{ ...request, continues: false, failsFast: false }, variables], [
     ...pathsIn("src", "scripts", "tests", "docs", "examples", "prometheus", ".github"),
     ...["main.ts", "deno.json", "deno.lock", "README.md", "CONTRIBUTING.md"],
   ]);
   return new Progress(`dist/test-runs/${name}.json`, request);
 }
 
+/** Each form and each release of Debian has its own list, because a test may fail with only one of them. */
+function failuresOf(form: string, release = "usual"): Failures {
+  const dist = Deno.env.get("AGENT_DIST") ?? "dist";
+  return new Failures(`${dist}/test-runs/failed-${form}-${release}.json`);
+}
+
+/** `deno task test` may run in a tree that the user cannot write to. */
+function tolerant(failures: Failures): RunOptions["failures"] {
+  return {
+    note(parts, result) {
+      try {
+        failures.note(parts, result);
+      } catch (error) {
+        console.log(`--failed will not know this result: ${error}`);
+      }
+    },
+  };
+}
+
 /** The outcomes of all jobs, or the exit status of an interruption. */
-async function runJobs(
-  { build, jobs }: Prepared,
-  progress: Progress | undefined,
-): Promise<Map<Job, Outcome> | number> {
-  const interruption = new AbortController();
-  const { signal } = interruption;
+async function runInterruptibly(
+  prepared: Prepared,
+  options: Omit<RunOptions, "cpus" | "work" | "interruption" | "report">,
+): Promise<Ran | number> {
+  const controller = new AbortController();
+  const interruption = controller.signal;
   // Listens before there is anything to clean up.
   using stack = new DisposableStack();
-  stack.defer(onInterrupt((status) => interruption.abort(status)));
+  stack.defer(onInterrupt((status) => controller.abort(status)));
   const work = stack.use(new RunDirectory("agent-test")).path;
   // Tests that run a command as a plain user must be able to pass through this directory.
   Deno.chmodSync(work, 0o711);
-  const outcomes = new Map<Job, Outcome>();
-  const run = async (job: Job, cpu: number): Promise<void> => {
-    if (signal.aborted) return;
-    const earlier = job === build ? undefined : progress?.outcomeOf(job.title);
-    const outcome = earlier ?? await job.run({ cpu, work, signal });
-    if (signal.aborted) return;
-    outcomes.set(job, outcome);
-    progress?.add(job.title, outcome);
-    report(earlier === undefined ? job.title : `${job.title}, before the interruption`, outcome);
-  };
-  await schedule(build === undefined ? [] : [build], availableCpus(), run);
-  // After a failed build, the tests would judge an earlier program.
-  if (outcomes.values().some(({ failed }) => failed > 0)) return outcomes;
-  await schedule(jobs, availableCpus(), run);
-  if (signal.aborted) return signal.reason;
-  progress?.end();
-  return outcomes;
+  const cpus = availableCpus();
+  const ran = await runJobs(prepared, { ...options, cpus, work, interruption, report });
+  return interruption.aborted ? interruption.reason : ran;
 }
 
 async function reportCoverage(): Promise<void> {
@@ -81,11 +87,18 @@ async function reportCoverage(): Promise<void> {
   }
 }
 
-function unableLine({ unable }: Prepared): string {
+function unableLine(unable: Prepared["unable"]): string {
   const parts = [...Map.groupBy(unable.keys(), (name) => unable.get(name))].map(([lack, names]) =>
     `${names.length > 3 ? `${names.length} files` : names.join(", ")} (no ${lack})`
   );
   return `Could not run here: ${parts.join("; ")}.`;
+}
+
+/** The command that runs what has failed in this request. */
+function repeatLine({ form, release }: Request): string {
+  const options = Object.entries({ form, release })
+    .flatMap(([name, value]) => value === undefined ? [] : [` --${name} ${value}`]);
+  return `To run only what has not passed: ./scripts/test --failed${options.join("")}`;
 }
 
 async function main(): Promise<number> {
@@ -97,12 +110,16 @@ async function main(): Promise<number> {
   const all = allTestFiles();
   const suites = ["static", ...new Set(all.map(({ path }) => suiteOf(path)))];
   const request = parseRequest(Deno.args, suites);
-  const choice = choose(all, request);
+  const form = request.form ?? Deno.env.get("AGENT_FORM") ?? "self-extracting";
+  const failures = failuresOf(form, request.release);
+  const choice = choose(all, request, request.onlyFailed ? failures.read() : undefined);
   if (request.lists) {
     for (const { path } of choice.files) console.log(path);
     return 0;
   }
-  const form = request.form ?? Deno.env.get("AGENT_FORM") ?? "self-extracting";
+  if (request.onlyFailed && choice.files.length + choice.checks.length === 0) {
+    throw new Error("--failed has nothing to run: none of these tests has failed since it passed");
+  }
   Deno.env.set("AGENT_FORM", form);
   if (request.release !== undefined) Deno.env.set("AGENT_LAB_RELEASE", request.release);
   if (request.coverage) rmSync(COVERAGE, { recursive: true, force: true });
@@ -113,28 +130,41 @@ async function main(): Promise<number> {
     coverage: request.coverage ? COVERAGE : undefined,
   });
   const progress = progressOf(request);
-  const outcomes = await runJobs(prepared, progress);
-  if (typeof outcomes === "number") {
+  const ran = await runInterruptibly(prepared, {
+    failsFast: request.failsFast,
+    isFiltered: choice.testName !== undefined,
+    progress,
+    failures: tolerant(failures),
+  });
+  if (typeof ran === "number") {
     if (progress !== undefined) console.log("Interrupted. To go on, repeat it with --continue.");
-    return outcomes;
+    return ran;
   }
+  const { outcomes, notRun } = ran;
+  const unable = new Map(prepared.unable);
+  for (const { title } of ran.withoutGuest) unable.set(title, "guest");
   if (request.coverage) await reportCoverage();
   const sum = (count: "passed" | "failed" | "cases" | "seconds", jobs = [...outcomes.keys()]) =>
     jobs.reduce((total, job) => total + (outcomes.get(job)?.[count] ?? 0), 0);
-  if (request.savesTimes) {
-    const groups = [...Map.groupBy(prepared.jobs, ({ group }) => group)];
-    saveTimes(new Map(groups.map(([group, jobs]) => [group, sum("seconds", jobs)])));
+  if (request.savesTimes && choice.testName === undefined) {
+    const passed = prepared.jobs.filter((job) => outcomes.get(job)?.failed === 0);
+    const groups = [...Map.groupBy(passed, ({ group }) => group)];
+    const known = new Set([...all.map(groupOf), ...staticTitles]);
+    saveTimes(new Map(groups.map(([group, jobs]) => [group, sum("seconds", jobs)])), known);
   }
-  if (request.size !== undefined && request.filter === undefined) {
+  if (request.onlyFailed) console.log("Left out: all that has passed, perhaps before an edit.");
+  else if (request.size !== undefined && request.filter === undefined) {
     for (const line of leftOutBy(all, request.size)) console.log(line);
   }
-  if (prepared.unable.size > 0) console.log(unableLine(prepared));
+  if (unable.size > 0) console.log(unableLine(unable));
+  if (notRun.length > 0) console.log(`Not run after that failure: ${notRun.length} jobs.`);
+  if (sum("failed") > 0) console.log(repeatLine(request));
   // What was asked for by name has to run. So has everything on a machine where it can be installed.
   const isExcused = request.size === "quick" ||
     request.size === "main" && !(isPrivileged() && isOnPath("apt-get"));
-  const failures = sum("failed") + (isExcused ? 0 : prepared.unable.size);
+  const faults = sum("failed") + (isExcused ? 0 : unable.size);
   // A run without any test is a mistake in the filter or in the tree, never a success.
-  const failed = failures + sum("passed", [...prepared.jobs]) === 0 ? 1 : failures;
+  const failed = faults + sum("passed", [...prepared.jobs]) === 0 ? 1 : faults;
   const cases = request.suite !== undefined && sum("cases") > 0 ? `, ${sum("cases")} cases` : "";
   console.log(`${sum("passed")} passed, ${failed} failed${cases}`);
   return failed > 0 ? 1 : 0;

@@ -76,7 +76,7 @@ export function filesOfShard(
   return files.filter((file) => own.has(groupOf(file)));
 }
 
-/** Two lines on what a size leaves out. `rest` follows `main`, and speaks for both. */
+/** Two lines on what a size leaves out. `rest` follows `main` and the static checks, and speaks for all three. */
 export function leftOutBy(files: readonly TestFile[], size: Size): string[] {
   if (size === "all") return [];
   const chosen = new Set([
@@ -86,7 +86,7 @@ export function leftOutBy(files: readonly TestFile[], size: Size): string[] {
   const left = files.filter((file) => !chosen.has(file));
   const counts = [...Map.groupBy(left, ({ path }) => suiteOf(path))]
     .sort(([, a], [, b]) => b.length - a.length).map(([suite, { length }]) => `${suite} ${length}`);
-  const checks = size === "quick" ? "the static checks, and " : "";
+  const checks = size === "rest" ? "" : "the static checks, and ";
   return [
     `Left out: ${checks}${left.length} of ${files.length} files (${counts.join(", ")}).`,
     "To run them: ./scripts/test SUITE, or ./scripts/test all",

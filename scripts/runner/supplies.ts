@@ -1,10 +1,11 @@
 /**
- * What tests use beside Deno, and how `scripts/setup` gets it. Tests have no network, so all of it is fetched before
- * they start. A test, or a module that supports tests, names its supplies in a line: `// uses: strace runtimes`.
+ * What tests use beside Deno, and how `scripts/setup` gets it. Tests have no network, so each test's supplies are fetched before
+ * it starts. A test, or a module that supports tests, names its supplies in a line: `// uses: strace runtimes`.
  *
  * @module
  */
 import { existsSync } from "node:fs";
+import { Child } from "./child.ts";
 import { isPrivileged } from "./privileges.ts";
 
 /** The released commits, oldest first. */
@@ -34,7 +35,10 @@ const runtimesRelease = (): string => Deno.env.get("AGENT_LAB_RELEASE") ?? "";
 const recipes = {
   /** The usual tools of hosts. Each file that needs root has them. */
   lab: () => [["--for", "test"]],
-  guest: () => [["--kernel", "guest", "--prepare"]],
+  /** For a test that starts a guest by itself. */
+  guest: () => [["--for", "guest-lab"]],
+  /** The packages that {@linkcode setUpGuest} needs. */
+  "guest-tools": () => [["--for", "guest-tools"]],
   actionlint: () => [["--actionlint"]],
   "arm-runtime": () => [["--runtime", "aarch64"]],
   avahi: () => [["--avahi"]],
@@ -91,6 +95,17 @@ function hasIpv6(): boolean {
 /** Whether tests get a new network namespace. */
 export const hasOwnNetwork = (): boolean => isPrivileged() && isOnPath("ip");
 
+/** Checks that the guest has room, and builds its kernel modules if they are missing. */
+export async function setUpGuest(signal: AbortSignal): Promise<boolean> {
+  const command = ["scripts/lab", "--kernel", "guest", "--prepare"];
+  const child = new Child(command, { stdio: ["ignore", "ignore", "inherit"] });
+  const end = (): void => void child.end({ graceMs: 10_000 });
+  signal.addEventListener("abort", end);
+  const status = await child.status;
+  signal.removeEventListener("abort", end);
+  return status === 0;
+}
+
 /** Gets each supply once. */
 export class Supplies {
   readonly #known = new Map<Supply, boolean>();
@@ -116,10 +131,8 @@ export class Supplies {
     const calls = isCommand(supply)
       ? [["--for", `${supply}:${commands[supply]}`]]
       : recipes[supply]();
-    // The lab also checks that its guest has room.
-    const script = supply === "guest" ? "scripts/lab" : "scripts/setup";
     for (const args of calls) {
-      const setup = new Deno.Command(script, { args, stdin: "null", stdout: "null" });
+      const setup = new Deno.Command("scripts/setup", { args, stdin: "null", stdout: "null" });
       if (!(await setup.spawn().status).success) return false;
     }
     return true;

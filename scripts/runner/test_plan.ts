@@ -107,6 +107,12 @@ export function planKernelRuns(
   }));
 }
 
+/** The paths of a run's files. A run on real hosts, or on one of Debian's kernels, says so after a comma. */
+export function partsOf({ files, hostKind, kernel }: TestRun): string[] {
+  const variant = kernel ?? (hostKind === "real" ? "real hosts" : undefined);
+  return files.map((path) => variant === undefined ? path : `${path}, ${variant}`);
+}
+
 /** The result of a run. `problems` are failures that no test reports; each counts as one failure. */
 export interface Verdict {
   readonly passed: number;

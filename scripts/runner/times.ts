@@ -13,9 +13,9 @@ export function secondsOf(group: string): number {
   return saved[group] ?? UNKNOWN_SECONDS;
 }
 
-/** Replaces the times of these groups. */
-export function saveTimes(measured: ReadonlyMap<string, number>): void {
+/** Replaces the times of the `measured` groups, and forgets the groups that are not `known`. */
+export function saveTimes(measured: ReadonlyMap<string, number>, known: ReadonlySet<string>): void {
   const rows = Object.entries({ ...saved, ...Object.fromEntries(measured) }).sort()
-    .map(([group, seconds]) => [group, Math.ceil(seconds)]);
+    .filter(([group]) => known.has(group)).map(([group, seconds]) => [group, Math.ceil(seconds)]);
   Deno.writeTextFileSync(FILE, `${JSON.stringify(Object.fromEntries(rows), null, 2)}\n`);
 }

@@ -9,7 +9,7 @@ Deno.test("the tests and then the demo pass, after first runs were killed in eac
     ["./scripts/test", "ls ~/.cache/agent/tmp.*/deno"],
     ["./scripts/test", "ls -d ~/.cache/deno/npm/*/*/[0-9]*"],
     ["./scripts/test", "ls -d ~/.cache/deno/dl"],
-    ["./scripts/test", logged("half-installed shellcheck")],
+    ["./scripts/test static", logged("half-installed shellcheck")],
     ["./scripts/demo", logged("half-installed iproute2")],
     // All commands of the demo are there, but the user of tcpdump is not.
     ["./scripts/demo", logged("unpacked tcpdump")],
