@@ -9,7 +9,8 @@ import { dirname } from "node:path";
 import { type BuildInfo, bundleCommand } from "./bundle.ts";
 import { mustRun, root, run } from "./commands.ts";
 
-const FLAGS = [
+/** The options of `deno compile` that hold for the compiled program. */
+export const COMPILE_FLAGS: readonly string[] = [
   ...["--allow-all", "--no-check", "--no-config", "--no-prompt", "--quiet"],
   // Otherwise each start loads V8 code from a file in /tmp, which any user may have written.
   "--no-code-cache",
@@ -49,7 +50,7 @@ export async function compile(
   file: string,
   env: Readonly<Record<string, string>> = {},
 ): Promise<string | undefined> {
-  const command = [Deno.execPath(), "compile", ...FLAGS, `--output=${file}`, entry];
+  const command = [Deno.execPath(), "compile", ...COMPILE_FLAGS, `--output=${file}`, entry];
   const { code, stderr } = await run(command, { limitMs: COMPILE_MS, env });
   if (code === 0) return undefined;
   const request = stderr.match(/^\s*\d+: (error sending request.*?)$/m)?.[1];
