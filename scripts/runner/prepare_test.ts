@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { choose } from "./prepare.ts";
 import { parseRequest } from "./request.ts";
 import { leftOutBy } from "./sizes.ts";
+import { RELEASES } from "./supplies.ts";
 import { allTestFiles, usesOf } from "./test_files.ts";
 import { planRuns } from "./test_plan.ts";
 
@@ -98,6 +99,14 @@ Deno.test("the README's command needs no history, and only single commands besid
   const uses = choose(allTestFiles(), request("")).files.flatMap(({ path }) => usesOf(path));
   const small = ["ipv6", "openssl", "ss", "strace", "systemd-analyze"];
   assert.deepEqual(uses.filter((one) => !small.includes(one)), []);
+});
+
+Deno.test("a test of upgrades uses each release that it names", () => {
+  const files = allTestFiles().filter(({ path }) => path.startsWith("tests/upgrade/"));
+  for (const { path } of files) {
+    const named = RELEASES.filter((commit) => Deno.readTextFileSync(path).includes(`"${commit}"`));
+    assert.deepEqual(named.filter((commit) => !usesOf(path).includes(commit)), [], path);
+  }
 });
 
 Deno.test("a file uses what the modules that it imports use", () => {

@@ -8,8 +8,15 @@ import { existsSync } from "node:fs";
 import { Child } from "./child.ts";
 import { isPrivileged } from "./privileges.ts";
 
-/** The released commits, oldest first. */
-export const RELEASES = ["c7976cd", "a1c3dc2", "ab4493af", "648144cf", "529dc90d"] as const;
+/** The released commits, oldest first. Each is a supply: its program. */
+export const RELEASES = [
+  "c7976cd",
+  "a1c3dc2",
+  "ab4493af",
+  "648144cf",
+  "529dc90d",
+  "bc230115",
+] as const;
 
 /** Single commands, each with its Debian package. */
 const commands = {
@@ -57,7 +64,6 @@ const recipes = {
   prometheus: () => [["--program", "prometheus", "usr/bin/promtool"]],
   provisioners: () => [["--provisioners"]],
   qemu: () => [["--for", "kernels"], ["--stock-root", "x86_64"], ["--stock-root", "aarch64"]],
-  releases: () => RELEASES.map((commit) => ["--release", commit]),
   resolved: () => [["--resolved"]],
   runtimes: () => [["--host-programs"], ["--host-programs", runtimesRelease()]],
   servers: () => [["--for", "guest-lab", "--server-image"]],
@@ -67,17 +73,20 @@ const recipes = {
   traefik: () => [["--traefik"]],
 } satisfies Record<string, () => string[][]>;
 
-export type Supply = keyof typeof commands | keyof typeof recipes;
+type Release = (typeof RELEASES)[number];
+export type Supply = keyof typeof commands | keyof typeof recipes | Release;
 
 const isCommand = (word: string): word is keyof typeof commands => Object.hasOwn(commands, word);
-const isSupply = (word: string): word is Supply => isCommand(word) || Object.hasOwn(recipes, word);
+const isRelease = (word: string): word is Release => RELEASES.some((commit) => commit === word);
+const isSupply = (word: string): word is Supply =>
+  isCommand(word) || isRelease(word) || Object.hasOwn(recipes, word);
 
 /** Reads the `// uses:` line of a module. @throws {TypeError} for an unknown word */
 export function parseUses(text: string): Supply[] {
   const words = text.match(/^\/\/ uses:(.*)$/m)?.[1]?.match(/\S+/g) ?? [];
   return words.map((word) => {
     if (isSupply(word)) return word;
-    const known = Object.keys({ ...commands, ...recipes }).join(", ");
+    const known = [...Object.keys({ ...commands, ...recipes }), ...RELEASES].join(", ");
     throw new TypeError(`Cannot read "// uses: ${word}": it is not one of ${known}`);
   });
 }
@@ -130,6 +139,8 @@ export class Supplies {
     if (!this.#mayFetch) return false;
     const calls = isCommand(supply)
       ? [["--for", `${supply}:${commands[supply]}`]]
+      : isRelease(supply)
+      ? [["--release", supply]]
       : recipes[supply]();
     for (const args of calls) {
       const setup = new Deno.Command("scripts/setup", { args, stdin: "null", stdout: "null" });

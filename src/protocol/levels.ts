@@ -73,7 +73,7 @@ export const Level = {
    */
   services: 10,
   /**
-   * Release 0.5.0. Each change of a format until that release belongs to this level:
+   * Release 0.5.0:
    *
    * - A site can be a spoke, and a rule can name the workloads of spokes. The cluster has the setting `spokeAddresses`.
    * - A join token can replace a worker.
@@ -89,6 +89,8 @@ export const Level = {
    * - A check of a network can have GSO bursts.
    */
   spokes: 11,
+  /** Release 0.6.0. Each change of a format until that release belongs to this level. */
+  fleets: 12,
 } as const;
 
 /** The highest level that this program understands. */

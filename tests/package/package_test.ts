@@ -1,5 +1,5 @@
 // needs: root netns vxlan
-// uses: git releases packaging arm-runtime
+// uses: git a1c3dc2 packaging arm-runtime
 /**
  * The files of `scripts/package` and the installation by npm, from clones of the commit that is checked out.
  * Changes that are not committed are not tested.

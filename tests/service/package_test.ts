@@ -1,5 +1,5 @@
 // needs: root netns all-cpus
-// uses: git releases packaging arm-runtime
+// uses: git a1c3dc2 packaging arm-runtime
 import assert from "node:assert/strict";
 import { mustRun, root } from "../../scripts/packing/commands.ts";
 import { availableCpus } from "../../scripts/runner/child.ts";

@@ -1,4 +1,5 @@
 // needs: root vxlan nft by-name
+// uses: 648144cf
 import assert from "node:assert/strict";
 import { partyOf, UDP } from "../e2e/borders/scene.ts";
 import { AGENT, withHosts } from "../lab/cluster/cluster.ts";

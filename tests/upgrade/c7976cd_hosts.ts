@@ -1,3 +1,4 @@
+// uses: c7976cd
 /** Hosts of the lab that run the release c7976cd. */
 import assert from "node:assert/strict";
 import type { ClusterHost } from "../lab/cluster/cluster.ts";

@@ -1,4 +1,4 @@
-// uses: git releases
+// uses: git c7976cd
 // The state machine of c7976cd, taken from the git history, says what each entry has to do.
 import assert from "node:assert/strict";
 import {

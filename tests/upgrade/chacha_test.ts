@@ -1,4 +1,5 @@
 // needs: root netns vxlan esp nft by-name
+// uses: 529dc90d
 import assert from "node:assert/strict";
 import { AGENT, withHosts } from "../lab/cluster/cluster.ts";
 import { ciphersOf, hideAes, rotateTo } from "../lab/cluster/encryption.ts";

@@ -1,4 +1,5 @@
 // needs: root vxlan esp nft by-name
+// uses: a1c3dc2
 import assert from "node:assert/strict";
 import { Level, OWN_LEVEL } from "../../src/protocol/mod.ts";
 import { AGENT, withHosts } from "../lab/cluster/cluster.ts";

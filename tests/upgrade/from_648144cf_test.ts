@@ -1,4 +1,5 @@
 // needs: root netns vxlan esp nft rules by-name
+// uses: 648144cf
 import { Level } from "../../src/protocol/mod.ts";
 import { upgradeTwoSites } from "./two_sites.ts";
 

@@ -1,4 +1,5 @@
-// needs: root netns vxlan esp nft
+// needs: root netns vxlan esp nft by-name
+// uses: a1c3dc2
 import assert from "node:assert/strict";
 import { OWN_LEVEL } from "../../src/protocol/mod.ts";
 import { AGENT, withHosts } from "../lab/cluster/cluster.ts";

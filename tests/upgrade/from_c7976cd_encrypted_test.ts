@@ -1,4 +1,4 @@
-// needs: root vxlan esp nft
+// needs: root vxlan esp nft by-name
 import assert from "node:assert/strict";
 import { withHosts } from "../lab/cluster/cluster.ts";
 import { sasOf } from "../lab/cluster/encryption.ts";

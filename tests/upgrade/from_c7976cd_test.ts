@@ -1,4 +1,4 @@
-// needs: root vxlan
+// needs: root vxlan by-name
 import assert from "node:assert/strict";
 import { decodeUtf8 } from "../../src/base/mod.ts";
 import { encodeSnapshot } from "../../src/manager/state/mod.ts";

@@ -1,4 +1,5 @@
-// needs: root netns vxlan nft
+// needs: root netns vxlan nft by-name
+// uses: a1c3dc2
 import assert from "node:assert/strict";
 import { answers, attachHost, closed, serveAt } from "../e2e/host_interface/scene.ts";
 import { AGENT, withHosts } from "../lab/cluster/cluster.ts";

@@ -1,4 +1,5 @@
 // needs: root netns vxlan nft by-name
+// uses: ab4493af
 import assert from "node:assert/strict";
 import { AGENT, type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";
 import { waitFor } from "../lab/cluster/wait.ts";

@@ -1,4 +1,5 @@
 // needs: root vxlan nft by-name
+// uses: ab4493af 648144cf
 import assert from "node:assert/strict";
 import { OWN_LEVEL } from "../../src/protocol/mod.ts";
 import { addNamed, addNamespace, alone, onDisk, reaches } from "../e2e/offline/scene.ts";

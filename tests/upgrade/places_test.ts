@@ -1,4 +1,5 @@
 // needs: root vxlan nft by-name
+// uses: 648144cf
 import assert from "node:assert/strict";
 import { OWN_LEVEL } from "../../src/protocol/mod.ts";
 import { addNamed, alone, assertSameAddresses, reaches } from "../e2e/offline/scene.ts";

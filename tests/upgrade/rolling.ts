@@ -1,4 +1,4 @@
-// uses: git releases
+// uses: git
 /** What the tests of upgrades share: other programs than the present one, and hosts that change theirs. */
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
@@ -16,7 +16,7 @@ async function output(command: string, ...args: string[]): Promise<string> {
   return new TextDecoder().decode(stdout).trim();
 }
 
-/** The program of a released commit. `scripts/test` has built it. */
+/** The program of a released commit. `scripts/test` has built it, if the line `// uses:` names the commit. */
 export function releasedProgram(commit: string): Promise<string> {
   return output("scripts/setup", "--release", commit);
 }

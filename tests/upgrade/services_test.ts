@@ -1,4 +1,5 @@
 // needs: root vxlan nft by-name
+// uses: 648144cf
 import assert from "node:assert/strict";
 import { AGENT, withHosts } from "../lab/cluster/cluster.ts";
 import { waitFor } from "../lab/cluster/wait.ts";

@@ -1,4 +1,5 @@
 // needs: root vxlan nft by-name
+// uses: 648144cf
 import { isBlamed, isHealthy, listen, nftRule, planted } from "../e2e/trace/traces.ts";
 import { AGENT, withHosts } from "../lab/cluster/cluster.ts";
 import { waitFor } from "../lab/cluster/wait.ts";

@@ -10,13 +10,26 @@ import { MixedCluster, releasedProgram } from "./rolling.ts";
 import { storedObjects } from "./stored_objects.ts";
 
 /** Upgrades a cluster of a release with this format level under traffic, and takes one worker back. */
-export async function upgradeTwoSites(release: string, level: number): Promise<void> {
+export async function upgradeTwoSites(
+  release: string,
+  level: number,
+  { far: kind }: { readonly far: "hub" | "spoke" } = { far: "hub" },
+): Promise<void> {
   const old = await releasedProgram(release);
   await withHosts(3, async (lab, [manager, near, far]) => {
     const cluster = await MixedCluster.form([manager, near, far], old, 1);
     await cluster.must(manager, "node", "update", far.name, "--new-site", "far");
-    await manager.createNetwork("vault", { encrypted: true, ipv6: true, defaultAction: "deny" });
-    await manager.createNetwork("plain");
+    if (kind === "spoke") await cluster.must(manager, "site", "update", "far", "--spoke");
+    // A network admits a spoke only by name.
+    const ids = (await manager.list("nodes")).map(({ id }) => id);
+    const admits = kind === "spoke" ? { allowedNodes: { ids, labels: {} } } : {};
+    await manager.createNetwork("vault", {
+      ...admits,
+      encrypted: true,
+      ipv6: true,
+      defaultAction: "deny",
+    });
+    await manager.createNetwork("plain", admits);
     const rule = ["--from", "any", "--to", "any", "--port", "5002-5004/udp"];
     await cluster.must(manager, "rule", "add", "vault", ...rule);
     const publish = [{ hostPort: 8443, port: 80, mode: "ingress" }] as const;
@@ -39,7 +52,8 @@ export async function upgradeTwoSites(release: string, level: number): Promise<v
       using talks = new Talks();
       const server = { ip: vault[0].ip, port: 80 };
       await talks.expect({
-        pass: [near, far].map(({ address }) =>
+        // A spoke has no ingress ports.
+        pass: (kind === "spoke" ? [near] : [near, far]).map(({ address }) =>
           talks.open(manager.lab, vault[0], address, 8443, { server })
         ),
         stop: [talks.open(vault[1], vault[2], vault[2].ip, 81)],
