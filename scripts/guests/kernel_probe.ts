@@ -81,7 +81,7 @@ export interface Needs {
   readonly realHosts: boolean;
   /** `all-cpus`: runs while nothing else does. */
   readonly allCpus: boolean;
-  /** `by-name`: too long for `.ci/run`, so it runs only when its suite is named, or with `all`. */
+  /** `by-name`: not in `.ci/run`, so it runs only when its suite is named, or with `all`. */
   readonly byName: boolean;
   /** `main`: a part of the main job, which `./scripts/test` runs. */
   readonly main: boolean;

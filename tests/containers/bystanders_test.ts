@@ -1,4 +1,4 @@
-// needs: root vxlan nft bridge-nf by-name
+// needs: root vxlan nft bridge-nf
 /**
  * Hosts with an ordinary life get random networks, routes, ranges and borders. The third host is their router, and has the
  * addresses of the company's machines. `SEED=N` chooses other commands.

@@ -1,4 +1,4 @@
-// needs: root
+// needs: root by-name
 // uses: arm-runtime runtimes
 /**
  * Tests of the self-extracting form of the binary, with a small program: how it unpacks, what it refuses, and the

@@ -1,3 +1,4 @@
+// needs: by-name
 /**
  * The compiled form, as far as it can be tested without its runtime `denort`. For `deno compile`, `/bin/true` takes
  * the runtime's place. For the trial, Deno runs the modules that would be compiled.

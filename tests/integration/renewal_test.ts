@@ -1,4 +1,4 @@
-// needs: root
+// needs: root by-name
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import type { Clock } from "../../src/base/mod.ts";

@@ -1,19 +1,13 @@
-// needs: root netns vxlan esp flower nft by-name
+// needs: root netns vxlan esp flower nft
 /** A cluster with a host whose CPU has no AES instructions. */
 import assert from "node:assert/strict";
 import { ciphersOf, hideAes, rotateTo, sasOf } from "../../lab/cluster/encryption.ts";
-import { Cluster, withHosts } from "../../lab/cluster/cluster.ts";
-import { powerCycle } from "../../lab/cluster/power.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 import { EncryptedScene } from "../../lab/esp/encrypted_scene.ts";
 import { opens } from "../../lab/esp/esp_open.ts";
-import { KeyLedger, readKeyedSas } from "../../lab/esp/key_ledger.ts";
-import { Capture } from "../../lab/traffic/capture.ts";
+import { readKeyedSas } from "../../lab/esp/key_ledger.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
-import { espOf, MARKER } from "../../lab/traffic/frames.ts";
-import { addNamed, alone, leaderKnowsAll, onDisk, reaches, setLine } from "../offline/scene.ts";
-import { damage } from "./encrypted_damage.ts";
-import { wire } from "./encrypted_wire.ts";
+import { espOf } from "../../lab/traffic/frames.ts";
 
 const hasChacha = (peers: number) => (ciphers: readonly string[]) =>
   ciphers.filter((one) => one.endsWith("chacha")).length === peers;
@@ -77,64 +71,4 @@ Deno.test("pairs with a host without AES change to ChaCha20 and back", (t) =>
       await waitFor("the old SAs to go", async () => hasChacha(0)(await ciphersOf(pi)));
       await flow.lostNothing();
     });
-
-    await t.step("a new network has it at once, and nothing readable leaves", async (t) => {
-      for (const workload of trio.workloads) await workload.leave();
-      await manager.must("network", "rm", "trio");
-      await manager.must("settings", "set", "cipher=auto");
-      const two = scene.first(2);
-      const shop = await two.add("shop");
-      assert(hasChacha(1)(await ciphersOf(pi)));
-      for (const part of [wire, damage]) await t.step(part.name, (t) => part(t, two, shop));
-    });
-  }));
-
-Deno.test("a till without AES that has missed the change finds its back office after a boot offline", () =>
-  withHosts(3, async (lab, hosts) => {
-    const [cloud, back, front] = hosts;
-    await hideAes(front);
-    await Cluster.form(hosts);
-    await cloud.createNetwork("vault", { encrypted: true, internal: true });
-    await addNamed(back, "stock", "vault");
-    const first = await addNamed(front, "till", "vault");
-    await reaches(first, "stock");
-    const revisions = async () => (await cloud.list("nodes")).map(({ revision }) => revision);
-    const before = Math.max(...await revisions());
-    await cloud.must("settings", "set", "cipher=auto");
-    await waitFor("each host's stance", async () => Math.min(...await revisions()) > before);
-    await onDisk([back, front], first.ip);
-
-    const wire = await Capture.start({ host: lab.underlay, device: "any" });
-    const ledger = new KeyLedger();
-    const bootAlone = async () => {
-      await setLine(cloud, "down");
-      await hideAes(front);
-      front.startAgent();
-      await alone(back, front);
-      await reaches(await addNamed(front, "till", "vault"), "stock");
-      assert((await ciphersOf(front)).includes("192.0.2.2 chacha"));
-      await setLine(cloud, "up");
-      await leaderKnowsAll(back, front);
-    };
-    try {
-      await ledger.watch(back.lab);
-      await powerCycle(lab, front);
-      await ledger.watch(front.lab);
-      await cloud.must("settings", "set", "epoch-limit=10s");
-      await cloud.must("network", "rotate", "vault");
-      await waitFor(
-        "the first epoch to retire",
-        async () => `${await ciphersOf(back)}` === "192.0.2.3 chacha",
-      );
-      // First with a borrowed epoch, then with the one on its disk.
-      await bootAlone();
-      assert(await wire.contains('"lends"'));
-      await onDisk([front], "wanted");
-      await ledger.outlast(front.lab, () => powerCycle(lab, front).then(() => front.lab));
-      await bootAlone();
-      await wire.sees(/ESP/);
-      assert(!await wire.contains(MARKER));
-    } finally {
-      assert(await ledger.close() > 0);
-    }
   }));

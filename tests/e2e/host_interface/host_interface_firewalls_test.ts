@@ -1,4 +1,4 @@
-// needs: root vxlan nft
+// needs: root vxlan nft by-name
 import assert from "node:assert/strict";
 import type { ClusterHost } from "../../lab/cluster/cluster.ts";
 import { addFirewalls, type Firewall, FIREWALLD, UFW } from "../../lab/cluster/firewalls.ts";

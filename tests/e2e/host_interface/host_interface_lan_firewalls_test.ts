@@ -1,4 +1,4 @@
-// needs: root vxlan nft
+// needs: root vxlan nft by-name
 import assert from "node:assert/strict";
 import { ClusterHost } from "../../lab/cluster/cluster.ts";
 import { addFirewalls, FIREWALLD, UFW } from "../../lab/cluster/firewalls.ts";

@@ -1,4 +1,4 @@
-// needs: root vxlan nft
+// needs: root vxlan nft by-name
 import { testPoints } from "./points.ts";
 
 Deno.test(

@@ -1,4 +1,4 @@
-// needs: root vxlan nft by-name
+// needs: root vxlan nft
 /**
  * Two LANs are 192.168.1.0/24, and have their routers and tills at the same addresses:
  *

@@ -1,4 +1,4 @@
-// needs: root netns vxlan esp nft rules by-name
+// needs: root netns vxlan esp nft rules
 import assert from "node:assert/strict";
 import type { Workload } from "../../lab/cluster/cluster.ts";
 import { powerCycle } from "../../lab/cluster/power.ts";

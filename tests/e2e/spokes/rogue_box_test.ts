@@ -1,4 +1,4 @@
-// needs: root vxlan esp nft rules by-name
+// needs: root vxlan esp nft rules
 /** The box of `north` does all that root there can do. The cloud and `south` must not notice. */
 import assert from "node:assert/strict";
 import { ask, serve } from "../../lab/cluster/greetings.ts";

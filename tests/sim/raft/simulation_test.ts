@@ -1,24 +1,12 @@
 import assert from "node:assert/strict";
 import { realProgram } from "./program.ts";
+import { testSeeds } from "./seed_tests.ts";
 import { simulate } from "./simulation.ts";
-import { formatFailure } from "./summary.ts";
-
-/** `scripts/sim --seeds 500` runs more. */
-const SEEDS = 200;
-/** Seeds of one test: few enough that it shows progress and fails early. */
-const SEEDS_IN_A_TEST = 50;
 
 const program = await realProgram();
 
-for (let from = 1; from <= SEEDS; from += SEEDS_IN_A_TEST) {
-  const to = from + SEEDS_IN_A_TEST - 1;
-  Deno.test(`Raft keeps its promises, seeds ${from} to ${to}`, () => {
-    for (let seed = from; seed <= to; seed++) {
-      if (simulate(program, seed).violation === null) continue;
-      assert.fail(`\n${formatFailure(simulate(program, seed, { trace: "last" }))}`);
-    }
-  });
-}
+// `many_seeds_test.ts` goes on from there.
+testSeeds(program, 1, 50);
 
 Deno.test("the same seed gives the same run", () => {
   const [once, again] = [7, 7].map((seed) => simulate(program, seed, { trace: "last" }));
