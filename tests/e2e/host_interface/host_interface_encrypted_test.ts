@@ -1,4 +1,4 @@
-// needs: root esp nft
+// needs: root esp nft by-name
 import { testPoints } from "./points.ts";
 
 Deno.test(

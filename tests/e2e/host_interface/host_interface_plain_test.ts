@@ -1,4 +1,4 @@
-// needs: root vxlan nft by-name
+// needs: root vxlan nft
 import { testPoints } from "./points.ts";
 
 Deno.test(
