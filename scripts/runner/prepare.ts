@@ -25,6 +25,9 @@ import {
 } from "./test_plan.ts";
 import { secondsOf } from "./times.ts";
 
+/** Maximum time of a job that starts before the longest ones, so that a run shows its first results at once. */
+const BRIEF_SECONDS = 3;
+
 /** What a request means in this tree. */
 export interface Choice {
   readonly files: readonly TestFile[];
@@ -141,7 +144,8 @@ export async function prepare(choice: Choice, options: PrepareOptions): Promise<
   }
   const targets = stock.length > 0 ? ["--target", "all"] : [];
   const build = checkJob("build", ["scripts/build", "--form", options.form, ...targets]);
-  const rank = ({ parts }: Job): number => parts.some((part) => choice.first.has(part)) ? 0 : 1;
+  const rank = ({ parts, group }: Job): number =>
+    parts.some((part) => choice.first.has(part)) ? 0 : secondsOf(group) <= BRIEF_SECONDS ? 1 : 2;
   return {
     build: files.some(needsProgram) ? build : undefined,
     jobs: jobs.sort((a, b) => rank(a) - rank(b) || secondsOf(b.group) - secondsOf(a.group)),
