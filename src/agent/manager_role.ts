@@ -6,7 +6,7 @@ import type { LockableFiles } from "../lib/autolock/mod.ts";
 import type { Trust } from "../lib/ca/mod.ts";
 import { systemClock, systemRandom } from "../lib/sys/mod.ts";
 import type { TlsIdentity } from "../lib/tls/mod.ts";
-import type { OwnManager } from "../model/mod.ts";
+import type { OwnManager, ProjectionHeader } from "../model/mod.ts";
 import type { AppCounters } from "../protocol/http/mod.ts";
 import type { Manager, ManagerOptions } from "./manager.ts";
 
@@ -76,19 +76,21 @@ export class ManagerRole implements OwnLeader {
 
   /**
    * Gives this host the role in its certificate, after a promotion or demotion. `incarnation` is the
-   * cluster's. Call it only when the leader has accepted the certificate. A late certificate that a newer
+   * cluster's, and `committed` the leader's. Call it only when the leader has accepted the certificate. A late certificate that a newer
    * change has replaced must not make a voting manager delete its store.
    */
-  settle(incarnation: Id): void {
+  settle(incarnation: Id, committed?: ProjectionHeader["committed"]): void {
     const { role } = this.#identity.readTls();
     const isSettled = role === this.#identity.readRecord().role;
     if (isSettled && (role === "worker" || this.#manager !== null || this.#fault !== null)) return;
     // A failure here, for example a port that is in use, must not end the agent: its networks go on.
-    this.#turn = this.#turn.then(() => this.#settle(incarnation)).catch((error: unknown) => {
-      this.#options.logger.error("This host cannot take the role that the cluster has given it", {
-        reason: messageOf(error),
-      });
-    });
+    this.#turn = this.#turn.then(() => this.#settle(incarnation, committed)).catch(
+      (error: unknown) => {
+        this.#options.logger.error("This host cannot take the role that the cluster has given it", {
+          reason: messageOf(error),
+        });
+      },
+    );
   }
 
   /**
@@ -157,7 +159,7 @@ export class ManagerRole implements OwnLeader {
     await this.#end();
   }
 
-  async #settle(incarnation: Id): Promise<void> {
+  async #settle(incarnation: Id, committed: ProjectionHeader["committed"]): Promise<void> {
     const { logger, directory } = this.#options;
     const record = this.#identity.readRecord();
     const { role } = this.#identity.readTls();
@@ -178,7 +180,8 @@ export class ManagerRole implements OwnLeader {
     // A store that is still here is from an earlier time as a manager.
     this.#forget();
     const { createStore } = await import("../manager/store/mod.ts");
-    createStore({ directory, incarnation, random: systemRandom });
+    // A manager that was off may still count this host as a voter, and lack what this host had acknowledged.
+    createStore({ directory, incarnation, random: systemRandom, promised: committed });
     this.#identity.writeRecord({ ...record, role });
     this.#isLost = false;
     await this.#begin();

@@ -356,7 +356,8 @@ export class HostAgent {
         this.#condition.projected(projection.digest);
         this.#desired.take(projection, revision);
       },
-      onAccepted: ({ incarnation }) => this.#options.onAccepted(incarnation),
+      onAccepted: ({ projection, committed }) =>
+        this.#options.onAccepted(projection.incarnation, committed),
       // A change is reported once, when the kernel has it, unless that takes long.
       onReceived: (news) => {
         this.workloads.leaderAnswered();

@@ -11,6 +11,7 @@ import type {
   PeerPath,
   PrefixUse,
   Projection,
+  ProjectionHeader,
   ReplicaUse,
   ReportedIpsec,
   TraceSight,
@@ -103,7 +104,7 @@ export interface HostAgentOptions {
    * The leader has accepted the newest certificate, whose role may differ from this host's earlier one.
    * `incarnation` is the cluster's.
    */
-  readonly onAccepted: (incarnation: Id) => void;
+  readonly onAccepted: (incarnation: Id, committed: ProjectionHeader["committed"]) => void;
   /** The managers in the record on disk were updated. */
   readonly onManagers: () => void;
   /** The cluster no longer knows this node. */

@@ -365,4 +365,6 @@ export interface ProjectionHeader extends StreamHeader {
   readonly managers?: readonly ManagerRecord[];
   /** Whether a former manager may have the key of a trusted root. The node keeps this with the managers. */
   readonly isRootExposed?: boolean;
+  /** For a manager: an entry that the leader has committed in its own term. A new store votes as if it had that entry. */
+  readonly committed?: { readonly term: number; readonly index: number };
 }

@@ -1,5 +1,5 @@
-import { concatBytes, type Frame, PieceReader } from "../../base/mod.ts";
-import type { ManagerRecord, Projection } from "../../model/mod.ts";
+import { concatBytes, type Frame, isObject, PieceReader } from "../../base/mod.ts";
+import type { ManagerRecord, Projection, ProjectionHeader } from "../../model/mod.ts";
 import { formatPiecesHeader, Header, isManagerList, readProjection } from "../../protocol/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
 
@@ -12,6 +12,8 @@ export interface ReceivedProjection {
   readonly managers: readonly ManagerRecord[];
   /** Whether a former manager may have the key of a trusted root. */
   readonly isRootExposed?: boolean;
+  /** Absent: this host is a worker, or the leader is of a release before 0.6.0. */
+  readonly committed?: ProjectionHeader["committed"];
 }
 
 /** Assembles the projections of one stream from their parts. */
@@ -64,6 +66,19 @@ export class ProjectionAssembly {
       );
     }
     this.#reader = reader;
-    return { projection, revision, managers, isRootExposed: isRootExposed === true };
+    const committed = decodeCommitted(frame.header.committed);
+    return {
+      projection,
+      revision,
+      managers,
+      isRootExposed: isRootExposed === true,
+      ...(committed && { committed }),
+    };
   }
+}
+
+function decodeCommitted(value: unknown): ProjectionHeader["committed"] {
+  if (!isObject(value)) return undefined;
+  const { term, index } = value;
+  return typeof term === "number" && typeof index === "number" ? { term, index } : undefined;
 }

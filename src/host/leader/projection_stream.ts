@@ -52,7 +52,7 @@ export interface ProjectionStreamOptions {
    * The leader has sent a projection over a stream with the newest certificate, so it agrees with the
    * certificate's role.
    */
-  readonly onAccepted: (projection: Projection) => void;
+  readonly onAccepted: (received: ReceivedProjection) => void;
   /** @throws {NodeError} `superseded` when the projection must not be taken */
   readonly check: (projection: Projection) => void;
   /** A projection is taken; called before `onProjection`. */
@@ -213,9 +213,9 @@ export class ProjectionStream {
     if (signal.aborted) return stream.close();
     const session = new StreamSession(stream, clock, link.slackMs, (frame) => {
       this.#endBefore(session);
-      const projection = this.#takeFrom(address, frame, assembly);
-      if (projection === null || certificates !== this.#certificates) return;
-      this.#options.onAccepted(projection);
+      const received = this.#takeFrom(address, frame, assembly);
+      if (received === null || certificates !== this.#certificates) return;
+      this.#options.onAccepted(received);
     });
     this.#sessions.add(session);
     this.#replacementDueAtMs = replacementDueAt(stream.peer);
@@ -256,7 +256,11 @@ export class ProjectionStream {
   }
 
   /** Avoids a manager of a different incarnation, so that the next stream goes to a different manager. */
-  #takeFrom(address: string, frame: Frame, assembly: ProjectionAssembly): Projection | null {
+  #takeFrom(
+    address: string,
+    frame: Frame,
+    assembly: ProjectionAssembly,
+  ): ReceivedProjection | null {
     try {
       return this.#take(address, frame, assembly);
     } catch (error) {
@@ -269,7 +273,7 @@ export class ProjectionStream {
   }
 
   /** Returns the projection that this frame completes, or null. */
-  #take(address: string, frame: Frame, assembly: ProjectionAssembly): Projection | null {
+  #take(address: string, frame: Frame, assembly: ProjectionAssembly): ReceivedProjection | null {
     const { stateTimeMs } = frame.header;
     if (typeof stateTimeMs === "number") this.#options.onStateTime(stateTimeMs);
     if (frame.header.wantsReport === true) this.#options.onReportWanted?.();
@@ -285,7 +289,7 @@ export class ProjectionStream {
     this.#apply(address, received);
     const isSame = this.#newest?.projection.digest === before;
     this.#options.onReceived(before === undefined ? "first" : isSame ? "same" : "changed");
-    return received.projection;
+    return received;
   }
 
   /**

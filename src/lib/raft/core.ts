@@ -7,6 +7,7 @@ import type { Message } from "./message.ts";
 import type { Storage } from "./storage.ts";
 import {
   type Entry,
+  isBefore,
   type MemberId,
   NO_BYTES,
   type Position,
@@ -69,6 +70,8 @@ export class Core {
   lostReads: number[] = [];
   /** Why this member must not take part any longer. */
   damage: string | null = null;
+  /** As `Storage.promised`. */
+  promised: Position;
 
   constructor(
     options: {
@@ -89,8 +92,9 @@ export class Core {
     this.history = options.history;
     this.#isNewMember = options.isNewMember;
     const { term, vote } = options.storage.hardState();
-    this.#term = term;
-    this.#vote = vote;
+    this.promised = options.storage.promised();
+    this.#term = Math.max(term, this.promised.term);
+    this.#vote = this.#term === term ? vote : null;
     this.electionTimeout = this.#drawTimeout();
   }
 
@@ -105,7 +109,7 @@ export class Core {
   /** Whether this member may be elected. */
   get mayLead(): boolean {
     return this.damage === null && this.log.received === null &&
-      this.history.current.voters.includes(this.id);
+      this.history.current.voters.includes(this.id) && !isBefore(this.log.last, this.promised);
   }
 
   /** Whether a leader was heard so recently that no election is needed (thesis, 4.2.3). */

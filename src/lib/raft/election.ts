@@ -84,6 +84,10 @@ export function onVoteReply(core: Core, message: VoteReply): void {
 
 /** The election restriction: only a candidate with all committed entries can win (paper, 5.4.1). */
 function isUpToDate(core: Core, last: Position): boolean {
+  // No leader promotes a member that has nothing, so the candidate means an earlier disk. An empty membership alone
+  // proves nothing: a new voter may still lack the entry that has added it.
+  if (core.log.last.index === 0 && core.history.current.voters.length === 0) return false;
+  if (isBefore(last, core.promised)) return false;
   return !isBefore(last, core.log.last);
 }
 

@@ -1,7 +1,7 @@
 import type { Core } from "./core.ts";
 import { campaignForTransfer } from "./election.ts";
 import type { Append, Heartbeat, Message, SnapshotPart, TimeoutNow } from "./message.ts";
-import type { Complaint } from "./types.ts";
+import { type Complaint, isBefore } from "./types.ts";
 
 /** AppendEntries (paper, figure 2). */
 export function onAppend(core: Core, message: Append): Complaint | null {
@@ -35,6 +35,8 @@ export function onHeartbeat(core: Core, message: Heartbeat): Complaint | null {
   if (complaint !== null) return complaint;
   const { log } = core;
   if (message.match > log.last.index) {
+    const acknowledged = { term: core.term, index: message.match };
+    if (isBefore(core.promised, acknowledged)) core.promised = acknowledged;
     core.becomeDamaged(
       `This member has acknowledged entry ${message.match} to ${message.from} in term ` +
         `${core.term}, and its log ends at entry ${log.last.index}: its disk has lost data`,

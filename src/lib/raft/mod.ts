@@ -74,10 +74,15 @@
  * voter. A member that joins begins with an empty membership and waits. The leader adds it as a learner, and
  * promotes it when it has caught up.
  *
+ * **A member that was removed may come back under its id**, with an empty disk. Members that were off still count it as a
+ * voter, and their logs lack what it had acknowledged (thesis, 3.8). So give its storage a position that the present leader
+ * has committed in its own term, as `promised`. The member then votes as if it had that entry, and follows no earlier leader.
+ * Each rightful candidate has the entry, so this delays no election.
+ *
  * **Lost data**: a member is damaged when its hard state has a lower serial than its floor, or when a leader
- * says that it has acknowledged entries that its log does not hold. It never answers or votes again
- * ({@linkcode Raft.damage} says why). Fail every request that still waits for it, remove it, and let it join
- * under a new id.
+ * says that it has acknowledged entries that its log does not hold. It then answers and votes no more
+ * ({@linkcode Raft.damage} says why). Save {@linkcode Raft.promised}, so that a restart does not forget the loss. Fail every
+ * request that still waits for the member, remove it, and let it join again.
  *
  * **Broken invariants** (paper, figure 3) throw `InvariantError` out of the call that finds them: the program
  * has a defect. The process must end without saving or sending anything more.
@@ -101,6 +106,7 @@ export {
   type MemberId,
   type Membership,
   type MembershipChange,
+  NO_POSITION,
   type PeerStatus,
   type Position,
   type Proposed,

@@ -15,6 +15,7 @@ import type {
   HardState,
   MemberId,
   MembershipChange,
+  Position,
   Proposed,
   ReadRequested,
   Refusal,
@@ -95,6 +96,11 @@ export class Raft {
    */
   get damage(): string | null {
     return this.#core.damage;
+  }
+
+  /** As `Storage.promised`. It grows only when a leader shows that the disk has lost entries. */
+  get promised(): Position {
+    return this.#core.promised;
   }
 
   /** Everything that an operator may want to know. */

@@ -7,6 +7,11 @@ import type { Entry, HardState, Position, SnapshotMeta } from "./types.ts";
 export interface Storage {
   /** As last saved. */
   hardState(): HardState;
+  /**
+   * How far this member may have acknowledged entries that this disk never had, or no longer has. The caller writes it when
+   * it empties a member's disk, and when {@linkcode Raft.promised} has grown. Otherwise it is `NO_POSITION`.
+   */
+  promised(): Position;
   /** The newest complete snapshot. A new cluster has one at index 0, with the first membership. */
   snapshot(): SnapshotMeta;
   /**

@@ -1,9 +1,6 @@
 import type { Bytes } from "../../base/mod.ts";
 
-/**
- * Names a member for as long as its disk lives. A member whose disk was lost comes back under a new id,
- * because the old id has made promises that the new disk does not know.
- */
+/** Names a member. An id that comes back with an empty disk has made promises: see `Storage.promised`. */
 export type MemberId = string;
 
 /** A position in the log. Positions are ordered by term, then by index, as for votes (paper, 5.4.1). */
@@ -178,6 +175,9 @@ export interface Status {
 export function entryBytes(entry: Pick<Entry, "data">): number {
   return entry.data.length + 64;
 }
+
+/** The position before the first entry. */
+export const NO_POSITION: Position = { term: 0, index: 0 };
 
 /** Data of an empty entry. */
 export const NO_BYTES: Bytes = new Uint8Array();

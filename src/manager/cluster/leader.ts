@@ -164,6 +164,10 @@ export class Leader implements LeaderControl {
         state,
         paceOf,
         stateTimeMs: () => log.stateTimeMs(),
+        committed: () => ({
+          term: options.leadership.term,
+          index: options.store.status().commitIndex,
+        }),
         installed: (form) => this.#keys.installed(form),
         serving: () => this.#readiness.serving,
         absent: (networkId, spoke) => this.#readiness.piecesFor(networkId, spoke),

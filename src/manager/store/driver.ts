@@ -248,7 +248,10 @@ export class Driver<Result> {
   #work(): void {
     try {
       if (!this.#handleAll()) return this.schedule();
-      if (this.raft.damage !== null) return this.fail(lossOf(this.raft.damage));
+      if (this.raft.damage !== null) {
+        this.disk.savePromised(this.raft.promised);
+        return this.fail(lossOf(this.raft.damage));
+      }
       const { role, term } = this.raft;
       const led = role === "leader" ? term : null;
       this.proposals.abandonAllBut(led);

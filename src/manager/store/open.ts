@@ -1,5 +1,5 @@
 import type { Bytes, Clock, Id, Logger, Random } from "../../base/mod.ts";
-import type { Limits, MemberId, Membership } from "../../lib/raft/mod.ts";
+import type { Limits, MemberId, Position } from "../../lib/raft/mod.ts";
 import { LogDatabase, refuseNewerDatabase } from "./disk/database.ts";
 import { RaftDisk } from "./disk/disk.ts";
 import { Floor } from "./disk/floor.ts";
@@ -36,6 +36,8 @@ export interface CreateStoreOptions extends DataKeySource {
   readonly founder?: MemberId;
   /** The initial state of a founder; none by default. */
   readonly snapshot?: Uint8Array;
+  /** For a member whose id may have had a store before: as `Storage.promised`. */
+  readonly promised?: Position | undefined;
 }
 
 /** Options of {@linkcode openSingleStore}. */
@@ -56,7 +58,7 @@ export interface SingleStoreOptions<Result> extends DataKeySource {
 
 /** Options of {@linkcode openStore}. */
 export interface StoreOptions<Result> extends SingleStoreOptions<Result> {
-  /** This member: its node's id. After its disk is lost, the member needs a new id. */
+  /** This member: its node's id. */
   readonly memberId: MemberId;
   /** For ticks. */
   readonly clock: Clock;
@@ -82,7 +84,7 @@ export interface StoreOptions<Result> extends SingleStoreOptions<Result> {
  * @throws {Deno.errors.AlreadyExists} when the directory exists
  */
 export function createStore(options: CreateStoreOptions): void {
-  const { directory, incarnation, random, founder, snapshot } = options;
+  const { directory, incarnation, random } = options;
   Deno.mkdirSync(directory, { mode: 0o700 });
   const dataKey = options.lockedKeys?.() ?? writeDataKey(directory, random);
   Floor.create(`${directory}/floor`, incarnation).close();
@@ -91,8 +93,7 @@ export function createStore(options: CreateStoreOptions): void {
     new Sealer(dataKey, random),
     incarnation,
   );
-  const membership = { voters: founder === undefined ? [] : [founder], learners: [] };
-  database.transaction(() => writeFirstRows(database, membership, snapshot));
+  database.transaction(() => writeFirstRows(database, options));
   database.close();
   syncDirectory(directory);
   syncDirectory(`${directory}/..`);
@@ -205,9 +206,9 @@ function lossOf(cause: unknown, directory: string): unknown {
 
 function writeFirstRows(
   database: LogDatabase,
-  membership: Membership,
-  snapshot: Uint8Array | undefined,
+  { founder, snapshot, promised }: CreateStoreOptions,
 ): void {
+  const membership = { voters: founder === undefined ? [] : [founder], learners: [] };
   // Index 0 stands for an empty state, so an initial state is at index 1.
   const start = snapshot === undefined ? { term: 0, index: 0 } : { term: 1, index: 1 };
   database.createTables();
@@ -219,6 +220,7 @@ function writeFirstRows(
     serial: 0,
     base: start,
     last: start,
+    promised,
   });
 }
 

@@ -22,7 +22,9 @@ export function ambush(
   timeline.after(prng.between(600, 900), () => {
     if (sleeper.runs) return;
     steps.wake();
-    const former = voters.find((id) => id !== sleeper.id && checker.isMember(id) === false);
+    const former = world.managers().find(({ id, comesBack }) =>
+      voters.includes(id) && id !== sleeper.id && !comesBack && checker.isMember(id) === false
+    )?.id;
     if (former !== undefined) attack(world, sleeper, former, ATTACKS);
   });
   return true;

@@ -190,7 +190,11 @@ export class Client {
           if (settled || prng.chance(0.02)) return;
           if ("timeMs" in answer) this.#timeMs = Math.max(this.#timeMs, answer.timeMs);
           const operation = task.read(answer);
-          if (operation !== null) return finish(operation, timeline.count);
+          if (operation !== null) {
+            // A sole voter has no follower that would name it.
+            this.#target ??= target;
+            return finish(operation, timeline.count);
+          }
           if (asked !== attempt) return;
           this.#target = answer.kind === "refused"
             ? managers().find(({ id }) => id === answer.leader) ?? null

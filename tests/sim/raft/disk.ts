@@ -3,6 +3,7 @@ import {
   entryBytes,
   type HardState,
   type Membership,
+  NO_POSITION,
   type Position,
   type Ready,
   type SnapshotChunk,
@@ -42,20 +43,26 @@ export class Disk implements Storage {
   /** Earlier images that were synced. */
   #past: Image[] = [];
   #floor = 0;
+  #promised = NO_POSITION;
   full = false;
   failNextSync = false;
 
   constructor(membership: Membership) {
-    const image = {
-      hardState: { term: 0, vote: null, commit: 0, serial: 0 },
-      snapshot: { term: 0, index: 0, membership },
-      snapshotBytes: new Uint8Array(),
-      incoming: [],
-      base: { term: 0, index: 0 },
-      entries: [],
-    };
-    this.#images = [image];
-    this.#synced = image;
+    this.#synced = emptyImage(membership);
+    this.#images = [this.#synced];
+  }
+
+  /** The store is deleted, and a new one is made. */
+  empty(promised: Position): void {
+    this.#synced = emptyImage({ voters: [], learners: [] });
+    this.#images = [this.#synced];
+    this.#past = [];
+    this.#floor = 0;
+    this.#promised = promised;
+  }
+
+  promised(): Position {
+    return this.#promised;
   }
 
   hardState(): HardState {
@@ -202,6 +209,17 @@ export class Disk implements Storage {
   #commit(change: Partial<Image>): void {
     this.#images.push({ ...this.#now, ...change });
   }
+}
+
+function emptyImage(membership: Membership): Image {
+  return {
+    hardState: { term: 0, vote: null, commit: 0, serial: 0 },
+    snapshot: { ...NO_POSITION, membership },
+    snapshotBytes: new Uint8Array(),
+    incoming: [],
+    base: NO_POSITION,
+    entries: [],
+  };
 }
 
 function lastIndex({ base, entries }: Image): number {

@@ -32,6 +32,7 @@ export const FAULTS = [
   "hostile former member",
   "removal while one is off",
   "all want to go",
+  "promoted again while one is off",
 ] as const;
 export type Fault = typeof FAULTS[number];
 
@@ -152,6 +153,8 @@ export class Faults {
           isOver: () => this.#over,
           restore: (manager) => this.#restore(manager),
         });
+      case "promoted again while one is off":
+        return this.#promoteAgain(victim, running);
       default:
         return this.#disturbNetwork(fault, victim);
     }
@@ -267,6 +270,32 @@ export class Faults {
       this.#later(after, after, () => void (this.#over || this.#operator.removeAtOnce()));
     }
     return this.#later(900, 2000, () => this.#restore(leader));
+  }
+
+  /**
+   * While the sleeper is off, a manager joins, and a second one is demoted and promoted again. Then the sleeper meets only that
+   * one, which has none of the log or a part of it. By the sleeper's log, the two may be a majority.
+   */
+  #promoteAgain(sleeper: Manager, running: readonly Manager[]): boolean {
+    const { managers, prng } = this.#world;
+    const voters = sleeper.status?.membership.voters ?? [];
+    const others = running.filter((one) => one !== sleeper && voters.includes(one.id));
+    if (others.length < 2 || managers().some((one) => !one.runs || one.disk.hasLostData)) {
+      return false;
+    }
+    const emptied = prng.pick(others);
+    const meet = () => {
+      if (this.#over) return;
+      this.#separate([sleeper.id, emptied.id]);
+      this.#restore(sleeper);
+      this.#later(1200, 1800, () => this.#network.heal());
+    };
+    const demote = () => {
+      if (!this.#over) this.#operator.demoteAndPromote(emptied, () => this.#later(0, 150, meet));
+    };
+    if (!this.#operator.join(demote)) return false;
+    sleeper.crash("it sleeps through a demotion");
+    return this.#later(3000, 4000, () => this.#restore(sleeper));
   }
 
   /** Cuts these members off from the others. */

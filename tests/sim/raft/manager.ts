@@ -89,6 +89,8 @@ export class Manager {
   speed = 1;
   /** Until when the process is paused. */
   pausedUntilMs = 0;
+  /** Whether it was demoted only to be promoted again. Then it is no former member. */
+  comesBack = false;
   /** The highest format level that its program understands. It counts from the next start. */
   level: number = OWN_LEVEL;
   /** Called when it has stopped at something that a newer program has written. */

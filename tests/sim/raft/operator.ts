@@ -4,6 +4,9 @@ import { Disk } from "./disk.ts";
 import { forgeries } from "./forgeries.ts";
 import { drawStage, Manager, type World } from "./manager.ts";
 
+/** How long a message can be under way. */
+const DRAINED_MS = 450;
+
 /** Changes the membership like a person: step by step, and repeats each step until it is done. */
 export class Operator {
   /** Number of changes that were begun. */
@@ -26,10 +29,41 @@ export class Operator {
   }
 
   /** Adds a new manager as a learner, then promotes it. */
-  join(): boolean {
+  join(then?: () => void): boolean {
     if (this.#managers.length - this.#gone.size >= 7) return false;
-    this.#add();
+    this.#add(then);
     return true;
+  }
+
+  /** Removes a voter, which deletes its store, and adds it again under the same id. `onEmpty` is called as it starts. */
+  demoteAndPromote(manager: Manager, onEmpty: () => void): void {
+    const { prng, timeline } = this.#world;
+    const isMember = this.#world.checker.isMember(manager.id) !== false;
+    if (!isMember || !this.#present().includes(manager)) return;
+    manager.comesBack = true;
+    this.#joining.add(manager);
+    const promote = () => {
+      if (this.#leaving.has(manager)) return;
+      // As a projection says it: an entry that a leader which knows of the removal has committed in its own term.
+      const leader = this.#managers.find(({ leads, status, disk }) =>
+        leads && status !== null && status.applied >= removedAt &&
+        status.applied >= disk.base().index && disk.term(status.applied) === status.term
+      )?.status;
+      if (!leader) return void timeline.after(prng.between(20, 200), promote);
+      manager.crash("it is promoted again");
+      manager.disk.empty({ term: leader.term, index: leader.applied });
+      manager.start();
+      this.#insist({ kind: "add-learner", id: manager.id });
+      onEmpty();
+    };
+    let removedAt = 0;
+    this.#insist({ kind: "remove", id: manager.id }, (index) => {
+      removedAt = index;
+      this.#joining.add(manager);
+      manager.crash("it is demoted");
+      // Its connections end with its store, so no earlier message reaches the new one.
+      timeline.after(DRAINED_MS, promote);
+    });
   }
 
   /** Removes a manager. */
@@ -79,7 +113,9 @@ export class Operator {
   /** A removed manager sends forged messages to the others, under its old name. */
   turnHostile(): boolean {
     const { checker, prng } = this.#world;
-    const former = this.#managers.filter(({ id }) => checker.isMember(id) === false);
+    const former = this.#managers.filter(({ id, comesBack }) =>
+      !comesBack && checker.isMember(id) === false
+    );
     if (former.length === 0) return false;
     const { id: from } = prng.pick(former);
     for (const target of this.#managers) {
@@ -118,7 +154,7 @@ export class Operator {
     );
   }
 
-  #add(): void {
+  #add(then?: () => void): void {
     const manager = new Manager(
       `new${++this.#joined}`,
       new Disk({ voters: [], learners: [] }),
@@ -127,7 +163,7 @@ export class Operator {
     this.#managers.push(manager);
     this.#joining.add(manager);
     manager.start();
-    this.#insist({ kind: "add-learner", id: manager.id });
+    this.#insist({ kind: "add-learner", id: manager.id }, then);
   }
 
   #retire(manager: Manager): void {
@@ -135,8 +171,8 @@ export class Operator {
     this.#insist({ kind: "remove", id: manager.id });
   }
 
-  /** Asks the leader for a change until a leader has committed it. */
-  #insist(change: MembershipChange): void {
+  /** Asks the leader for a change until a leader has committed it. `then` gets that leader's commit index. */
+  #insist(change: MembershipChange, then?: (commit: number) => void): void {
     const { prng, timeline } = this.#world;
     const leader = this.#managers.find((manager) => manager.leads);
     const status = leader?.status;
@@ -157,11 +193,12 @@ export class Operator {
       done &&= status.commit === status.last.index;
     }
     if (!done) {
-      timeline.after(prng.between(20, 200), () => this.#insist(change));
+      timeline.after(prng.between(20, 200), () => this.#insist(change, then));
       return;
     }
     this.changes++;
     this.#joining.delete(subject);
+    if (then !== undefined) return then(status?.commit ?? 0);
     if (change.kind !== "remove") return;
     // It keeps running for a while, because it does not know that it was removed.
     timeline.after(prng.between(0, 1500), () => {

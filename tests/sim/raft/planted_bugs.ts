@@ -297,6 +297,30 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     withinSeeds: 200,
   },
   {
+    name: "a manager that was promoted again votes with its empty log",
+    edits: [{
+      file: "lib/raft/core.ts",
+      before: "this.promised = options.storage.promised();",
+      after: "this.promised = { term: 0, index: 0 };",
+    }, {
+      file: "lib/raft/election.ts",
+      before: "core.log.last.index === 0 &&",
+      after: "false &&",
+    }],
+    faults: ["promoted again while one is off"],
+    withinSeeds: 20,
+  },
+  {
+    name: "a manager that was promoted again votes with a part of the log",
+    edits: [{
+      file: "lib/raft/core.ts",
+      before: "this.promised = options.storage.promised();",
+      after: "this.promised = { term: 0, index: 0 };",
+    }],
+    faults: ["promoted again while one is off"],
+    withinSeeds: 200,
+  },
+  {
     name: "a repeated request is done twice",
     edits: [{
       file: "manager/state/apply_entry.ts",

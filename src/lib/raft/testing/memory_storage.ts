@@ -7,6 +7,7 @@ import {
   type HardState,
   type Membership,
   NO_BYTES,
+  NO_POSITION,
   type Position,
   type SnapshotChunk,
   type SnapshotMeta,
@@ -20,16 +21,22 @@ export class MemoryStorage implements Storage {
   #incoming: SnapshotChunk[] = [];
   #base: Position = { term: 0, index: 0 };
   #entries: Entry[] = [];
+  readonly #promised: Position;
 
   /**
    * An empty log. The founder of a cluster is its only voter; a member that joins passes an empty membership.
    */
-  constructor(membership: Membership) {
+  constructor(membership: Membership, promised: Position = NO_POSITION) {
+    this.#promised = promised;
     this.#snapshot = { term: 0, index: 0, membership };
   }
 
   hardState(): HardState {
     return this.#hardState;
+  }
+
+  promised(): Position {
+    return this.#promised;
   }
 
   snapshot(): SnapshotMeta {

@@ -111,7 +111,10 @@ export class NodeStream {
     this.#sentAbout = about;
     this.#acknowledged = false;
     this.#onSent(projection);
+    const committed = state.nodes.get(this.#nodeId)?.role === "manager" &&
+      this.#options.committed?.();
     const header: Omit<ProjectionHeader, "part" | "parts"> = {
+      ...(committed && { committed }),
       revision: state.revision,
       stateTimeMs: this.#options.stateTimeMs(),
       digest: projection.digest,

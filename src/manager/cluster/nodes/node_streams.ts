@@ -1,5 +1,5 @@
 import { type Bytes, type Clock, type Id, type Piece, Slicer } from "../../../base/mod.ts";
-import type { OrderOf, QuestionKind } from "../../../model/mod.ts";
+import type { OrderOf, ProjectionHeader, QuestionKind } from "../../../model/mod.ts";
 import type { HostPace, Spoke } from "../../../protocol/mod.ts";
 import type {
   ClusterState,
@@ -29,6 +29,8 @@ export interface NodeStreamsOptions {
   readonly serving: () => ReadonlySet<Id>;
   /** The endpoints of a network that are not ready, as far as the hubs or a spoke know them; absent: there are none. */
   readonly absent?: (networkId: Id, spoke: Spoke) => readonly Piece[];
+  /** The last entry that this leader has committed. */
+  readonly committed?: () => NonNullable<ProjectionHeader["committed"]>;
   /** The pace of a node; absent: all are quick. */
   readonly paceOf?: (nodeId: Id) => HostPace;
   /** Called with each projection that is sent. */

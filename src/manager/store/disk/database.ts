@@ -42,6 +42,8 @@ export interface SavedState extends HardState {
   readonly base: Position;
   /** Position of the last entry. */
   readonly last: Position;
+  /** As `Storage.promised`. Absent: nothing. */
+  readonly promised?: Position | undefined;
 }
 
 /** The current snapshot. */
@@ -178,9 +180,10 @@ export class LogDatabase {
   }
 
   writeHardState(state: SavedState): void {
-    const { term, vote, commit, serial, base, last } = state;
+    const { term, vote, commit, serial, base, last, promised } = state;
+    const ends = { base: [base.term, base.index], last: [last.term, last.index] };
     const sealed = this.#sealJson(
-      { term, vote, commit, serial, base: [base.term, base.index], last: [last.term, last.index] },
+      { term, vote, commit, serial, ...ends, ...(promised && { promised: { ...promised } }) },
       this.#place("hard-state"),
     );
     this.run("INSERT OR REPLACE INTO hard_state (id, sealed) VALUES (1, ?)", sealed);

@@ -3,6 +3,7 @@ import {
   type Entry,
   entryBytes,
   type HardState,
+  NO_POSITION,
   type Position,
   type Ready,
   requireMembershipFormat,
@@ -41,6 +42,7 @@ export class RaftDisk implements Storage {
   #starts: readonly number[];
   #snapshotBytes: number;
   #hardState: HardState;
+  #promised: Position | undefined;
   /** Unfinished snapshots: this member's own and a leader's. The leader's always has the later position. */
   #own: Unfinished | null = null;
   #received: Unfinished | null = null;
@@ -54,7 +56,8 @@ export class RaftDisk implements Storage {
   constructor(database: LogDatabase, floor: Floor) {
     this.#database = database;
     this.#floor = floor;
-    const { base, last, ...hardState } = database.readHardState();
+    const { base, last, promised, ...hardState } = database.readHardState();
+    this.#promised = promised;
     this.#hardState = hardState;
     const saved = database.readSnapshot();
     if (saved === null) throw new DataLostError("The snapshot is missing");
@@ -99,6 +102,16 @@ export class RaftDisk implements Storage {
 
   hardState(): HardState {
     return this.#hardState;
+  }
+
+  promised(): Position {
+    return this.#promised ?? NO_POSITION;
+  }
+
+  /** Durable when it returns. */
+  savePromised(promised: Position): void {
+    this.#promised = promised;
+    this.#database.transaction(() => this.#writeHardState(this.#hardState));
   }
 
   snapshot(): SnapshotMeta {
@@ -209,7 +222,7 @@ export class RaftDisk implements Storage {
     const base = { term: this.#tail.term(baseIndex), index: baseIndex };
     this.#database.transaction(() => {
       this.#database.writeSnapshot({ ...meta, parts: own.starts.length });
-      this.#database.writeHardState({ ...this.#hardState, base, last: this.#tail.last });
+      this.#writeHardState(this.#hardState, base);
     });
     this.#tail.compactTo(baseIndex);
     this.#adopt(meta, own);
@@ -314,9 +327,9 @@ export class RaftDisk implements Storage {
     }
   }
 
-  #writeHardState(hardState: HardState): void {
-    const { base, last } = this.#tail;
-    this.#database.writeHardState({ ...hardState, base, last });
+  #writeHardState(hardState: HardState, base: Position = this.#tail.base): void {
+    const { last } = this.#tail;
+    this.#database.writeHardState({ ...hardState, base, last, promised: this.#promised });
   }
 }
 

@@ -1,13 +1,14 @@
 // needs: root
 import assert from "node:assert/strict";
 import { DataLostError, StoreFailedError } from "../mod.ts";
+import { openDisk } from "../open.ts";
 import {
   ELECTION_TIMING,
   eventually,
   type TestManager,
   TestManagers,
 } from "../testing/managers.ts";
-import { damage, run, withDirectory } from "../testing/store.ts";
+import { damage, random, run, withDirectory } from "../testing/store.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
 const FILES = ["log.db", "log.db-wal", "floor"];
@@ -142,6 +143,14 @@ Deno.test(
     await assert.rejects(follower.store.read(), DataLostError);
     await managers.write("the others go on");
     assert.ok(!follower.machine.entries.includes("the others go on"));
+
+    // After a restart, no leader may be left to tell it.
+    await follower.stop();
+    const disk = openDisk({ directory: follower.directory, random });
+    const [, acknowledged] = failure.message.match(/has acknowledged entry (\d+)/);
+    assert.equal(disk.promised().index, Number(acknowledged));
+    assert.ok(disk.lastIndex() < disk.promised().index);
+    disk.release();
   },
 );
 
