@@ -31,7 +31,7 @@ export interface FarPartOptions extends Omit<FarNamespaceOptions, "describeHolde
   /** The same as the host's own IPsec has: one journal rules out the keys of both. */
   readonly keys: KeyRing;
   readonly support: Pick<GuardSupport, "lacks">;
-  readonly beforeSending: HostIpsecOptions["beforeSending"];
+  readonly offload: HostIpsecOptions["offload"];
   /** The host's own IPsec, whose reports this part completes. */
   readonly near: Pick<IpsecPart, "status">;
 }
@@ -182,10 +182,10 @@ export class FarPart implements KernelPart, FarSide {
   async #lookAtIpsec({ desired, problems }: Round): Promise<void> {
     const { found } = this.#namespace;
     if (found === null) return;
-    const { support, host, slicer, clock, keys, onNews, beforeSending } = this.#options;
+    const { support, host, slicer, clock, keys, onNews, offload } = this.#options;
     const { namespace, connection } = found;
     this.#ipsec ??= new HostIpsec({
-      ...{ host, namespace, connection, slicer, clock, keys, onNews, beforeSending },
+      ...{ host, namespace, connection, slicer, clock, keys, onNews, offload },
       canGuard: () => !support.lacks("cleartext"),
       portsInUse: () => NO_PORTS,
     });

@@ -112,7 +112,6 @@ export class HostKernel {
     const endpoints = new Endpoints(host, namespace);
     const support = new GuardSupport(host, namespace, slicer);
     const bursts = new BurstPart(host, slicer);
-    const beforeSending = () => bursts.beforeSending();
     const applier = new SandboxApplier(host, sandboxes, slicer, support, bursts);
     const ofHost = { host, namespace, slicer, onNews: onWork };
     const ipsec = new IpsecPart(
@@ -121,7 +120,7 @@ export class HostKernel {
         connection,
         clock,
         keys,
-        beforeSending,
+        offload: bursts,
         canGuard: () => !support.lacks("cleartext"),
         portsInUse: () => new Set([...sandboxes.encryptedPorts, ...gateway.sealedPorts]),
       }),
@@ -132,7 +131,7 @@ export class HostKernel {
       clock,
       keys,
       support,
-      beforeSending,
+      offload: bursts,
       near: ipsec,
     });
     const tracking = new TrackingPart({ ...ofHost, support });

@@ -8,11 +8,13 @@
 import assert from "node:assert/strict";
 import type { ClusterHost, Workload } from "../lab/cluster/cluster.ts";
 import { pause, waitFor } from "../lab/cluster/wait.ts";
+import { outboundSas } from "../lab/esp/esp_positions.ts";
 import { isWell } from "../lab/sites/doctor.ts";
 import { FAR } from "../lab/sites/world.ts";
 import { Capture } from "../lab/traffic/capture.ts";
 import { readProcNet, TcpPair } from "../lab/traffic/sockets.ts";
 import { carriesEveryFlow, opens } from "./flows.ts";
+import { tryNonces } from "./nonces.ts";
 import { onlyInEsp, type Scene } from "./scene.ts";
 
 const MODULE = "esp4_offload";
@@ -129,11 +131,36 @@ export function offloadChecks(scene: Scene): Readonly<Record<string, () => Promi
       assert.deepEqual(await limitedDevices(manager), []);
     },
 
+    async "without the module, an SA repeats no nonce, and has no hard limit"() {
+      assert.deepEqual(await tryNonces(scene), { repeats: false, hasHardLimit: false });
+    },
+
     async "an SA gets no offload later, and the limit on bursts comes and goes with the module"() {
       assert(await modprobe());
       await comesTo(SEALED);
-      assert(await modprobe("--remove"), "no SA has the module");
+      const unload = () => waitFor("no SA to have the module", () => modprobe("--remove"));
+      assert.deepEqual(await tryNonces(scene, unload), { repeats: false, hasHardLimit: false });
       await comesTo([]);
+    },
+
+    async "an SA that is made while the module loads has a hard limit, or repeats no nonce"() {
+      const place = [manager.lab.netns, manager.address] as const;
+      const before = outboundSas(...place).map(({ spi }) => spi);
+      const [isLoaded] = await Promise.all([
+        modprobe(),
+        manager.socket.post("/v1/networks/vault/rotate", undefined),
+      ]);
+      assert(isLoaded);
+      await waitFor("the old SA to go", () => {
+        const now = outboundSas(...place).map(({ spi }) => spi);
+        return before.some((spi) => !now.includes(spi));
+      });
+      const { repeats, hasHardLimit } = await tryNonces(scene);
+      assert(hasHardLimit || !repeats);
+    },
+
+    async "with the module, a new SA has a hard limit"() {
+      assert((await tryNonces(scene)).hasHardLimit);
     },
 
     async "with the module, bulk TCP passes a new key, and each counted packet takes one sequence number"() {

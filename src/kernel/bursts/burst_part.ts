@@ -61,6 +61,11 @@ export class BurstPart implements KernelPart, BurstLimit {
     this.#slicer = slicer;
   }
 
+  /** Whether the kernel had the offload of ESP at the last look. */
+  get hasOffload(): boolean {
+    return this.#hasOffload;
+  }
+
   get gsoMaxSegments(): number | undefined {
     return this.#hasOffload ? 1 : undefined;
   }

@@ -90,7 +90,8 @@ export function recordOperation(picture: IpsecPicture, operation: IpsecOperation
     }
     case "limit-sa": {
       const found = picture.sas(operation.sa.slot).get(saKey(operation.sa));
-      return found && picture.setSa({ ...found, missingLimits: null });
+      const limits = operation.limits.hardPackets === undefined ? "soft" : "hard";
+      return found && picture.setSa({ ...found, limits });
     }
     case "delete-sa":
       return picture.removeSa(operation.slot, operation.place);

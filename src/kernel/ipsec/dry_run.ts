@@ -36,6 +36,7 @@ export class DryRun implements RoundState {
       for (;;) {
         const { value: group } = groups.next();
         if (group === undefined || group === "devices") return lines;
+        if (group === "offload") continue;
         for (const operation of group) {
           this.#record(operation);
           lines.push(formatIpsecOperation(operation));
@@ -46,6 +47,10 @@ export class DryRun implements RoundState {
 
   get portsInUse(): ReadonlySet<number> {
     return this.#real.portsInUse;
+  }
+
+  get hasOffload(): boolean {
+    return this.#real.hasOffload;
   }
 
   get guard(): GuardState {

@@ -45,8 +45,15 @@ export interface HostIpsecOptions extends KernelIpsecOptions {
   readonly keys: KeyRing;
   /** Ports of the VXLAN devices that exist now. */
   readonly portsInUse: () => ReadonlySet<number>;
-  /** Called after SAs were made, and before policies send through them. Says why they must not; null: they may. */
-  readonly beforeSending: () => Promise<string | null>;
+  readonly offload: OffloadWatch;
+}
+
+/** Knows whether the kernel has the offload of ESP. */
+export interface OffloadWatch {
+  /** As of the last look. */
+  readonly hasOffload: boolean;
+  /** Looks again: called after SAs were made, and before policies send through them. Says why they must not; null: they may. */
+  beforeSending(): Promise<string | null>;
 }
 
 /** The IPsec side of setting up a network. Each function returns why something was not done. */
@@ -87,6 +94,8 @@ export class HostIpsec {
   #unguarded: string | null = null;
   /** The groups of the current round that are still to be run. */
   #round: Groups | null = null;
+  /** Whether the kernel had offload when the limits of all SAs were last due. */
+  #hadOffload = false;
 
   /** Does nothing before the first {@linkcode look}. */
   constructor(options: HostIpsecOptions) {
@@ -106,7 +115,7 @@ export class HostIpsec {
 
   /** Whether a round has something to do here. */
   get hasWork(): boolean {
-    return this.#watch.hasWork;
+    return this.#watch.hasWork || this.#hadOffload !== this.#options.offload.hasOffload;
   }
 
   /** Why the guard has dropped cleartext within the last minute, as {@linkcode GuardAlarm.describe} says it. */
@@ -150,8 +159,12 @@ export class HostIpsec {
    *
    * @returns networks that have changed, in the desired state or in the kernel
    */
-  look(desired: DesiredIpsec): Promise<ReadonlySet<Id>> {
-    return this.#watch.look(desired);
+  async look(desired: DesiredIpsec): Promise<ReadonlySet<Id>> {
+    const news = await this.#watch.look(desired);
+    const { hasOffload } = this.#options.offload;
+    if (hasOffload === this.#hadOffload) return news;
+    this.#hadOffload = hasOffload;
+    return news.union(new Set(this.#work.addAll()));
   }
 
   /**
@@ -296,7 +309,7 @@ export class HostIpsec {
 
   /** What the groups of a round are planned from. */
   #stateOf({ live, guard }: KernelIpsec): RoundState {
-    const { portsInUse } = this.#options;
+    const { portsInUse, offload } = this.#options;
     const settings = this.#settings;
     const asGroup =
       (kind: "set-host-setting" | "restore-host-setting") => (change: HostSetting | null): Group =>
@@ -306,6 +319,9 @@ export class HostIpsec {
       picture: live.picture,
       get guard() {
         return guard.state;
+      },
+      get hasOffload() {
+        return offload.hasOffload;
       },
       get portsInUse() {
         return portsInUse();
@@ -332,14 +348,18 @@ export class HostIpsec {
     note: Note,
     why: "desired" | "repair",
   ): Promise<readonly string[]> {
-    const { slicer, beforeSending } = this.#options;
+    const { slicer, offload } = this.#options;
     const failures: string[] = [];
+    let refusal: string | null = null;
     for (;;) {
       const { value: planned } = groups.next();
       if (planned === undefined || planned === "devices") return failures;
-      const refusal = planned.some(beginsToSend) ? await beforeSending() : null;
+      if (planned === "offload") {
+        refusal = await offload.beforeSending();
+        continue;
+      }
       if (this.#kernel === null) return failures;
-      if (refusal !== null) failures.push(refusal);
+      if (refusal !== null && planned.some(beginsToSend)) failures.push(refusal);
       const group = refusal === null ? planned : planned.filter((one) => !beginsToSend(one));
       note(group.length, why === "repair" ? group.map(formatIpsecOperation) : []);
       const context = { ...this.#kernel, slicer, settings: this.#settings, keys: this.#keys };

@@ -1,7 +1,7 @@
 import { addressBits, Cidr, IpAddress, type IpFamily, unreachable } from "../../base/mod.ts";
 import { slotReqid } from "../../lib/esp/mod.ts";
 import { formatSpi, type Selector } from "../../lib/netlink/mod.ts";
-import type { OutboundLimits } from "./limits.ts";
+import type { SaLimits } from "./limits.ts";
 import type { DesiredSa, SaPlace, SaToMake } from "./slots/desired_sa.ts";
 
 /** UDP, among the IP protocols. */
@@ -45,7 +45,7 @@ export type IpsecOperation =
   | { readonly kind: "delete-policy"; readonly policy: PeerPolicy }
   | { readonly kind: "delete-stray"; readonly policy: StrayPolicy }
   | SaOperation
-  | { readonly kind: "limit-sa"; readonly sa: SaToMake; readonly limits: OutboundLimits }
+  | { readonly kind: "limit-sa"; readonly sa: SaToMake; readonly limits: SaLimits }
   | { readonly kind: "delete-sa"; readonly slot: number; readonly place: SaPlace }
   | SettingOperation
   | GuardOperation;
@@ -133,7 +133,7 @@ export function formatIpsecOperation(operation: IpsecOperation): string {
       return `xfrm state ${verb} ${formatPlace(sa)} epoch ${sa.epoch}${cipher}`;
     }
     case "limit-sa": {
-      const { sa, limits: { hardPackets, hardBytes } } = operation;
+      const { sa, limits: { hardPackets = "none", hardBytes = "none" } } = operation;
       const limits = `limit packet-hard ${hardPackets} limit byte-hard ${hardBytes}`;
       return `xfrm state update ${formatPlace(sa)} ${limits}`;
     }

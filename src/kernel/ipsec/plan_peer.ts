@@ -5,7 +5,7 @@ import {
   type Journal,
   outboundEpoch,
 } from "../../lib/esp/mod.ts";
-import type { OutboundLimits } from "./limits.ts";
+import { SOFT_LIMITS } from "./limits.ts";
 import type { IpsecOperation, PeerPolicy } from "./operation.ts";
 import type { DesiredSa, SaPlace } from "./slots/desired_sa.ts";
 import { addressKey, type IpsecPicture, peerKey, saKey } from "./picture.ts";
@@ -42,8 +42,8 @@ export interface SaPlan {
   readonly make: "add" | "fill" | null;
   /** It has reached a soft limit, and needs a new key. */
   readonly nearEnd: boolean;
-  /** The limits to give it, because it sends and has none. */
-  readonly limits: OutboundLimits | null;
+  /** True when it is closed, and this host had not replaced it by an SA with a different key. */
+  readonly isLost: boolean;
 }
 
 /** Judges the SAs of one peer, newest epoch first. Pure. */
@@ -69,7 +69,7 @@ function planSa(
     state,
     deletes: null,
     make: null,
-    limits: null,
+    isLost: false,
     nearEnd: found?.nearEnd === true,
     ...changes,
   });
@@ -84,8 +84,8 @@ function planSa(
     case "adopt": {
       // The SA in this place is not as we make it: a different program has replaced it.
       const right = found?.port === desired.port && found.source.equals(sa.source);
-      if (!right || found.pastEnd) return plan("closed", { deletes: found });
-      return plan("usable", { limits: sa.direction === "out" ? found.missingLimits : null });
+      if (!right || found.pastEnd) return plan("closed", { deletes: found, isLost: true });
+      return plan("usable");
     }
     case "install":
       return may ? plan("coming", { make: "add" }) : plan("waiting");
@@ -94,7 +94,11 @@ function planSa(
     case "replace":
       return may ? plan("coming", { deletes: found, make: "add" }) : plan("waiting");
     case "closed": {
-      if (!keys.refused.has(installation.context) || kernel === "present") return plan("closed");
+      if (!keys.refused.has(installation.context) || kernel === "present") {
+        // This host deletes the SA of a loan when the lender has a different key.
+        const isLast = keys.journal.latest(installation)?.context === installation.context;
+        return plan("closed", { isLost: isLast && !sa.isBorrowed });
+      }
       if (!may) return plan("waiting");
       return plan("coming", { make: kernel === "larval" ? "fill" : "add" });
     }
@@ -136,6 +140,34 @@ export function planClosing(
 }
 
 /**
+ * Operations that give hard limits to exactly those outbound SAs that may have offload. Pure.
+ *
+ * `hasOffload` must come from a look after the SAs were made. An SA with offload keeps the module loaded, so without the module
+ * none has it. With the module, only an SA that already sends with soft limits is known to lack it: such a look has let it begin.
+ */
+export function planLimits(
+  desired: DesiredSlot,
+  peer: SlotPeer,
+  sas: readonly SaPlan[],
+  { picture, hasOffload }: LimitFacts,
+): readonly Extract<IpsecOperation, { readonly kind: "limit-sa" }>[] {
+  return sas.flatMap(({ sa, state }) => {
+    if (sa.direction !== "out" || state !== "usable") return [];
+    const found = picture.sas(sa.slot).get(saKey(sa));
+    if (found === undefined || found.limits === (hasOffload ? "hard" : "soft")) return [];
+    if (found.limits === "soft" && sa.epoch === epochInUse(desired, peer, sas, picture)) return [];
+    return [{ kind: "limit-sa", sa, limits: hasOffload ? found.hardLimits : SOFT_LIMITS }];
+  });
+}
+
+/** What {@linkcode planLimits} goes by. */
+export interface LimitFacts {
+  readonly picture: IpsecPicture;
+  /** Whether the kernel had the offload of ESP at the last look. */
+  readonly hasOffload: boolean;
+}
+
+/**
  * Operations that set a peer's policies after its SAs are made. This host sends with the newest epoch that
  * the peer reports to receive and that has an outbound SA here. It receives with any epoch. Pure.
  */
@@ -143,12 +175,17 @@ export function planOpening(
   desired: DesiredSlot,
   peer: SlotPeer,
   sas: readonly SaPlan[],
-  picture: IpsecPicture,
+  facts: LimitFacts,
 ): readonly IpsecOperation[] {
   if (!peer.attached || !ownsAddress(desired, peer)) return [];
+  const { picture, hasOffload } = facts;
   const usable = sas.filter(({ state }) => state === "usable").map(({ sa }) => sa);
-  const outbound = usable.filter(({ direction }) => direction === "out").map(({ epoch }) => epoch);
   const inUse = epochInUse(desired, peer, sas, picture);
+  // No SA begins to send without the hard limits that it needs.
+  const unlimited = hasOffload ? planLimits(desired, peer, sas, facts).map(({ sa }) => sa) : [];
+  const outbound = usable
+    .filter((sa) => sa.direction === "out" && (sa.epoch === inUse || !unlimited.includes(sa)))
+    .map(({ epoch }) => epoch);
   // A new leader does not know yet what the peer receives, so the epoch that is in use stays in use.
   const receives = peer.desired?.receives ?? (inUse === null ? [] : [inUse]);
   const epochs = epochsWithPeer(desired.epochs, peer.desired?.borrowed?.epoch);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { IpAddress, SecretBytes } from "../../base/mod.ts";
 import { Journal } from "../../lib/esp/mod.ts";
 import type { DesiredIpsec, DesiredPeer } from "./desired.ts";
-import { OUTBOUND_LIMITS, UNWORN } from "./limits.ts";
+import { UNWORN } from "./limits.ts";
 import { blockKey, peerKey, type PictureSa, saKey } from "./picture.ts";
 import {
   bootKeyOf,
@@ -348,11 +348,29 @@ xfrm state delete src 192.0.2.1 dst 192.0.2.2 spi 0x20010001
     status: "installed 1 up to 2, sending null, wants after 1",
   },
   {
-    name: "an outbound SA without hard limits gets them, and stays in use",
-    broken: ({ picture }) => picture.setSa(outboundSa({ missingLimits: OUTBOUND_LIMITS })),
+    name: "with offload, an outbound SA of an earlier release gets hard limits, and stays in use",
+    broken: (host) => {
+      host.hasOffload = true;
+      host.picture.setSa(outboundSa({ limits: "earlier" }));
+    },
     desired: SHOP,
     plan: "xfrm state update src 192.0.2.1 dst 192.0.2.2 spi 0x20010001 " +
       "limit packet-hard 3221225472 limit byte-hard 2199023255552\n",
+    status: "installed 1 up to 2, sending 1, wants after null",
+  },
+  {
+    name: "without offload, an outbound SA loses its hard limits, and stays in use",
+    broken: ({ picture }) => picture.setSa(outboundSa({ limits: "hard" })),
+    desired: SHOP,
+    plan: "xfrm state update src 192.0.2.1 dst 192.0.2.2 spi 0x20010001 " +
+      "limit packet-hard none limit byte-hard none\n",
+    status: "installed 1 up to 2, sending 1, wants after null",
+  },
+  {
+    name: "an SA that sent before the offload came gets no hard limits",
+    broken: (host) => void (host.hasOffload = true),
+    desired: SHOP,
+    plan: "",
     status: "installed 1 up to 2, sending 1, wants after null",
   },
   {
@@ -552,4 +570,18 @@ Deno.test("IPsec plan: no report names a borrowed epoch, and its SAs go with it"
   kernel.reconcile(lent);
   assert.equal(kernel.status(), "installed 1 up to 2, sending 1, wants after null");
   assert.equal(kernel.reconcile(SHOP).match(/state delete/g)?.length, 2);
+});
+
+Deno.test("with offload, an SA sends only after it has got its hard limits", () => {
+  const host = new SimulatedIpsec();
+  host.hasOffload = true;
+  const limit = "xfrm state update src 192.0.2.1 dst 192.0.2.2 spi 0x20010001 " +
+    "limit packet-hard 3221225472 limit byte-hard 2199023255552";
+  host.refuses.add(limit);
+  assert.doesNotMatch(host.reconcile(SHOP), /dir out src/);
+  assert.match(host.status(), /sending null/);
+  host.refuses.clear();
+  const [first, second] = host.reconcile(SHOP).split("\n");
+  assert.equal(first, limit);
+  assert.match(second, /policy update dir out src/);
 });

@@ -10,7 +10,7 @@ import {
   updateLarvalSa,
   updateSaLimits,
 } from "../../lib/netlink/mod.ts";
-import { OUTBOUND_LIMITS, SOFT_LIMITS } from "./limits.ts";
+import { SOFT_LIMITS } from "./limits.ts";
 import { blockSelector, type IpsecOperation, pairSelector, type PeerPolicy } from "./operation.ts";
 import type { SaToMake } from "./slots/desired_sa.ts";
 import {
@@ -103,6 +103,6 @@ function newSa(sa: SaToMake, key: SecretBytes): NewSa {
     esn: true,
     windowPackets: REPLAY_WINDOW,
     selector: pairSelector(source, destination, port),
-    lifetimes: sa.direction === "out" ? OUTBOUND_LIMITS : SOFT_LIMITS,
+    lifetimes: SOFT_LIMITS,
   };
 }

@@ -15,8 +15,9 @@
  * 1. Blocks drop all of its packets that are not in ESP, then the loopback link is made to obey them.
  * 2. *Its VXLAN device goes up.*
  * 3. Policies that lead to a wrong SA go, then that SA.
- * 4. New SAs are made. An outbound SA without hard limits gets them.
- * 5. Policies let packets pass through these SAs. Outbound ones wait for `HostIpsecOptions.beforeSending`.
+ * 4. New SAs are made.
+ * 5. *The caller looks for the offload of ESP.* Outbound SAs that may have it get hard limits, and the others lose them.
+ * 6. Policies let packets pass through these SAs. Outbound ones wait for `OffloadWatch.beforeSending`.
  */
 import type { IpFamily } from "../../base/mod.ts";
 import {
@@ -28,7 +29,14 @@ import {
 } from "./guard/plan_guard.ts";
 import type { IpsecOperation } from "./operation.ts";
 import { type IpsecPicture, saKey } from "./picture.ts";
-import { type KeyState, planClosing, planOpening, planSas, type SaPlan } from "./plan_peer.ts";
+import {
+  type KeyState,
+  planClosing,
+  planLimits,
+  planOpening,
+  planSas,
+  type SaPlan,
+} from "./plan_peer.ts";
 import {
   type BlockDeletion,
   planBlocks,
@@ -45,15 +53,17 @@ export type Group = readonly IpsecOperation[];
 
 /**
  * The groups of a round. `devices` in between means that the caller has to set up or remove VXLAN devices
- * now. The picture shows which operations of the last group were done.
+ * now. `offload` means that it has to renew `RoundState.hasOffload`. The picture shows which operations of the last group were done.
  */
-export type Groups = Generator<Group | "devices", void, void>;
+export type Groups = Generator<Group | "devices" | "offload", void, void>;
 
 /** What a round is planned from. It changes with each group that is done. */
 export interface RoundState {
   readonly slots: DesiredSlots;
   readonly picture: IpsecPicture;
   readonly guard: GuardState;
+  /** Whether the kernel had the offload of ESP at the last look. */
+  readonly hasOffload: boolean;
   /** Ports of existing VXLAN devices. */
   readonly portsInUse: ReadonlySet<number>;
   /** What decides whether this host may install SAs. */
@@ -148,10 +158,12 @@ function* planPeers(state: RoundState, desired: DesiredSlot, peers: readonly Slo
   const vacant = changes.filter(({ sa, deletes }) =>
     deletes === null || !picture.sas(sa.slot).has(saKey(sa))
   );
-  yield [...vacant.flatMap(additions), ...changes.flatMap(limitations)];
-  yield plan(closed.map(({ peer }) => peer)).flatMap(({ peer, sas }) =>
-    planOpening(desired, peer, sas, picture)
-  );
+  yield vacant.flatMap(additions);
+  yield "offload";
+  const made = plan(closed.map(({ peer }) => peer));
+  const limits = made.flatMap(({ peer, sas }) => planLimits(desired, peer, sas, state));
+  if (limits.length > 0) yield limits;
+  yield made.flatMap(({ peer, sas }) => planOpening(desired, peer, sas, state));
 }
 
 function deletions({ sa: { slot }, deletes }: SaPlan): Group {
@@ -160,10 +172,6 @@ function deletions({ sa: { slot }, deletes }: SaPlan): Group {
 
 function additions({ sa, make }: SaPlan): Group {
   return make === null ? [] : [{ kind: make === "add" ? "add-sa" : "fill-sa", sa }];
-}
-
-function limitations({ sa, limits }: SaPlan): Group {
-  return limits === null ? [] : [{ kind: "limit-sa", sa, limits }];
 }
 
 /** Whether this host still needs the loopback link's setting. */

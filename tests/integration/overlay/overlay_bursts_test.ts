@@ -1,6 +1,8 @@
 // needs: root netns esp nft rules by-name
 /** The limit on bursts, with a host that only claims to have the module. The suite `kernels` loads the real one. */
 import assert from "node:assert/strict";
+import { formatSpi } from "../../../src/lib/netlink/mod.ts";
+import { outboundSas } from "../../lab/esp/esp_positions.ts";
 import { farOf, type Scene, show, showAll, start, talks } from "./anywhere_lab.ts";
 import { TestHost } from "./overlay_host.ts";
 import { type Lab, overlayTest, run } from "./overlay_lab.ts";
@@ -82,8 +84,12 @@ overlayTest("bursts: a module that comes within a round is not missed", 2, async
   loadAfterNextSa(lab, host);
   assert.deepEqual(await show(lab, 1, SECOND), []);
   await lab.reconciler(1).close();
-  assert.notDeepEqual(await sending(lab), before);
+  const spis = await sending(lab);
+  assert.notDeepEqual(spis, before);
   assert.deepEqual(await limited(lab), ALL);
+  const used = outboundSas(`/run/netns/${farOf(lab, 1)}`, "240.65.0.1")
+    .filter(({ spi }) => spis.includes(`spi ${formatSpi(spi)}`));
+  assert.deepEqual(used.map(({ lifetimes }) => lifetimes.hardBytes), [2n ** 41n, 2n ** 41n]);
 });
 
 overlayTest("bursts: without the limit, no new key is used", 2, async (lab) => {

@@ -15,6 +15,7 @@ import {
   tapCleartext,
   TRANSIT_ID,
 } from "./anywhere_lab.ts";
+import { TestHost } from "./overlay_host.ts";
 import { type Lab, nodeOf, overlayTest, until } from "./overlay_lab.ts";
 import { Sender, Wire } from "./overlay_wire.ts";
 
@@ -27,6 +28,8 @@ class Side {
   readonly isFar: boolean;
   readonly keys: readonly string[];
   epochs = [1];
+  /** Whether host 1 claims to have the module for offload. The suite `kernels` loads the real one. */
+  hasOffload = true;
 
   constructor(lab: Lab, side: "near" | "far") {
     this.lab = lab;
@@ -46,7 +49,15 @@ class Side {
     return [`/run/netns/${this.namespace}`, this.isFar ? "240.65.0.1" : "192.0.2.1"];
   }
 
+  #startAgent(): void {
+    const { lab } = this;
+    const host = new TestHost(`/run/netns/${lab.host(1)}`, `${lab.prefix}-1-`, lab.watcher);
+    host.hasEspOffload = () => Promise.resolve(this.hasOffload);
+    lab.start(1, host);
+  }
+
   async start(): Promise<void> {
+    this.#startAgent();
     if (this.isFar) await start(this.lab, this.scene);
     else {
       for (const name of ["bank1", "bank2", "shop1", "shop2"]) await this.lab.addWorkload(name);
@@ -68,7 +79,7 @@ class Side {
   }
 
   async restart(): Promise<void> {
-    this.lab.start(1);
+    this.#startAgent();
     await showAll(this.lab, this.scene);
   }
 
@@ -142,6 +153,24 @@ limitsTest("the kernel ends an SA while the agent is stopped", async (side, lab)
     assert.deepEqual(outboundSas(...side.place), []);
     await side.rotate();
   }
+});
+
+limitsTest("without offload, a stopped agent ends no pair", async (side, lab) => {
+  const sender = new Sender(lab, "bank1", "10.64.0.3", 0.02);
+  // As after an upgrade from 0.5.0, the SAs have hard limits at first.
+  await lab.reconciler(1).close();
+  side.hasOffload = false;
+  await side.restart();
+  for (const _ of ["the SAs that were there", "new ones"]) {
+    assert.deepEqual(await lab.reconciler(1).plan(), []);
+    await lab.reconciler(1).close();
+    side.setSent({ packets: HARD.packets, bytes: HARD.bytes });
+    await side.talks(true);
+    await side.restart();
+    await side.reports("worn");
+    await side.rotate();
+  }
+  assert.equal((await sender.stop()).lost, 0);
 });
 
 limitsTest(

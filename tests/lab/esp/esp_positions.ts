@@ -1,6 +1,7 @@
 import { concatBytes, IpAddress } from "../../../src/base/mod.ts";
 import {
   Connection,
+  deleteSa,
   dumpSas,
   getReplayState,
   type Sa,
@@ -39,10 +40,10 @@ export interface Sent {
 }
 
 /** Sets the counters of the SAs that send from an address. The kernel compares them with the limits at the next packet. */
-export function setSent(netns: string, address: string, sent: Sent): void {
+export function setSent(netns: string, address: string, sent: Sent, spi?: number): void {
   withXfrm(netns, (connection) => {
     for (const sa of connection.dump(dumpSas())) {
-      if (String(sa.source) !== address) continue;
+      if (String(sa.source) !== address || sa.spi !== (spi ?? sa.spi)) continue;
       const request = setReplayState(sa, { ...sa.replay, outbound: sent.sequence ?? 0n });
       const counters = new DataView(new ArrayBuffer(36));
       counters.setUint16(0, counters.byteLength, true);
@@ -58,6 +59,12 @@ export function setSent(netns: string, address: string, sent: Sent): void {
       });
     }
   });
+}
+
+/** Deletes the SAs that send from an address, as the kernel does at a hard limit. */
+export function endOutboundSas(netns: string, address: string): void {
+  const sas = outboundSas(netns, address);
+  withXfrm(netns, (connection) => sas.forEach((sa) => connection.request(deleteSa(sa))));
 }
 
 /** The SAs that send from an address. */

@@ -14,8 +14,14 @@ import {
   planRound,
   type RoundState,
 } from "../round.ts";
-import { type DesiredSlots, NO_SLOTS, updateSlots } from "../slots/desired_slots.ts";
-import { encryptionStatus, peerStatus, retainedStatus } from "../slots/status.ts";
+import {
+  type DesiredSlot,
+  type DesiredSlots,
+  NO_SLOTS,
+  updateSlots,
+} from "../slots/desired_slots.ts";
+import { PeerStatuses } from "../slots/peer_statuses.ts";
+import { encryptionStatus, type PeerStatus, peerStatus, retainedStatus } from "../slots/status.ts";
 
 /** An id of one repeated byte. */
 export function idOf(byte: number): Id {
@@ -88,6 +94,7 @@ export class SimulatedIpsec implements RoundState {
   readonly picture = new IpsecPicture();
   journal = new Journal();
   mayInstall = true;
+  hasOffload = false;
   guard: GuardState = { table: "unsupported" };
   /** Ports of existing VXLAN devices. */
   readonly portsInUse = new Set<number>();
@@ -136,11 +143,22 @@ export class SimulatedIpsec implements RoundState {
     return lines.join("");
   }
 
+  /** The state of each network's peers, as after a round. */
+  statuses(): PeerStatuses {
+    const statuses = new PeerStatuses();
+    for (const slot of this.slots.bySlot.values()) statuses.note(slot, this.#peersOf(slot));
+    return statuses;
+  }
+
+  #peersOf(slot: DesiredSlot): readonly PeerStatus[] {
+    return [...slot.peers].map((peer) => peerStatus(slot, peer, this.picture, this.keys()));
+  }
+
   /** The report to the leader. */
   status(): string {
     const slot = this.slots.byNetwork.get(NETWORK);
     assert(slot !== undefined, "the network is listed");
-    const peers = [...slot.peers].map((peer) => peerStatus(slot, peer, this.picture, this.keys()));
+    const peers = this.#peersOf(slot);
     const { installed, upTo, except = [], oldestSending, wantsAfter } = slot.network === null
       ? retainedStatus(slot, this.picture, this.journal)
       : encryptionStatus(slot, peers, this.picture, this.journal);
@@ -171,6 +189,7 @@ export class SimulatedIpsec implements RoundState {
     for (;;) {
       const { value: group } = groups.next();
       if (group === undefined || group === "devices") return;
+      if (group === "offload") continue;
       for (const operation of group) {
         lines.push(`${formatIpsecOperation(operation)}\n`);
         this.#do(operation);
