@@ -136,6 +136,11 @@ export interface WornKey {
   readonly nodeId: Id;
   /** `worn`: its SA is past a soft limit. `ended`: its SA is gone, and the host has no other for this peer. */
   readonly state: "worn" | "ended";
+  /**
+   * Why it has ended. `flush`: the SAs of both directions were deleted on this host. `limit`: only the outbound SA is gone, so the
+   * peer's traffic may have used it up. `peer`: the peer has gone back to an earlier key. Absent: it has not ended.
+   */
+  readonly cause?: "flush" | "limit" | "peer";
 }
 
 /** The SAs that a node has on one encrypted network. */
@@ -156,6 +161,8 @@ export interface EncryptionStatus {
   readonly oldestSending: number | null;
   /** Needs an epoch after this one: a pair is blocked until then, or an SA nears its end. Null: needs none. */
   readonly wantsAfter: number | null;
+  /** Up to 16 of the peers whose pairs need it, and that may have caused that. Absent: the host needs it for a reason of its own. */
+  readonly wantsFor?: readonly Id[];
 }
 
 /** A node that may have SAs of a network, as the leader knows it. */

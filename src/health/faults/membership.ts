@@ -87,7 +87,7 @@ export const MEMBERSHIP_FAULTS = {
       tone: "warn",
       title: `${host} will soon have used up its key for ${peer} on ${subject}`,
       text: "Let both hosts reach a leader, which replaces the key without loss. " +
-        "Otherwise keep the agents of all peers running: the host then changes all its keys, with a short pause.",
+        "With the module esp4_offload, the key ends. Then keep the agents of all peers running: the host changes all its keys, with a short pause.",
     }),
   },
   "key-ended": {
@@ -96,7 +96,7 @@ export const MEMBERSHIP_FAULTS = {
       tone: "bad",
       title: `${host} has no key left for ${peer} on ${subject}`,
       text: "The key was used up or deleted, so the host sends nothing to that peer. " +
-        "Start the agent there and open its UDP ports, or let both hosts reach a leader.",
+        "Start the agent there and open its UDP ports, or let both hosts reach a leader. A reboot of the peer helps, too.",
     }),
   },
 

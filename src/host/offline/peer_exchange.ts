@@ -207,14 +207,14 @@ export class PeerExchange {
   }
 
   /** Only a leader begins an epoch. But a new boot key gives each pair of this host new keys, too. */
-  #renewEndedKeys(): void {
-    const wouldOpen = (peer: Id): boolean =>
-      this.#keys?.peers.has(peer) === true && this.#hosts?.answersOffline(peer) === true;
-    if (this.#worn.takeRenewal(wouldOpen)) {
+  #renewEndedKeys(projection: Projection): void {
+    const wouldOpen = (peer: Id, sinceMs: number): boolean =>
+      this.#keys?.peers.has(peer) === true && this.#hosts?.answersOffline(peer, sinceMs) === true;
+    if (this.#worn.takeRenewal(projection, wouldOpen)) {
       this.#options.bootKeys.saEnded();
       this.#follow();
     }
-    if (this.#worn.closedPeers.length > 0) this.#ticks.later(CALM_MS);
+    if (this.#worn.hasEndedKeys) this.#ticks.later(CALM_MS);
   }
 
   #followKeys(projection: Projection): void {
@@ -312,7 +312,7 @@ export class PeerExchange {
       const hasPeers = projection.networks.some(({ signers = [] }) => signers.length > 1) ||
         this.#names?.hasPeers === true || (this.#keys?.peers.size ?? 0) > 0;
       this.#line.listenAt(hasPeers ? projection.node.vtepAddress : null);
-      this.#renewEndedKeys();
+      this.#renewEndedKeys(projection);
       for (const protocol of [this.#hosts, this.#keys, this.#names]) {
         this.#ticks.later(protocol?.tick() ?? Infinity);
       }

@@ -49,7 +49,7 @@ export function reportOf(parts: ReportParts): NodeReport {
     lastError: lastErrorOf(faults)?.slice(0, MAX_ERROR_LENGTH) ?? null,
     ...(level >= Level.faults && { hostFaults: limitFaults(faults) }),
     ...bootKeys.nextReport(),
-    epochs: epochsOf(status, bootKeys),
+    epochs: epochsOf(status, bootKeys, level),
     ipsec,
     unguarded: status.unguarded,
     pathRevision,
@@ -100,7 +100,12 @@ export function outlineOf(report: NodeReport): string {
 function epochsOf(
   { encryption, bootKey }: OverlayStatus,
   { pair }: Pick<BootKeys, "pair">,
+  level: number,
 ): readonly ReportedEpochs[] | null {
   if (bootKey === null || bootKey !== pair) return null;
-  return [...encryption].map(([networkId, status]) => ({ networkId, ...status }));
+  return [...encryption].map(([networkId, { wantsFor, ...status }]) => ({
+    networkId,
+    ...status,
+    ...(wantsFor && level >= Level.fleets && { wantsFor }),
+  }));
 }

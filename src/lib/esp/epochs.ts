@@ -11,6 +11,9 @@ export const LIVE_EPOCHS_MAX = EPOCH_TAGS - 1;
 /** Maximum number of refused SAs of a network that a report names. Every peer gets the list. */
 export const MAX_REFUSED_SAS = 64;
 
+/** Maximum number of peers that a host names when it asks for an epoch. One new epoch serves all. */
+export const MAX_WANTING_PEERS = 16;
+
 /**
  * The number of the next epoch: above all others, with a tag that no live one has. It waits for no member. A
  * member that was away may have SAs of a retired epoch with the same tag. It replaces them when it is back

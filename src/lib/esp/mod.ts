@@ -61,6 +61,7 @@ export {
   epochsWithPeer,
   LIVE_EPOCHS_MAX,
   MAX_REFUSED_SAS,
+  MAX_WANTING_PEERS,
   nextEpoch,
   outboundEpoch,
   type RetirementRules,

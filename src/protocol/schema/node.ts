@@ -1,6 +1,6 @@
 import * as z from "zod";
 import { messageOf } from "../../base/mod.ts";
-import { MAX_REFUSED_SAS } from "../../lib/esp/mod.ts";
+import { MAX_REFUSED_SAS, MAX_WANTING_PEERS } from "../../lib/esp/mod.ts";
 import type {
   CertifyReply,
   CertifyRequest,
@@ -391,6 +391,7 @@ const reportedEpochs: z.ZodType<ReportedEpochs> = modelShape("ReportedEpochs", {
   except: refusedSas,
   oldestSending: epoch.nullable(),
   wantsAfter: epoch.nullable(),
+  wantsFor: listOf(id, 1, MAX_WANTING_PEERS).exactOptional(),
 });
 
 export const nodeReport: z.ZodType<NodeReport> = named(

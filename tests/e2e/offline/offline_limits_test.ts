@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { Cluster, type ClusterHost, withHosts } from "../../lab/cluster/cluster.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
-import { outboundSas, setSent } from "../../lab/esp/esp_positions.ts";
+import { endOutboundSas, outboundSas, setSent } from "../../lab/esp/esp_positions.ts";
 import { KeyLedger, readKeyedSas } from "../../lab/esp/key_ledger.ts";
 import { leaksIn } from "../../lab/sites/wire.ts";
 import { withWorldCluster } from "../../lab/sites/world.ts";
@@ -37,7 +37,9 @@ Deno.test("a busy pair gets new keys without a leader", (t) =>
     const stock = await addNamed(back, "stock", "vault");
     const till = await addNamed(front, "till", "vault");
     const wearOut = async (host: ClusterHost, packets: bigint) => {
-      setSent(host.lab.netns, host.address, { packets });
+      // Only a kernel with offload has hard limits. `overlay_limits_test.ts` shows that they delete the SA.
+      if (packets === HARD_PACKETS) endOutboundSas(host.lab.netns, host.address);
+      else setSent(host.lab.netns, host.address, { packets });
       return (await till.tries(`ping -c 1 -W 1 -p ${MARKER_HEX} ${stock.ip}`)).status;
     };
     await reaches(till, stock.ip);
@@ -67,11 +69,10 @@ Deno.test("a busy pair gets new keys without a leader", (t) =>
         "after a hard limit the pair is closed until the peer's agent answers",
         async () => {
           const bootKey = bootKeyOf(front);
-          await back.killAgent();
           await setLine();
-          await alone(front);
-          // The answers of the step before count for some seconds.
-          await doctorSays(front, RegExp(`gets no answer from ${back.address}`));
+          await alone(front, back);
+          // An answer from before the end of the key does not count.
+          await back.killAgent();
           assert.notEqual(await wearOut(front, HARD_PACKETS), 0);
           await doctorSays(front, RegExp(`no key left for ${back.address} on vault`));
           assert.deepEqual([sasOf(front), bootKeyOf(front)], [[], bootKey]);
@@ -125,8 +126,8 @@ Deno.test("two sites get new transit keys without a leader", () =>
     await using wire = await world.watch();
     const far = shop.lab.path("/run/netns/agent_far");
     const before = readKeyedSas(far);
-    // Only the outbound SAs have a hard limit.
-    for (const { from } of before) setSent(far, from, { packets: HARD_PACKETS });
+    const own = await shop.sh("ip -n agent_far xfrm policy list dir out");
+    endOutboundSas(far, before.find(({ from }) => own.includes(`src ${from}/32`)).from);
     await reaches(till, stock.ip);
     assert(!readKeyedSas(far).some(({ key }) => before.some((old) => old.key === key)));
     assert.deepEqual(leaksIn(await wire.packets()), []);

@@ -1,7 +1,7 @@
 /** What a host does about keys that wear out while no new epoch comes. Pure: time is a port. */
 import type { Clock, Id } from "../../../base/mod.ts";
 import type { KnownFault, Projection, WornKey } from "../../../model/mod.ts";
-import { TRANSIT_NAME } from "../../../protocol/mod.ts";
+import { siteHostsById, TRANSIT_NAME } from "../../../protocol/mod.ts";
 import { encryptionIn, holderIn } from "./peers.ts";
 
 /** How long a leader has for the next epoch before a key counts as a fault. */
@@ -19,9 +19,9 @@ export class WornKeys {
     this.#clock = clock;
   }
 
-  /** The peers to which this host sends nothing on some network, because its key has ended. */
-  get closedPeers(): readonly Id[] {
-    return [...this.#keys.values()].flatMap(({ key }) => key.state === "ended" ? key.nodeId : []);
+  /** Whether a new boot key may become due. */
+  get hasEndedKeys(): boolean {
+    return this.#keys.values().some(({ key }) => key.state === "ended" && key.cause !== "peer");
   }
 
   /** Takes what the kernel has now. */
@@ -35,14 +35,26 @@ export class WornKeys {
 
   /**
    * Whether the host has to make a new boot key now. That closes its other pairs until each peer has answered. So it is
-   * made only for a pair that is closed already, and that it will open.
+   * made only for a pair that is closed already, and that it will open. It is never made for what a spoke can cause, or for a
+   * peer that goes back to an earlier key: a new boot key of that peer opens the pair, too.
    *
-   * @param wouldOpen whether a peer would take a new boot key, while no leader gives both hosts a new epoch
+   * @param wouldOpen whether a peer has shown since then that it would take a new boot key, while no leader gives both hosts a new epoch
    */
-  takeRenewal(wouldOpen: (peer: Id) => boolean): boolean {
+  takeRenewal(
+    { sites }: Pick<Projection, "sites">,
+    wouldOpen: (peer: Id, sinceMs: number) => boolean,
+  ): boolean {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#renewedAtMs < RENEWAL_PAUSE_MS) return false;
-    if (!this.closedPeers.some(wouldOpen)) return false;
+    const isOfOtherSpoke = (nodeId: Id): boolean => {
+      const host = sites && siteHostsById(sites).get(nodeId);
+      return host?.isSpoke === true && host.site !== sites?.own;
+    };
+    const isDue = this.#keys.values().some(({ key: { nodeId, cause }, sinceMs }) =>
+      (cause === "flush" || (cause === "limit" && !isOfOtherSpoke(nodeId))) &&
+      wouldOpen(nodeId, sinceMs)
+    );
+    if (!isDue) return false;
     this.#renewedAtMs = nowMs;
     return true;
   }

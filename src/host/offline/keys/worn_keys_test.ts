@@ -8,7 +8,7 @@ const PROJECTION = {
   transit: { id: "t", encryption },
 } as unknown as Projection;
 const WORN: WornKey = { networkId: "n", nodeId: "peer", state: "worn" };
-const ENDED: WornKey = { networkId: "t", nodeId: "peer", state: "ended" };
+const ENDED: WornKey = { networkId: "t", nodeId: "peer", state: "ended", cause: "limit" };
 
 function setUp() {
   const clock = { nowMs: 0, monotonicMs: () => clock.nowMs };
@@ -18,14 +18,26 @@ function setUp() {
 Deno.test("worn keys: a boot key is made only for a closed pair that it opens, and seldom", () => {
   const { clock, keys } = setUp();
   keys.set([WORN]);
-  assert(!keys.takeRenewal(() => true));
+  assert(!keys.takeRenewal({}, () => true));
   keys.set([WORN, ENDED]);
-  assert(!keys.takeRenewal(() => false));
-  assert(keys.takeRenewal((peer) => peer === "peer"));
+  assert(!keys.takeRenewal({}, () => false));
+  assert(keys.takeRenewal({}, (peer) => peer === "peer"));
   clock.nowMs = 29_999;
-  assert(!keys.takeRenewal(() => true));
+  assert(!keys.takeRenewal({}, () => true));
   clock.nowMs = 30_000;
-  assert(keys.takeRenewal(() => true));
+  assert(keys.takeRenewal({}, () => true));
+});
+
+Deno.test("worn keys: a hub makes a boot key for a flush, and for nothing that a spoke can cause", () => {
+  const renews = (cause, own) => {
+    const { keys } = setUp();
+    keys.set([{ ...ENDED, cause }]);
+    const sites = { own, hosts: [{ nodeId: "peer", site: "shop7", isSpoke: true }] };
+    return keys.takeRenewal({ sites }, () => true);
+  };
+  const causes = ["flush", "limit", "peer"];
+  assert.deepEqual(causes.map((cause) => renews(cause, "cloud")), [true, false, false]);
+  assert.deepEqual(causes.map((cause) => renews(cause, "shop7")), [true, true, false]);
 });
 
 Deno.test("worn keys: they are faults offline, and when the leader's epoch does not come", () => {

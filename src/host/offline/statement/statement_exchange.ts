@@ -188,12 +188,12 @@ export class StatementExchange {
     });
   }
 
-  /** Whether a peer has answered lately, while one of the two hosts has no leader. */
-  answersOffline(nodeId: Id): boolean {
+  /** Whether a peer has answered lately and after that moment, while one of the two hosts has no leader. */
+  answersOffline(nodeId: Id, sinceMs: number): boolean {
     const [peer, talk] = [this.#allPeers.get(nodeId), this.#talks.get(nodeId)];
     if (!peer || !talk?.last || this.#isSilent(talk, REPEAT.nearMs)) return false;
     const isRecent = this.#nowMs - talk.heardAtMs < TOLD_REPEATS * this.#repeatMs(peer);
-    return isRecent && (this.#situation.isOffline || !talk.last.isLed);
+    return isRecent && talk.heardAtMs > sinceMs && (this.#situation.isOffline || !talk.last.isLed);
   }
 
   /** Asks the peers of this site for this long, or until they answer, also with a leader. Tick afterwards. */

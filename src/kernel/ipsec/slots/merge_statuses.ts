@@ -1,5 +1,5 @@
 /** A host reports once about a network, although its near and its far peers have their SAs in two namespaces. */
-import { MAX_REFUSED_SAS } from "../../../lib/esp/mod.ts";
+import { MAX_REFUSED_SAS, MAX_WANTING_PEERS } from "../../../lib/esp/mod.ts";
 import type { EncryptionStatus } from "../../../model/mod.ts";
 import type { DesiredEncryption } from "../desired.ts";
 
@@ -28,12 +28,16 @@ export function mergeStatuses(
     near.installed.includes(epoch) && far.installed.includes(epoch) && !unnamed.has(epoch);
   const installed = [...new Set([...near.installed, ...far.installed])]
     .filter((epoch) => !live.includes(epoch) || isReceived(epoch));
+  const wanting = [near, far].filter(({ wantsAfter }) => wantsAfter !== null);
+  const isForPeers = wanting.length > 0 && wanting.every(({ wantsFor }) => wantsFor !== undefined);
   return {
     installed: installed.sort((a, b) => a - b),
     upTo: Math.min(near.upTo, far.upTo),
     ...(except.length > 0 && { except }),
     oldestSending: either(near.oldestSending, far.oldestSending, Math.min),
     wantsAfter: either(near.wantsAfter, far.wantsAfter, Math.max),
+    ...(isForPeers &&
+      { wantsFor: wanting.flatMap(({ wantsFor = [] }) => wantsFor).slice(0, MAX_WANTING_PEERS) }),
   };
 }
 

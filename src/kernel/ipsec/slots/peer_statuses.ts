@@ -43,8 +43,8 @@ export class PeerStatuses {
     }
     this.#reports.delete(networkId);
     const worn: WornKey[] = [];
-    for (const { nodeId, wear: state } of all.values()) {
-      if (state !== null) worn.push({ networkId, nodeId, state });
+    for (const { nodeId, wear } of all.values()) {
+      if (wear !== null) worn.push({ networkId, nodeId, ...wear });
     }
     this.#worn.set(networkId, worn);
   }

@@ -1,5 +1,11 @@
 import type { Id } from "../../../base/mod.ts";
-import { decodeSpi, epochTag, type Journal, MAX_REFUSED_SAS } from "../../../lib/esp/mod.ts";
+import {
+  decodeSpi,
+  epochTag,
+  type Journal,
+  MAX_REFUSED_SAS,
+  MAX_WANTING_PEERS,
+} from "../../../lib/esp/mod.ts";
 import type { EncryptionStatus, RefusedSa, WornKey } from "../../../model/mod.ts";
 import type { IpsecPicture } from "../picture.ts";
 import { epochInUse, type KeyState, planSas, type SaPlan, type SaState } from "../plan_peer.ts";
@@ -19,8 +25,10 @@ export interface PeerStatus {
   readonly refused: readonly number[];
   /** The newest epoch when its keys are no longer usable, so that a new epoch is needed; null otherwise. */
   readonly wantsAfter: number | null;
+  /** Whether the SAs of both directions were deleted on this host. A peer can cause all other trouble of its pair. */
+  readonly isFlushed: boolean;
   /** The state of the key for packets to the peer; null while nothing is wrong with it. */
-  readonly wear: WornKey["state"] | null;
+  readonly wear: Pick<WornKey, "state" | "cause"> | null;
 }
 
 /** The state of a peer after its SAs and policies were handled. Pure. */
@@ -33,7 +41,7 @@ export function peerStatus(
   const { nodeId, attached } = peer;
   const revision = peer.desired?.revision ?? 0;
   if (!attached) {
-    const nothing = { sending: null, wantsAfter: null, wear: null };
+    const nothing = { sending: null, wantsAfter: null, isFlushed: false, wear: null };
     return { nodeId, revision, missing: [], refused: [], ...nothing };
   }
   const [newest = null] = desired.epochs;
@@ -50,6 +58,7 @@ export function peerStatus(
     nodeId,
     revision,
     sending: sending === null ? null : Math.min(sending, newest ?? sending),
+    isFlushed: isFlushed(sas),
     wear: outboundWear(sas, sending),
     // A peer without a known boot key sends nothing yet, so no inbound SA is missing.
     missing: peer.desired?.bootKey === null ? [] : inbound("waiting"),
@@ -58,10 +67,22 @@ export function peerStatus(
   };
 }
 
+function isFlushed(sas: readonly SaPlan[]): boolean {
+  const lost = sas.filter(({ isLost }) => isLost).map(({ sa }) => sa);
+  return lost.some((one) =>
+    lost.some(({ epoch, direction }) => epoch === one.epoch && direction !== one.direction)
+  );
+}
+
 function outboundWear(sas: readonly SaPlan[], sending: number | null): PeerStatus["wear"] {
   const outbound = sas.filter(({ sa }) => sa.direction === "out");
-  if (sending === null) return outbound.some(({ state }) => state === "closed") ? "ended" : null;
-  return outbound.some(({ sa, nearEnd }) => sa.epoch === sending && nearEnd) ? "worn" : null;
+  if (sending !== null) {
+    const isWorn = outbound.some(({ sa, nearEnd }) => sa.epoch === sending && nearEnd);
+    return isWorn ? { state: "worn" } : null;
+  }
+  if (!outbound.some(({ state }) => state === "closed")) return null;
+  if (isFlushed(sas)) return { state: "ended", cause: "flush" };
+  return { state: "ended", cause: outbound.some(({ isLost }) => isLost) ? "limit" : "peer" };
 }
 
 /** The report to the leader about one network. Pure. */
@@ -75,7 +96,7 @@ export function encryptionStatus(
   /** By live epoch, the revision up to which all inbound SAs are installed. */
   const reach = new Map(desired.epochs.map((epoch) => [epoch, Infinity]));
   let oldestSending: number | null = null;
-  let wantsAfter: number | null = null;
+  const wanting: PeerStatus[] = [];
   const except: RefusedSa[] = [];
   for (const peer of peers) {
     const { nodeId, sending, revision, missing, refused } = peer;
@@ -85,7 +106,7 @@ export function encryptionStatus(
     for (const epoch of fits ? missing : [...missing, ...refused]) {
       reach.set(epoch, Math.min(revision - 1, reach.get(epoch) ?? 0));
     }
-    if (peer.wantsAfter === newest) wantsAfter = newest;
+    if (peer.wantsAfter === newest) wanting.push(peer);
   }
   const best = Math.max(0, ...reach.values());
   const upTo = Math.min(desired.network?.encryption?.upTo ?? 0, best);
@@ -96,7 +117,9 @@ export function encryptionStatus(
     upTo,
     ...(except.length > 0 && { except }),
     oldestSending,
-    wantsAfter,
+    wantsAfter: wanting.length > 0 ? newest ?? null : null,
+    ...(wanting.length > 0 && !wanting.some(({ isFlushed }) => isFlushed) &&
+      { wantsFor: wanting.slice(0, MAX_WANTING_PEERS).map(({ nodeId }) => nodeId) }),
   };
 }
 

@@ -16,6 +16,7 @@ import {
   type InstalledForm,
   type KnownHolders,
 } from "../../state/mod.ts";
+import type { EpochWish } from "./epoch_wishes.ts";
 
 /** What one report has changed. */
 export interface EpochChanges {
@@ -218,12 +219,13 @@ export class EpochReports {
     return members;
   }
 
-  /** The nodes on the network that need an epoch after this one. */
-  wantingAfter(networkId: Id, epoch: number): readonly Id[] {
+  /** The wishes of the nodes on the network for an epoch after this one. */
+  wantingAfter(networkId: Id, epoch: number): readonly EpochWish[] {
     const holders = this.#wanting.size === 0 ? [] : this.#state().keysOf(networkId)?.holders ?? [];
-    return holders.filter(({ nodeId, leftAtEpoch }) =>
-      leftAtEpoch === null && this.#reported(nodeId, networkId)?.wantsAfter === epoch
-    ).map(({ nodeId }) => nodeId);
+    return holders.flatMap(({ nodeId, leftAtEpoch }) => {
+      const report = leftAtEpoch === null ? this.#reported(nodeId, networkId) : null;
+      return report?.wantsAfter === epoch ? [{ nodeId, wantsFor: report.wantsFor }] : [];
+    });
   }
 
   /**
@@ -356,7 +358,8 @@ function encode(
 function isSame(old: ReportedEpochs, now: ReportedEpochs): boolean {
   return old.upTo === now.upTo && equalNumbers(old.installed, now.installed) &&
     JSON.stringify(old.except) === JSON.stringify(now.except) &&
-    old.oldestSending === now.oldestSending && old.wantsAfter === now.wantsAfter;
+    old.oldestSending === now.oldestSending && old.wantsAfter === now.wantsAfter &&
+    `${old.wantsFor}` === `${now.wantsFor}`;
 }
 
 /** Whether a node with the report `one` receives all that peers would send to it after the report `other`. */

@@ -17,12 +17,12 @@ import {
   retiringEpochs,
 } from "../../../lib/esp/mod.ts";
 import type { Command, Epoch, Network, NetworkKeys } from "../../../model/mod.ts";
-import { ageMs, spokeOf, TRANSIT_NAME } from "../../../protocol/mod.ts";
+import { ageMs, TRANSIT_NAME } from "../../../protocol/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { hostnameOf } from "../nodes/lookup.ts";
 import { EpochPace } from "./epoch_pace.ts";
 import type { EpochReports } from "./epoch_reports.ts";
-import { EpochWishes } from "./epoch_wishes.ts";
+import { EpochWishes, payersOf } from "./epoch_wishes.ts";
 import type { FreedNumbers } from "./freed_numbers.ts";
 
 /** How often all networks are checked. The shortest rotation interval is five times as long. */
@@ -186,8 +186,7 @@ export class KeyRotation {
   #reasonToRotate(id: Id, keys: NetworkKeys): "due" | "wanted" | "interval" | null {
     if (keys.rotation === "due") return "due";
     const newest = present(keys.epochs[0], "The newest epoch");
-    const wanting = this.#epochs.wantingAfter(id, newest.epoch)
-      .map((nodeId) => spokeOf(this.#log.state.nodes.get(nodeId)));
+    const wanting = payersOf(this.#epochs.wantingAfter(id, newest.epoch), this.#log.state.nodes);
     if (this.#wishes.grant(id, newest.epoch, wanting)) return "wanted";
     // Without holders no host has the key, so it needs no change.
     if (keys.holders.length === 0) return null;

@@ -3,7 +3,7 @@ import { idOf } from "../../state/conversation_test.ts";
 import { fleetAfter, sayAll } from "../../state/testing/fleet.ts";
 import { projectWhole } from "../../state/testing/projection.ts";
 import { EpochReports } from "./epoch_reports.ts";
-import { EpochWishes } from "./epoch_wishes.ts";
+import { EpochWishes, payersOf } from "./epoch_wishes.ts";
 
 function scene() {
   const talk = fleetAfter("endpoint pos/a@cloud1 pos/b@shop1a pos/c@shop2a");
@@ -95,4 +95,16 @@ Deno.test("one spoke gets four epochs at once, and then one in ten minutes", () 
   assert.ok(grant(5, "shop2") && grant(6, undefined));
   nowMs += 600_000;
   assert.deepEqual([7, 8].map((epoch) => grant(epoch, "shop1")), [true, false]);
+});
+
+Deno.test("a hub's wish for its pair with a box counts against that shop, and a box cannot name a payer", () => {
+  const { state } = fleetAfter("endpoint pos/a@cloud1 pos/b@shop1a pos/c@shop2a");
+  const payers = (host, ...peers) =>
+    payersOf(
+      [{ nodeId: idOf(host), wantsFor: peers.length > 0 ? peers.map(idOf) : undefined }],
+      state.nodes,
+    );
+  assert.deepEqual(payers("cloud1", "shop1a", "shop2a"), ["shop1", "shop2"]);
+  assert.deepEqual(payers("cloud1"), [undefined]);
+  assert.deepEqual(payers("shop1a", "cloud1", "shop2a"), ["shop1"]);
 });
