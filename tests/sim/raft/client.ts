@@ -50,6 +50,8 @@ export class Client {
   #timeMs = 0;
   /** Whether it begins another operation after this one. */
   active = true;
+  /** Whether it stays with a manager that has answered. A sole voter has no follower that would name it. */
+  keepsTarget = false;
 
   constructor(name: string, registers: readonly Id[], world: World) {
     this.name = name;
@@ -191,8 +193,7 @@ export class Client {
           if ("timeMs" in answer) this.#timeMs = Math.max(this.#timeMs, answer.timeMs);
           const operation = task.read(answer);
           if (operation !== null) {
-            // A sole voter has no follower that would name it.
-            this.#target ??= target;
+            if (this.keepsTarget) this.#target ??= target;
             return finish(operation, timeline.count);
           }
           if (asked !== attempt) return;

@@ -214,6 +214,7 @@ class Simulation {
   /** Ends all faults. After that, all managers must work and agree. */
   #recover(): void {
     const before = new Map(this.#clients.map((client) => [client, client.answered]));
+    for (const client of this.#clients) client.keepsTarget = true;
     const deadline = this.#timeline.nowMs + RECOVERY_MS;
     const gotOn = () =>
       this.#clients.every((client) => client.answered >= (before.get(client) ?? 0) + 3);
