@@ -17,6 +17,7 @@ export * from "./digest.ts";
 export * from "./format_version.ts";
 export * from "./frame.ts";
 export * from "./id.ts";
+export * from "./addresses/checksum.ts";
 export * from "./addresses/ip.ts";
 export * from "./json.ts";
 export * from "./addresses/mac.ts";

@@ -11,10 +11,9 @@ import type {
   ProcessName,
   RelayedPort,
 } from "../../kernel/mod.ts";
-import type { Transport } from "../../lib/netlink/mod.ts";
+import { IPPROTO, type Transport } from "../../lib/netlink/mod.ts";
 import {
   captureSent,
-  ClientSocket,
   createNamedNamespace,
   createNamespace,
   deleteNamedNamespace,
@@ -31,6 +30,7 @@ import {
   openNetlinkSocket,
   PacketSocket,
   processors,
+  RawSender,
   readSysctls,
   systemClock,
   type Watcher,
@@ -205,9 +205,10 @@ export class MachineHost implements Host {
     return this.#relays.open(port, (open) => inNamespace(own(namespace), open));
   }
 
-  /** As {@linkcode Host.sendSyn}. */
-  sendSyn(...[namespace, from, to]: Parameters<Host["sendSyn"]>): void {
-    new ClientSocket(own(namespace), { protocol: "tcp", ...to, from }).close();
+  /** As {@linkcode Host.sendTcp}. */
+  sendTcp(...[namespace, { from, to }, segments]: Parameters<Host["sendTcp"]>): void {
+    using sender = new RawSender(own(namespace), from, IPPROTO.tcp);
+    for (const segment of segments) sender.send(segment, to);
   }
 
   /** Text of a file below `/proc/thread-self/net`, or null. */

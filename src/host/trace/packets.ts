@@ -1,5 +1,5 @@
 /** The packets of a trace: how they are made, and by which bytes they and their answers are known. Pure. */
-import { IpAddress, type IpFamily } from "../../base/mod.ts";
+import { internetChecksum, IpAddress, type IpFamily } from "../../base/mod.ts";
 import { IPPROTO } from "../../lib/netlink/mod.ts";
 import type { CountRound, TraceProbe, TraceSighting } from "../../model/mod.ts";
 import { COUNT_ROUNDS, TRACE_LIMITS } from "../../protocol/trace/mod.ts";
@@ -82,17 +82,9 @@ export function encodeProbe(
     number16(bytes.length),
   ];
   // In UDP, 0 would say that there is none.
-  const checksum = checksumOf([...pseudoHeader, bytes]) || 0xffff;
+  const checksum = internetChecksum([...pseudoHeader, bytes]) || 0xffff;
   view.setUint16({ tcp: 16, udp: 6, icmp: 2 }[protocol], checksum);
   return bytes;
-}
-
-/** RFC 1071. Only the last part may have an odd length. */
-function checksumOf(parts: readonly Uint8Array[]): number {
-  let sum = 0;
-  for (const part of parts) part.forEach((byte, at) => sum += at % 2 === 0 ? byte << 8 : byte);
-  while (sum > 0xffff) sum = (sum & 0xffff) + Math.floor(sum / 0x10000);
-  return ~sum & 0xffff;
 }
 
 /** Where the answer to a packet has that one's source port, or the identifier of a ping. */

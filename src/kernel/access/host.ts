@@ -46,12 +46,12 @@ export interface RelayedPort {
   readonly to: string;
 }
 
-/** One end of a TCP connection. */
-export interface TcpEnd {
-  /** Of either family. */
-  readonly address: IpAddress;
-  /** 1 … 65535. */
-  readonly port: number;
+/** The addresses of a packet, both of one family. */
+export interface PacketEnds {
+  /** An address of the namespace that sends it. */
+  readonly from: IpAddress;
+  /** Its destination. */
+  readonly to: IpAddress;
 }
 
 /** Sends Ethernet frames out at interfaces of a namespace. */
@@ -179,8 +179,8 @@ export interface Host {
   /** Relays a port of a namespace. Closing it ends its connections. @throws when it cannot listen there */
   relayPort(namespace: Namespace, port: RelayedPort): HeldPort;
 
-  /** Sends one SYN from an address and a port of a namespace, and keeps no socket. */
-  sendSyn(namespace: Namespace, from: TcpEnd, to: TcpEnd): void;
+  /** Sends whole TCP segments from a namespace, and keeps no socket. */
+  sendTcp(namespace: Namespace, ends: PacketEnds, segments: readonly Uint8Array[]): void;
 
   /** Opens a socket that sends frames from a namespace. */
   openFrameSender(namespace: Namespace): FrameSender;

@@ -31,6 +31,7 @@ import {
 } from "../access/mod.ts";
 import type { LiveSandbox } from "../networks/mod.ts";
 import { type BalancerSupport, balancerTable } from "./balancer_table.ts";
+import { challengesFor } from "./challenge.ts";
 import { type DesiredBalancer, familiesOf } from "../round/mod.ts";
 import { type Answerers, answerersOf, isStale, mayHaveStale } from "./flows.ts";
 import { SERVICES_TABLE } from "./names.ts";
@@ -238,16 +239,11 @@ export class LiveBalancer {
     return [{ where, lines: [`set table ${table.family} ${table.name}`], run }];
   }
 
-  /**
-   * A reset needs the sequence number that the client expects. So the client gets a SYN, and answers with an ACK that has this
-   * number (RFC 5961, section 4). The balancer's kernel has no socket for that, and sends the reset.
-   */
   async #reset(forgotten: readonly Flow[]): Promise<void> {
     const { host, namespace, slicer } = this.#options;
-    for (const { source, sourcePort, destination, destinationPort } of forgotten) {
+    for (const flow of forgotten) {
       try {
-        const client = { address: source, port: sourcePort };
-        host.sendSyn(namespace, { address: destination, port: destinationPort }, client);
+        host.sendTcp(namespace, { from: flow.destination, to: flow.source }, challengesFor(flow));
       } catch {
         // The client is gone, or its next packet gets the reset.
       }

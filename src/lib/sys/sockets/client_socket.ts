@@ -36,8 +36,6 @@ export interface ClientTarget {
   readonly port: number;
   /** The sequence number of the SYN, not 0. It needs `CAP_NET_ADMIN`. Absent: the kernel chooses it. */
   readonly firstSequence?: number;
-  /** Its own address and port. Absent: the kernel chooses them. */
-  readonly from?: { readonly address: IpAddress; readonly port: number };
 }
 
 /** Maximum number of bytes that one call receives. */
@@ -50,7 +48,7 @@ export class ClientSocket implements Disposable {
   /** Begins to connect. @throws {SyscallError} without a free port, `EADDRNOTAVAIL` for TCP and `EAGAIN` for UDP */
   constructor(
     namespace: NetworkNamespace,
-    { protocol, address, port, firstSequence, from }: ClientTarget,
+    { protocol, address, port, firstSequence }: ClientTarget,
   ) {
     const type = (protocol === "tcp" ? SOCK_STREAM : SOCK_DGRAM) | SOCK_CLOEXEC | SOCK_NONBLOCK;
     const { domain } = SOCKADDRS[address.family];
@@ -60,8 +58,6 @@ export class ClientSocket implements Disposable {
     );
     try {
       if (firstSequence !== undefined) this.#beginAt(firstSequence);
-      const own = from && encodeAddress(`${from.address}`, from.port);
-      if (own) check(libc.bind(this.#fd, own, own.length), "bind", `${from.address}`);
       const peer = encodeAddress(`${address}`, port);
       const result = libc.connect(this.#fd, peer, peer.length);
       if (lastErrno() !== EINPROGRESS) check(result, "connect", `${address}`);
