@@ -6,8 +6,25 @@ import type { ClientSocket } from "../../lib/sys/mod.ts";
 /** The server speaks no TLS, or refuses the handshake. */
 export class TlsFailure extends Error {}
 
+/** What the runtime's errors mean here. Its TLS is rustls, which has no old ciphers, and reads the certificate to check the handshake. */
+const LIMITS: readonly (readonly [error: RegExp, meaning: string])[] = [
+  [
+    /^(?!received fatal alert).*(certificate|signature)/i,
+    "the check cannot read the certificate: it takes no RSA key below 2048 bits, no RSA-PSS key and no unknown critical extension",
+  ],
+  [
+    /HandshakeFailure|ProtocolVersion|InsufficientSecurity|incompatible/i,
+    "the server refuses the handshake: the check needs TLS 1.3, or TLS 1.2 with GCM or ChaCha20 and without P-521",
+  ],
+];
+
+function failureOf(error: unknown): TlsFailure {
+  const message = messageOf(error);
+  return new TlsFailure(LIMITS.find(([known]) => known.test(message))?.[1] ?? message);
+}
+
 /**
- * TLS on a socket that was opened in a different namespace. It accepts any certificate: a check asks whether a workload of this
+ * TLS on a socket that was opened in a different namespace. It trusts any issuer: a check asks whether a workload of this
  * host works, and not who it is.
  */
 export class TlsLine implements Disposable {
@@ -40,7 +57,7 @@ export class TlsLine implements Disposable {
     });
     this.#tls.on("data", (bytes: Uint8Array) => this.#received.push(new Uint8Array(bytes)));
     this.#tls.on("end", () => this.#received.push(new Uint8Array()));
-    this.#tls.on("error", (error) => this.#failure ??= new TlsFailure(messageOf(error)));
+    this.#tls.on("error", (error) => this.#failure ??= failureOf(error));
   }
 
   /** It leaves after the handshake. */
