@@ -12,6 +12,7 @@ import {
   type DesiredSubnets,
   reachedBy,
   realPrefixesOf,
+  routesOf,
 } from "./round/mod.ts";
 
 /**
@@ -41,11 +42,15 @@ export function buildSubnets(
     ...links.flatMap(({ pods }) => pods?.realPrefixes ?? []),
   ];
   const routedHere = links.flatMap((link) => link.lans).map(({ prefix }) => prefix);
+  const routed = isUnknown
+    ? [...lans ?? [], ...projection.behindEndpoints ?? []]
+    : networks.filter(({ id }) => attached.has(id)).flatMap(routesOf);
   return {
     prefixes: isUnknown ? subnets : subnetsWith(projection, subnets, reachedOn(attached)),
     ...(subnets6 && { prefixes6: subnets6 }),
     memberAddresses: membersInSubnets,
     ...(lans && { lans }),
+    ...(routed.length > 0 && { routed }),
     ...(routedHere.length > 0 && { routedHere }),
     ...(forwarded.length > 0 && { forwarded }),
   };

@@ -16,7 +16,7 @@ import { GATEWAY_PREFIX6, isSummaryRoute } from "../protocol/mod.ts";
 import { type Host, isHostInterface, POD_BRIDGE } from "./access/mod.ts";
 import {
   dumpRoutesInSubnets,
-  guardRoute,
+  guardRoutes,
   isGuardRoute,
   mergePrefixes,
   planSubnetGuard,
@@ -137,9 +137,10 @@ export function closeSubnets(host: Host, all: DesiredSubnets): void {
       const subnets = subnetsOfFamily(all, family);
       const routes = connection.dump(dumpRoutesInSubnets(subnets, family));
       if (routes.some(isGuardRoute)) continue;
-      const { closed } = planSubnetGuard(subnets, routes, connection.dump(dumpLinks()));
+      const guard = planSubnetGuard(subnets, routes, connection.dump(dumpLinks()));
+      const closing = guardRoutes(guard, subnets, connection.dump(dumpAddresses({ family })));
       // A kernel without IPv6 sends none.
-      const failure = connection.batch(closed.map((prefix) => addRoute(guardRoute(prefix))))
+      const failure = connection.batch(closing.map((route) => addRoute(route)))
         .find((error) => error !== null && error.code !== "EOPNOTSUPP");
       if (failure) throw failure;
     }

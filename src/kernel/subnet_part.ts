@@ -2,6 +2,7 @@ import { Cidr, type IpFamily, messageOf } from "../base/mod.ts";
 import {
   addRoute,
   deleteRoute,
+  dumpAddresses,
   dumpLinks,
   type NewRoute,
   type NftTable,
@@ -28,6 +29,7 @@ import {
   dumpRoutesInSubnets,
   guardedFinder,
   guardRoute,
+  guardRoutes,
   HostTable,
   type HostTableOptions,
   isGuardRoute,
@@ -71,7 +73,7 @@ export class SubnetPart implements KernelPart {
   #isInSubnets: (prefix: Cidr) => boolean = () => false;
   #guard: SubnetGuard | null = null;
   #wantedTable: NftTable | null = null;
-  /** The closed prefixes, as text. */
+  /** The prefixes of the routes that close them, as text. */
   #wanted: ReadonlySet<string> = new Set();
   /** See {@linkcode hide}. */
   readonly #hidden = new Set<Cidr>();
@@ -177,7 +179,9 @@ export class SubnetPart implements KernelPart {
     this.#isInSubnets = guardedFinder(subnets);
     const asked = dumpRoutesInSubnets(subnets, family);
     const routes = await connection.dumpInParts(asked, () => slicer.pause());
-    const links = routes.every(isGuardRoute) ? [] : connection.dump(dumpLinks());
+    const hasOwn = !routes.every(isGuardRoute);
+    const links = hasOwn ? connection.dump(dumpLinks()) : [];
+    const addresses = hasOwn ? connection.dump(dumpAddresses({ family })) : [];
     const pods = hostInterfaces.flatMap((link) => link.pods ?? []);
     const guard = this.#guard = planSubnetGuard(
       subnets,
@@ -188,28 +192,24 @@ export class SubnetPart implements KernelPart {
     const { closed } = guard;
     // A range of Services gets no route: the host looks for one before kube-proxy translates.
     const services = pods.map(({ serviceRange }) => Cidr.parse(serviceRange));
-    const ours = routes.filter(isGuardRoute);
-    const installed = ours.map(({ destination }) => destination);
-    const isShown = (prefix: Cidr): boolean =>
-      ![...this.#hidden].some((one) => one.overlaps(prefix));
-    const right = ours.filter(({ scope, destination }) =>
-      family === 6 || (scope !== 0) === isShown(destination)
-    )
-      .map(({ destination }) => destination);
-    const known = new Set(installed.map(String));
-    const isInstalled = ({ destination }: NewRoute): boolean => known.has(`${destination}`);
-    this.#wanted = new Set(closed.map(String));
+    const isShown = ({ destination }: NewRoute): boolean =>
+      ![...this.#hidden].some((one) => one.overlaps(destination));
+    const wanted = guardRoutes(guard, subnets, addresses)
+      .map((route) => isShown(route) ? route : { ...route, hasLinkScope: false });
+    const ours = new Map(routes.filter(isGuardRoute).map((one) => [`${one.destination}`, one]));
+    this.#wanted = new Set(wanted.map(({ destination }) => `${destination}`));
     this.#due = {
-      apply: planChange(
-        closed,
-        right,
-        (route) =>
-          (isInstalled(route) ? replaceRoute : addRoute)({
-            ...route,
-            hasLinkScope: isShown(route.destination),
-          }),
+      apply: stepsFor(wanted.flatMap((route) => {
+        const found = ours.get(`${route.destination}`);
+        if (found === undefined) return addRoute(route);
+        return family === 6 || (found.scope !== 0) === route.hasLinkScope
+          ? []
+          : replaceRoute(route);
+      })),
+      sweep: stepsFor(
+        [...ours].filter(([prefix]) => !this.#wanted.has(prefix))
+          .map(([, { destination }]) => deleteRoute(guardRoute(destination))),
       ),
-      sweep: planChange(installed, closed, deleteRoute),
     };
     this.#wantedTable = subnetTable([...closed, ...services], planPassing(hostInterfaces, guard));
     this.table.readAgain();
@@ -241,13 +241,7 @@ function linksOfFamily(
   return links.filter(({ ipv6 }) => ipv6).map((link) => ({ ...link, lans: [], pods: null }));
 }
 
-/** One step with a request for each of these prefixes that is not among those. There may be thousands. */
-function planChange(
-  these: readonly Cidr[],
-  those: readonly Cidr[],
-  change: (route: NewRoute) => Request,
-): readonly Step[] {
-  const known = new Set(those.map(String));
-  const requests = these.filter((one) => !known.has(`${one}`)).map(guardRoute).map(change);
+/** One step for all of them. There may be thousands. */
+function stepsFor(requests: readonly Request[]): readonly Step[] {
   return requests.length === 0 ? [] : [batch(HOST, requests)];
 }

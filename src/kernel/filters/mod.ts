@@ -35,6 +35,7 @@ export {
   dumpRoutesInSubnets,
   guardedFinder,
   guardRoute,
+  guardRoutes,
   isGuardRoute,
   leadsSomewhere,
   type OwnRoute,

@@ -9,12 +9,13 @@
  * Two kinds of addresses stay open, because closing them could cut the host off from its cluster: those of members, and
  * those to which the host has a route of its own. Managers give no new network such addresses.
  */
-import { Cidr, type IpFamily } from "../../base/mod.ts";
+import { addressBits, Cidr, type IpAddress, type IpFamily } from "../../base/mod.ts";
 import {
   addressField,
   type Dump,
   dumpRoutes,
   filterDump,
+  type InterfaceAddress,
   type Link,
   type NewRoute,
   type NftRule,
@@ -160,12 +161,47 @@ export function leadsSomewhere({ type, destination }: Route): boolean {
   return (type === "unicast" || type === "local") && destination.prefixLength >= MIN_SUMMARY_LENGTH;
 }
 
-/** The route that closes a prefix. Docker chooses no subnet for a bridge that overlaps a route with the scope of a link. */
+/**
+ * The routes that close a guard's prefixes. Pure.
+ *
+ * Docker chooses no subnet for a bridge that overlaps a route with the scope of a link. Only subnets get that scope: routes may
+ * cover all of Docker's pools.
+ *
+ * No route is narrower than the prefix of an own address. While its link is down, that prefix is not open yet. A narrower route
+ * would hide the link's own, and the kernel would refuse a gateway there until the next round.
+ *
+ * @param addresses the host's
+ */
+export function guardRoutes(
+  { closed, open }: SubnetGuard,
+  { routed = [] }: DesiredSubnets,
+  addresses: readonly Pick<InterfaceAddress, "address" | "prefixLength">[],
+): readonly NewRoute[] {
+  const [isOpen, isClosed] = [prefixFinder(open), prefixFinder(closed)];
+  const isAround = (address: IpAddress) => isOpen(new Cidr(address, addressBits(address.family)));
+  const own = mergePrefixes(
+    addresses.filter(({ address }) => isAround(address))
+      .map(({ address, prefixLength }) => Cidr.containing(address, prefixLength))
+      .filter((prefix) => !isSummaryRoute(prefix) && isClosed(prefix)),
+    Infinity,
+  );
+  // A prefix that reaches beyond the subnets is closed by the table alone.
+  const isWithin = (prefix: Cidr) => subtractPrefixes([prefix], [...closed, ...open]).length === 0;
+  const all = [...subtractPrefixes(closed, own), ...own.filter(isWithin)];
+  const subnets = subtractPrefixes(all, routed.map((prefix) => Cidr.parse(prefix)));
+  const rest = routed.length === 0 ? [] : subtractPrefixes(all, subnets);
+  return [
+    ...subnets.map(guardRoute),
+    ...rest.map((prefix) => ({ ...guardRoute(prefix), hasLinkScope: false })),
+  ];
+}
+
+/** The route that closes a subnet. */
 export function guardRoute(destination: Cidr): NewRoute {
   return { destination, type: "unreachable", hasLinkScope: true, metric: METRIC };
 }
 
-/** Whether a route of the host is one of {@linkcode guardRoute}. */
+/** Whether a route of the host is one of {@linkcode guardRoutes}. */
 export function isGuardRoute({ type, metric, table }: Route): boolean {
   return type === "unreachable" && metric === METRIC && table === RT_TABLE_MAIN;
 }

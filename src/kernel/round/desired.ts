@@ -83,6 +83,8 @@ export interface DesiredSubnets {
   readonly memberAddresses: readonly string[];
   /** Those of them that are LANs behind hosts. It is no fault if a host has a route of its own to one. Absent: none. */
   readonly lans?: readonly string[];
+  /** Those of them that are routes, and no subnets. A container runtime may put a bridge there. Absent: none. */
+  readonly routed?: readonly string[];
   /** The LANs behind this host. For them, a summary route is a route of its own. Absent: none. */
   readonly routedHere?: readonly string[];
   /** Further prefixes that are closed only to its containers. Absent: none. */
