@@ -1,8 +1,16 @@
 import { type Id, IpAddress, type Random } from "../../../base/mod.ts";
 import { WORKLOAD_DOMAIN } from "../../../protocol/mod.ts";
-import { CLASS_IN, NOERROR, NXDOMAIN, TYPE_PTR, ZONE_TYPES } from "./constants.ts";
+import {
+  CLASS_IN,
+  NOERROR,
+  NXDOMAIN,
+  TYPE_ANY,
+  TYPE_PTR,
+  TYPE_SOA,
+  ZONE_TYPES,
+} from "./constants.ts";
 import type { NamedNetwork } from "./directory.ts";
-import { type AnswerRecord, type DnsQuery, encodeName } from "./message.ts";
+import { type AnswerRecord, type DnsQuery, encodeName, START_OF_AUTHORITY } from "./message.ts";
 
 /** What is known about the name in a question. */
 export interface NameAnswer {
@@ -44,7 +52,9 @@ export function answerQuestion(
   if (ip !== null) return answerReverse(ip, wanted, networks);
   // A validating resolver needs the records of a top-level domain, also if a workload is called `app`.
   if (ZONE_TYPES.has(type) && !asked.includes(".")) return null;
-  if (asked === WORKLOAD_DOMAIN) return EMPTY;
+  if (asked === WORKLOAD_DOMAIN) {
+    return isAsked(TYPE_SOA, wanted) ? { code: NOERROR, records: [START_OF_AUTHORITY] } : EMPTY;
+  }
   const isInDomain = asked.endsWith(SUFFIX);
   const name = isInDomain ? asked.slice(0, -SUFFIX.length) : asked;
   const addresses = findAddresses(name, networks, asking);
@@ -55,8 +65,13 @@ export function answerQuestion(
     return networks.some((network) => network.name === name) ? EMPTY : null;
   }
   if (addresses.length === 0) return { ...UNKNOWN, name };
-  const records = rotated(addresses.filter(({ type }) => type === wanted), random);
+  const records = rotated(addresses.filter(({ type }) => isAsked(type, wanted)), random);
   return { code: NOERROR, records, name };
+}
+
+/** Java asks for ANY when it wants both families. A name has so few records that it gets all (RFC 8482, section 4.1). */
+function isAsked(type: number, wanted: number | null): boolean {
+  return wanted === type || wanted === TYPE_ANY;
 }
 
 /** None: the name belongs to the cluster, but has no workload now. Null: it does not belong to the cluster. */
@@ -108,7 +123,7 @@ function answerReverse(
   if (network === undefined) return null;
   const name = network.nameOf(ip);
   if (name === null) return UNKNOWN;
-  if (wanted !== TYPE_PTR) return EMPTY;
+  if (!isAsked(TYPE_PTR, wanted)) return EMPTY;
   return {
     code: NOERROR,
     records: [{ type: TYPE_PTR, data: encodeName([...name.split("."), network.name]) }],

@@ -8,6 +8,7 @@ export const TYPE_SOA = 6;
 export const TYPE_PTR = 12;
 export const TYPE_AAAA = 28;
 export const TYPE_OPT = 41;
+export const TYPE_ANY = 255;
 /** NS, SOA, DS and DNSKEY (RFC 4034): the records of a zone, and not of a machine. */
 export const ZONE_TYPES: ReadonlySet<number> = new Set([2, TYPE_SOA, 43, 48]);
 export const CLASS_IN = 1;
@@ -18,6 +19,7 @@ export const FLAG_AUTHORITATIVE = 0x0400;
 export const FLAG_TRUNCATED = 0x0200;
 export const FLAG_RECURSION_DESIRED = 0x0100;
 export const FLAG_RECURSION_AVAILABLE = 0x0080;
+export const FLAG_CHECKING_DISABLED = 0x0010;
 export const MASK_OPCODE = 0x7800;
 export const MASK_RESPONSE_CODE = 0x000f;
 

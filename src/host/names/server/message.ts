@@ -14,10 +14,12 @@ import { type Bytes, concatBytes, encodeUtf8 } from "../../../base/mod.ts";
 import {
   CLASS_IN,
   FLAG_AUTHORITATIVE,
+  FLAG_CHECKING_DISABLED,
   FLAG_RECURSION_AVAILABLE,
   FLAG_RECURSION_DESIRED,
   FLAG_RESPONSE,
   FLAG_TRUNCATED,
+  FORMERR,
   HEADER_BYTES,
   MASK_OPCODE,
   MASK_RESPONSE_CODE,
@@ -73,7 +75,9 @@ const QUESTION_NAME = Uint8Array.of(0xc0, HEADER_BYTES);
 /** A record before its data: name, type, class, TTL in four bytes, length in two. */
 const RECORD_HEAD_BYTES = 12;
 /** Offsets in an OPT record (RFC 6891 section 6.1.3). */
-const OPT_FIELDS = { type: 1, payloadBytes: 3, upperCode: 5, version: 6 } as const;
+const OPT_FIELDS = { type: 1, payloadBytes: 3, upperCode: 5, version: 6, flags: 7 } as const;
+/** In the first byte of its flags. A reply has that of the query (RFC 3225, section 3). */
+const DNSSEC_OK = 0x80;
 const DOT = 0x2e;
 
 /** Reads a message that asks one question; null when it is anything else, or damaged. */
@@ -165,13 +169,16 @@ export function writeFailure(query: DnsQuery, code: number): Bytes {
   return writeReply(query, 0, code, []);
 }
 
-/** "Not implemented" for a request that is not a query, such as an update; null for all other messages. */
-export function refuseOpcode(message: Bytes): Bytes | null {
+/**
+ * Refuses a request that {@linkcode readQuery} does not take: "not implemented" for one that is no query, such as an update, and
+ * otherwise "format error". Null for a reply, and for less than a header.
+ */
+export function refuseMessage(message: Bytes): Bytes | null {
   const flags = get16(message, 2);
   const opcode = flags & MASK_OPCODE;
-  if (message.length < HEADER_BYTES || (flags & FLAG_RESPONSE) !== 0 || opcode === 0) return null;
+  if (message.length < HEADER_BYTES || (flags & FLAG_RESPONSE) !== 0) return null;
   const reply = message.slice(0, HEADER_BYTES).fill(0, 4);
-  set16(reply, 2, replyFlags(message) | opcode | NOTIMP);
+  set16(reply, 2, replyFlags(message) | opcode | (opcode === 0 ? FORMERR : NOTIMP));
   return reply;
 }
 
@@ -211,12 +218,15 @@ function writeReply(
   if (reply.length > end) {
     reply.set(OPT, end);
     reply[end + OPT_FIELDS.upperCode] = code >> 4;
+    reply[end + OPT_FIELDS.flags] = (message[questionEnd + OPT_FIELDS.flags] ?? 0) & DNSSEC_OK;
   }
   return reply;
 }
 
+/** RFC 4035, section 3.2.2, has CD copied. */
 function replyFlags(request: Bytes): number {
-  return FLAG_RESPONSE | FLAG_RECURSION_AVAILABLE | (get16(request, 2) & FLAG_RECURSION_DESIRED);
+  const copied = get16(request, 2) & (FLAG_RECURSION_DESIRED | FLAG_CHECKING_DISABLED);
+  return FLAG_RESPONSE | FLAG_RECURSION_AVAILABLE | copied;
 }
 
 /** Not a `DataView`: V8 would move each small message out of its heap for that, which takes longer than answering. */
@@ -230,7 +240,7 @@ function set16(bytes: Bytes, at: number, value: number): void {
 }
 
 /** Names of server and mailbox, then serial number, three intervals, and the time for "there are none". */
-const START_OF_AUTHORITY: AnswerRecord = {
+export const START_OF_AUTHORITY: AnswerRecord = {
   type: TYPE_SOA,
   data: concatBytes(QUESTION_NAME, QUESTION_NAME, new Uint8Array(20)),
 };

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { type Bytes, concatBytes, decodeHex, encodeHex } from "../../../base/mod.ts";
 import { describeReply, makeQuery } from "../testing/messages.ts";
-import { readQuery, refuseOpcode, writeAnswer, writeFailure } from "./message.ts";
+import { readQuery, refuseMessage, writeAnswer, writeFailure } from "./message.ts";
 
 // dig +nocookie Web.shop @10.64.0.1, as tcpdump -x shows it: EDNS with 1232 bytes, and the flag AD
 const DIG = "1234012000010000000000010357656204" + "73686f700000010001" + "00002904d0000000000000";
@@ -31,10 +31,22 @@ Deno.test("a failure has an OPT record if the query has one, with the upper bits
 });
 
 Deno.test("a request with a different opcode is not implemented, and a reply gets nothing", () => {
-  const refusal = refuseOpcode(decodeHex(DIG.replace("12340120", "12342800")));
+  const refusal = refuseMessage(decodeHex(DIG.replace("12340120", "12342800")));
   assert.equal(refusal && encodeHex(refusal), "1234a8840000000000000000");
-  assert.equal(refuseOpcode(decodeHex(DIG.replace("12340120", "1234a800"))), null);
-  assert.equal(refuseOpcode(decodeHex(DIG.slice(0, 40))), null);
+  assert.equal(refuseMessage(decodeHex(DIG.replace("12340120", "1234a800"))), null);
+  assert.equal(refuseMessage(decodeHex(DIG.slice(0, 22))), null);
+});
+
+Deno.test("a query without a question is a format error", () => {
+  const refusal = refuseMessage(decodeHex("123401200000000000000000"));
+  assert.equal(encodeHex(refusal), "123481810000000000000000");
+});
+
+Deno.test("a reply has the bits CD and DO of its query", () => {
+  // dig +nocookie +cd +dnssec
+  const asked = DIG.replace("12340120", "12340130").replace("04d0000000000000", "04d0000080000000");
+  const reply = encodeHex(writeAnswer(readQuery(decodeHex(asked)), "udp", 0, []));
+  assert.match(reply, /^12348590.*00002904d0000080000000$/);
 });
 
 /** A query with this question and these numbers of records. */

@@ -14,7 +14,7 @@ import {
   type DnsQuery,
   type DnsTransport,
   readQuery,
-  refuseOpcode,
+  refuseMessage,
   responseCodeOf,
   withoutTtls,
   writeAnswer,
@@ -116,7 +116,7 @@ export class NameServer {
     const client = this.#directory.find(networkId, ip);
     if (client === null) return null;
     const query = readQuery(message);
-    if (query === null) return refuseOpcode(message);
+    if (query === null) return refuseMessage(message);
     if (query.ednsVersion > 0) return writeFailure(query, BADVERS);
     if (client === this.#directory.host) return this.#answerHost(query, transport, client);
     const answer = this.#find(query, client);
@@ -147,7 +147,7 @@ export class NameServer {
     let awaiting = 0;
     const answer = (message: Bytes, transport: DnsTransport): DnsReply => {
       const query = readQuery(message);
-      if (query === null) return refuseOpcode(message);
+      if (query === null) return refuseMessage(message);
       if (query.ednsVersion > 0) return writeFailure(query, BADVERS);
       const client = this.#directory.findAt(path);
       const passOn = () => {
