@@ -37,6 +37,9 @@ export interface HostAppOptions extends AppOptions {
 /** Paths that only the agent itself requests from the leader. */
 const AGENTS_OWN = /^\/v1\/(self\/|join$)/;
 
+/** Methods for which the runtime makes no request. No route has one. */
+const UNSENDABLE = /^(CONNECT|TRACE|TRACK)$/i;
+
 /** The routes that the host answers itself. */
 export function hostAppRoutes(
   { agentVersion: version, metrics, forwardedRoutes }: Omit<HostAppOptions, "logger">,
@@ -90,6 +93,7 @@ async function forward(host: HostControl, request: Request): Promise<Response> {
       `${pathname} is only for the agent's own requests to the leader`,
     );
   }
+  if (UNSENDABLE.test(request.method)) return await refuseMethod(host, request);
   const limitBytes = bodyLimitBytesAt(pathname);
   if (isBounded(request, limitBytes) || request.body === null) {
     return await host.forward(request);
@@ -99,4 +103,14 @@ async function forward(host: HostControl, request: Request): Promise<Response> {
   return await host.forward(
     new Request(url, { method, headers, signal, ...(body.length === 0 ? {} : { body }) }),
   );
+}
+
+/** Only the leader knows whether the path exists, and which methods it has. */
+async function refuseMethod(host: HostControl, { url, signal }: Request): Promise<Response> {
+  const answer = await host.forward(new Request(url, { method: "OPTIONS", signal }));
+  const allow = answer.headers.get("allow");
+  if (allow === null) return answer;
+  throw new ApiProblem("method-not-allowed", `${new URL(url).pathname} takes ${allow}`, {
+    headers: { allow },
+  });
 }

@@ -367,6 +367,18 @@ Deno.test("a request that the host does not answer goes to the leader unchanged"
   assert.deepEqual(client.host.forwarded.map(({ method }) => method), ["PATCH", "GET", "DELETE"]);
 });
 
+Deno.test("TRACE is refused with the methods that the leader has", async () => {
+  const forward = ({ method }) =>
+    Promise.resolve(new Response(null, { status: 204, headers: { allow: `GET, ${method}` } }));
+  const app = createHostApp({ forward }, { ...OPTIONS, logger: keepingLogger([]) });
+  // Only a server makes such a request.
+  const request = Object.defineProperty(new Request("http://agent/v1/networks"), "method", {
+    value: "TRACE",
+  });
+  const answer = await app.fetch(request);
+  assert.deepEqual([answer.status, answer.headers.get("allow")], [405, "GET, OPTIONS"]);
+});
+
 Deno.test("a body too large is not forwarded", async () => {
   const client = new HostClient();
   const answer = await client.ask("POST", "/v1/networks", {
@@ -467,6 +479,14 @@ Deno.test("a host's document has its own routes and those that are forwarded", a
   assert.ok(!paths.includes("/v1/self/report"));
   assert.ok(!paths.includes("/v1/join"));
   assert.ok(!text.includes("#/$defs/"));
+  assert.doesNotMatch(text, /\(\?[!=<]/, "Go's regexp takes each pattern");
+  assert.deepEqual(json.components.schemas.NetworkRequest.properties.name.not, {
+    type: "string",
+    pattern: "^([a-z2-7]{26}$)",
+  });
+  const { parameters } = json.paths["/v1/networks/{network}"].delete;
+  const tag = RegExp(parameters.find(({ name }) => name === "If-Match").schema.pattern);
+  assert.deepEqual(['"7"', "*", "7"].map((one) => tag.test(one)), [true, true, false]);
   assert.deepEqual(undescribed(json), []);
 });
 

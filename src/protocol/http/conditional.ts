@@ -1,5 +1,8 @@
 import { ApiProblem } from "./problem.ts";
 
+/** What `If-Match` may be: `*`, or one strong tag with a revision. */
+export const IF_MATCH = /^(\*|"(0|[1-9][0-9]{0,14})")$/;
+
 /** An object's revision as an entity tag (RFC 9110 section 8.8.3). */
 export function formatEtag(revision: number): string {
   return `"${revision}"`;
@@ -14,7 +17,7 @@ export function formatEtag(revision: number): string {
 export function parseIfMatch(headers: Headers): number | null {
   const text = headers.get("if-match");
   if (text === null || text === "*") return null;
-  const match = /^"(0|[1-9][0-9]{0,14})"$/.exec(text);
+  const match = IF_MATCH.exec(text);
   if (match === null) {
     throw new ApiProblem(
       "invalid-parameter",
@@ -22,5 +25,5 @@ export function parseIfMatch(headers: Headers): number | null {
       { in: "header", field: "If-Match" },
     );
   }
-  return Number(match[1]);
+  return Number(match[2]);
 }

@@ -2,6 +2,7 @@ import * as z from "zod";
 import type { JsonObject } from "../../base/mod.ts";
 import { noQuery, nothing } from "../schema/parts.ts";
 import { notes } from "../schema/shape.ts";
+import { IF_MATCH } from "./conditional.ts";
 import { ACCESS, HOW_TO_GET_ACCESS } from "./access.ts";
 import { MAX_BODY_BYTES } from "./input.ts";
 import { wordsOfModel } from "./model_words.ts";
@@ -172,7 +173,7 @@ function parametersOf(route: Described): JsonObject[] {
       in: "header",
       description:
         'The `ETag` that a `GET` of the object or the list has given: `"42"`. If that has changed, the answer is 412.',
-      schema: { type: "string" },
+      schema: { type: "string", pattern: IF_MATCH.source },
     });
   }
   if (hasNamedRequests(route)) {
@@ -252,6 +253,17 @@ type Converted = JsonObject & {
   readonly required?: readonly string[];
 };
 
+/** Go's `regexp` has no lookahead, so what those at the beginning of a pattern refuse goes into `not`. */
+function withoutLookaheads(schema: { readonly pattern: string }): object {
+  const refused: string[] = [];
+  const pattern = schema.pattern.replace(/(?<=^\^(?:\(\?![^()]*\))*)\(\?!([^()]*)\)/g, (_, one) => {
+    refused.push(one);
+    return "";
+  });
+  if (refused.length === 0) return schema;
+  return { ...schema, pattern, not: { type: "string", pattern: `^(${refused.join("|")})` } };
+}
+
 /** JSON Schema with a description for each field, and with the references of OpenAPI. */
 function convert(
   schema: z.ZodType,
@@ -264,6 +276,7 @@ function convert(
     if (key === "$schema") return undefined;
     if (key === "$ref") return `#/components/schemas/${nameOf(value.replace("#/$defs/", ""))}`;
     if (key === "additionalProperties" && value === false && io === "output") return undefined;
+    if (key !== "properties" && typeof value?.pattern === "string") return withoutLookaheads(value);
     if (key === "properties" || value?.words === undefined) return value;
     const { words, model, ...object } = value;
     for (const [name, field] of Object.entries<Record<string, unknown>>(object.properties ?? {})) {
