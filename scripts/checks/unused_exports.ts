@@ -12,6 +12,7 @@ export const keptUnused: Readonly<Record<string, string>> = {
   NLM_F_MULTI: "tests play the kernel, which sets it",
   XFRMNLGRP_ACQUIRE: "a test makes a larval SA with it",
   setNamespaceId: "tests of notifications from other namespaces need a known id",
+  OLDER_HOSTS: "the compiler demands its rows, and a test holds them against projections",
   endpointByName: "tests check the index of names through it",
   endpointsOnNode: "tests check the index of nodes through it",
 };

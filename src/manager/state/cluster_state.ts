@@ -31,7 +31,7 @@ import { networkMtuBytes, refusalOfVtep } from "./nodes/underlay.ts";
 import type { Applied } from "./applied.ts";
 import { applyEntry, wouldChange } from "./apply_entry.ts";
 import { needsTransit } from "./keys/transit.ts";
-import { withheldNetworks } from "./levels.ts";
+import { withheldNetworks } from "./restrictions.ts";
 import { type NameClaim, nameHolders } from "./networks/endpoint_names.ts";
 import { type UnservedPorts, unservedPortsOf } from "./networks/unserved_ports.ts";
 import { AnsweredRequests } from "./requests.ts";

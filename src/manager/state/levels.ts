@@ -42,7 +42,7 @@ export interface Feature {
 }
 
 /** A feature, and how to tell that a body or an object has it. */
-interface FeatureOf<Subject> extends Feature {
+export interface FeatureOf<Subject> extends Feature {
   isIn(subject: Subject): boolean;
 }
 
@@ -166,7 +166,8 @@ export const MANY_ROUTES: Feature = {
   what: `A list of more than ${FORMER_MAX_ROUTES} routes`,
 };
 
-const POD_RANGE: FeatureOf<Pick<Network, "kubernetes">> = {
+/** A network of Kubernetes. */
+export const POD_RANGE: FeatureOf<Pick<Network, "kubernetes">> = {
   level: Level.routes,
   what: "A pod range",
   isIn: ({ kubernetes }) => kubernetes !== undefined,
@@ -181,9 +182,6 @@ export const OPTIONS: readonly (
   isIn: (subject) =>
     subject[name] !== undefined || (name === "subnet6" && subject.ipv6 !== undefined),
 }));
-
-/** Those that an older host must not ignore. */
-const RESTRICTING_OPTIONS = OPTIONS.filter(({ isRestriction }) => isRestriction);
 
 function isAboutHost({ isHost, hasPods }: Pick<NewEndpoint, "isHost" | "hasPods">): boolean {
   return isHost !== undefined || hasPods !== undefined;
@@ -362,25 +360,6 @@ export const INGRESS_OVER_IPV6: Feature = {
   what: "An ingress port on an IPv6 underlay",
 };
 
-/** A property of a network that a host below its level would ignore, and so let more pass than it should. */
-export interface Restriction extends Feature {
-  isIn(network: Network, tables: Tables): boolean;
-}
-
-/** Those that the projection of a network names by their level. */
-export const LEVELLED_RESTRICTIONS: readonly Restriction[] = [
-  ...RESTRICTING_OPTIONS,
-  { ...SPOKE, isIn: ({ id }, tables) => tables.hasSpokesOn(id) },
-  { ...MAPPED_ROUTE, isIn: ({ id }, { routes }) => routes.hasMapped(id) },
-  { ...MANY_ROUTES, isIn: ({ id }, { routes }) => routes.chosenCountOf(id) > FORMER_MAX_ROUTES },
-];
-
-/** All restrictions. Every program that can be a member enforces those of level 2, so they have no row. */
-export const RESTRICTIONS: readonly Restriction[] = [POD_RANGE, ...LEVELLED_RESTRICTIONS, {
-  ...ROUTES,
-  isIn: ({ id }, { routes }) => routes.countOf(id) > 0,
-}];
-
 /** Maximum number of hosts that a refusal names. */
 const MAX_NAMED = 10;
 
@@ -449,28 +428,6 @@ export function requireLevel(tables: Tables, feature: Feature, node: Node, field
   );
 }
 
-/** Whether a node enforces every restriction of a network. */
-export function enforces(tables: Tables, { facts }: Node, network: Network): boolean {
-  return tables.restrictions.every((one) =>
-    one.level <= levelOf(facts) || !one.isIn(network, tables)
-  );
-}
-
-/** The networks of a node that it does not enforce. Only a host that has gone back to an older program has any. */
-export function withheldNetworks(tables: Tables, node: Node): Network[] {
-  return [...tables.nodeIndex(node.id).networks.keys()].flatMap((id) =>
-    tables.networks.get(id) ?? []
-  )
-    .filter((network) => !enforces(tables, node, network));
-}
-
-/** Checks that these nodes enforce every restriction of a network. @throws {Rejected} naming those that do not */
-export function requireEnforced(tables: Tables, nodes: readonly Node[], network: Network): void {
-  const [newest] = tables.restrictions.filter((one) => one.isIn(network, tables))
-    .sort((one, other) => other.level - one.level);
-  if (newest !== undefined) requireKnownOn(nodes, network, newest);
-}
-
 /** Checks that these hosts of a network know one of its features. @throws {Rejected} naming those that do not */
 export function requireKnownOn(nodes: readonly Node[], network: Network, lacking: Feature): void {
   const older = nodes.filter(({ facts }) => levelOf(facts) < lacking.level);
@@ -484,7 +441,7 @@ export function requireKnownOn(nodes: readonly Node[], network: Network, lacking
 }
 
 /** A node of a converted cluster has level 1 on record until its new program has reported. */
-function levelOf({ featureLevel }: NodeFacts): number {
+export function levelOf({ featureLevel }: NodeFacts): number {
   return Math.max(featureLevel, UNNAMED_LEVEL);
 }
 

@@ -28,7 +28,7 @@ import {
 import { EventList } from "./events/event_list.ts";
 import { changedHolders } from "./keys/holders.ts";
 import { KeyTables } from "./keys/key_tables.ts";
-import { type Restriction, RESTRICTIONS } from "./levels.ts";
+import { type Restriction, RESTRICTIONS } from "./restrictions.ts";
 import { EndpointSet } from "./networks/endpoint_set.ts";
 import { formatIpv4 } from "./networks/ipam.ts";
 import { NameIndex } from "./networks/name_index.ts";

@@ -1,7 +1,7 @@
 import { type Id, present } from "../../../base/mod.ts";
 import type { AllowedNodes, Endpoint, Network, Node } from "../../../model/mod.ts";
 import { siteOf } from "../../../protocol/mod.ts";
-import { requireEnforced } from "../levels.ts";
+import { requireEnforced } from "../restrictions.ts";
 import { reject } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 import { requireIpv6Mtu } from "./ipv6.ts";

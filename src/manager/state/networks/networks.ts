@@ -5,7 +5,7 @@ import { checkBody } from "../bodies.ts";
 import type { Decide, Decision } from "../decision.ts";
 import { everyHolder, firstKeys } from "../keys/holders.ts";
 import { freeSlot } from "../keys/keys.ts";
-import { enforces, requireEnforced } from "../levels.ts";
+import { enforces, refusing, requireEnforced } from "../restrictions.ts";
 import { mergeNetworkUpdate } from "../patches.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import { requireFreeRanges } from "../routes/pods.ts";
@@ -118,7 +118,8 @@ export const updateNetwork = (
   const attached = [...tables.networkIndex(network.id).nodes.keys()].flatMap((id) =>
     tables.nodes.get(id) ?? []
   );
-  requireEnforced(tables, attached.filter((node) => enforces(tables, node, network)), updated);
+  const using = attached.filter((node) => enforces(tables, node, network, refusing(tables)));
+  requireEnforced(tables, using, updated);
   const getsIpv6 = updated.subnet6 !== network.subnet6;
   requireChosenIpv6Mtu(updated);
   // In the same order on every manager, because the refusal names the first.

@@ -2,7 +2,7 @@ import { type Id, makePiece, namePieces, type Piece, present } from "../../../ba
 import type { Endpoint, Projection } from "../../../model/mod.ts";
 import { Level, siteOf, type Spoke, spokeOf } from "../../../protocol/mod.ts";
 import { type ClusterState, internalsOf } from "../cluster_state.ts";
-import { enforces } from "../levels.ts";
+import { enforces } from "../restrictions.ts";
 import { keepsPlaces } from "../networks/kept_places.ts";
 import { knowsSites } from "../nodes/sites.ts";
 import { projectIngress, projectPublished } from "./project_ingress.ts";

@@ -1,6 +1,6 @@
 import { type Id, makePiece, namePieces, present } from "../../../base/mod.ts";
 import { Level, projectedOptionsOf, type Spoke } from "../../../protocol/mod.ts";
-import { LEVELLED_RESTRICTIONS } from "../levels.ts";
+import { levelNeededFor } from "../restrictions.ts";
 import { areInSeveralSites } from "../nodes/sites.ts";
 import { networkMtuBytes } from "../nodes/underlay.ts";
 import type { NetworkPiece, Tables } from "../tables.ts";
@@ -36,10 +36,7 @@ function makeNetwork(
   const lists = parts.map((part) => part.rules);
   const rules = projectRules(network, lists, nodes);
   const border = projectBorder(network, lists, nodes);
-  const level = Math.max(
-    0,
-    ...LEVELLED_RESTRICTIONS.map((one) => one.isIn(network, tables) ? one.level : 0),
-  );
+  const level = levelNeededFor(tables, network);
   const hasSpares = spare !== undefined || parts.some((part) => part.endpoints.highestRank > 0);
   const spareHosts = hasSpares ? parts.flatMap((part) => part.spareHosts.pieces) : null;
   const seen = {

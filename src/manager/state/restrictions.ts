@@ -1,0 +1,77 @@
+/** The properties of a network that keep it from older hosts. `projection/older_hosts.ts` says which fields they cover. */
+import type { Network, Node } from "../../model/mod.ts";
+import { hasLaterOptions, Level } from "../../protocol/mod.ts";
+import {
+  type Feature,
+  FORMER_MAX_ROUTES,
+  levelOf,
+  MANY_ROUTES,
+  MAPPED_ROUTE,
+  OPTIONS,
+  POD_RANGE,
+  requireKnownOn,
+  ROUTES,
+  SERVICE_OPTION,
+  SPOKE,
+} from "./levels.ts";
+import type { Tables } from "./tables.ts";
+
+/** A property of a network that a host below its level would ignore or misread. */
+export interface Restriction extends Feature {
+  /**
+   * The cluster's level from which commands are refused for it, if a release has accepted them: a replay decides as the writer did.
+   * Projections go by it at once.
+   */
+  readonly refusesFrom?: number;
+  isIn(network: Network, tables: Tables): boolean;
+}
+
+/** All restrictions. Every program that can be a member enforces those of level 2, so they have no row. */
+export const RESTRICTIONS: readonly Restriction[] = [
+  POD_RANGE,
+  ...OPTIONS.filter(({ isRestriction }) => isRestriction),
+  { ...SPOKE, isIn: ({ id }, tables) => tables.hasSpokesOn(id) },
+  { ...MAPPED_ROUTE, isIn: ({ id }, { routes }) => routes.hasMapped(id) },
+  { ...MANY_ROUTES, isIn: ({ id }, { routes }) => routes.chosenCountOf(id) > FORMER_MAX_ROUTES },
+  { ...ROUTES, isIn: ({ id }, { routes }) => routes.countOf(id) > 0 },
+  {
+    ...SERVICE_OPTION,
+    refusesFrom: Level.fleets,
+    isIn: ({ id }, { services }) => services.of(id).values().some(hasLaterOptions),
+  },
+];
+
+/** The lowest level of a host that may get a network. */
+export function levelNeededFor(tables: Tables, network: Network): number {
+  return Math.max(0, ...RESTRICTIONS.map((one) => one.isIn(network, tables) ? one.level : 0));
+}
+
+/** Whether a node enforces every restriction of a network. */
+export function enforces(
+  tables: Tables,
+  { facts }: Node,
+  network: Network,
+  among: readonly Restriction[] = tables.restrictions,
+): boolean {
+  return among.every((one) => one.level <= levelOf(facts) || !one.isIn(network, tables));
+}
+
+/** The restrictions by which a command is decided now. */
+export function refusing({ restrictions, level }: Tables): readonly Restriction[] {
+  return restrictions.filter(({ refusesFrom = 0 }) => refusesFrom <= level);
+}
+
+/** The networks of a node that it does not enforce, for example because it has gone back to an older program. */
+export function withheldNetworks(tables: Tables, node: Node): Network[] {
+  return [...tables.nodeIndex(node.id).networks.keys()]
+    .flatMap((id) => tables.networks.get(id) ?? [])
+    .filter((network) => !enforces(tables, node, network));
+}
+
+/** Checks that these nodes enforce every restriction of a network. @throws {Rejected} naming those that do not */
+export function requireEnforced(tables: Tables, nodes: readonly Node[], network: Network): void {
+  const oldest = Math.min(...nodes.map(({ facts }) => levelOf(facts)));
+  const [newest] = refusing(tables).filter((one) => one.level > oldest && one.isIn(network, tables))
+    .sort((one, other) => other.level - one.level);
+  if (newest !== undefined) requireKnownOn(nodes, network, newest);
+}
