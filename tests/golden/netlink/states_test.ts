@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Cidr, concatBytes, decodeHex, IpAddress, SecretBytes } from "../../../src/base/mod.ts";
-import { OUTBOUND_LIMITS, SOFT_LIMITS } from "../../../src/kernel/ipsec/limits.ts";
+import { HARD_LIMITS, SOFT_LIMITS } from "../../../src/kernel/ipsec/limits.ts";
 import { addSa, deleteSa, dumpSas, formatSpi, getReplayState, getSa, IPPROTO_ESP, NetlinkError, type NewSa, type Sa, type SaId, setReplayState, updateLarvalSa, updateSaLimits } from "../../../src/lib/netlink/mod.ts";
 import { countSas, flushSas } from "../../../src/lib/netlink/testing/xfrm.ts";
 import { cutTo, type Edit, replayDump, replayQuery, testRequests } from "./golden.ts";
@@ -84,11 +84,11 @@ testRequests("states", [
   },
   {
     command: `ip xfrm state add ${ip4} spi 0x20010001 ${network} ${selector4} ${soft} ${hard}`,
-    request: addSa({ ...ofNetwork4, lifetimes: OUTBOUND_LIMITS }),
+    request: addSa({ ...ofNetwork4, lifetimes: HARD_LIMITS }),
   },
   {
     command: `ip xfrm state update ${ip4} spi 0x20010001 ${network} ${selector4} ${soft} ${hard}`,
-    request: updateSaLimits({ ...ofNetwork4, lifetimes: OUTBOUND_LIMITS }),
+    request: updateSaLimits({ ...ofNetwork4, lifetimes: HARD_LIMITS }),
   },
   {
     command: `ip xfrm state add ${ip4} spi 0x20010001 ${network} ${selector4} ` +
