@@ -89,7 +89,12 @@ export const Level = {
    * - A check of a network can have GSO bursts.
    */
   spokes: 11,
-  /** Release 0.6.0. Each change of a format until that release belongs to this level. */
+  /**
+   * Release 0.6.0. Each change of a format until that release belongs to this level.
+   *
+   * - A host says for which peers it wants new keys, so that a spoke's limit holds for what it causes at a hub.
+   * - A service with an option that 0.4 would ignore is refused beside such a host.
+   */
   fleets: 12,
 } as const;
 
