@@ -108,7 +108,7 @@ export const allowed: Readonly<Record<string, string>> = {
  * The folders of the table above stand on all of them.
  */
 export const hostParts: readonly string[] = [
-  "ports.ts host_error.ts abort.ts c7976cd",
+  "ports.ts host_parts.ts host_error.ts abort.ts c7976cd",
   "keys",
   "host_agent_options.ts",
   "leader",

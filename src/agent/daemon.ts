@@ -105,12 +105,17 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
     files,
     logger,
     manager,
+    { close: () => closeServers() },
     (code) => stop.resolve(code),
   );
   agent = host.agent;
   const app = hostApp(host, manager, logger, metrics);
   const server = serveOnSocket(options, app);
   const scrapes = scrapesAt && listenForScrapes(scrapesAt, app, logger);
+  const closeServers = (): Promise<void> => {
+    scrapes?.close();
+    return server.shutdown();
+  };
   agent.addFaults(() => faultIf("no-metrics", scrapes?.fault()));
   agent.addFaults(proxyFaults);
   started.resolve({ host, app });
@@ -124,14 +129,6 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   const code = await stop.promise;
   logger.info("The agent stops; the kernel goes on forwarding", { code });
   for (const signal of ["SIGTERM", "SIGINT"] as const) Deno.removeSignalListener(signal, onSignal);
-  // First, so that containers that are starting still get their answers.
-  await host.docker.close();
-  host.addressWatch.close();
-  host.readiness.close();
-  host.agent.close();
-  scrapes?.close();
-  await server.shutdown();
-  await manager.close();
   await host.close();
   lock.lock.release();
   return code;

@@ -19,7 +19,14 @@ import {
   readResources,
   requireSpareDescriptors,
 } from "../host/machine/mod.ts";
-import { BootId, BootKeys, HostAgent, IdentityStore } from "../host/mod.ts";
+import {
+  BootId,
+  BootKeys,
+  HostAgent,
+  type HostPart,
+  HostParts,
+  IdentityStore,
+} from "../host/mod.ts";
 import {
   hostResolver,
   LastingNames,
@@ -95,6 +102,7 @@ export interface RunningHost {
   status(): Promise<HostStatus>;
   /** What metrics need beside the status. */
   measured(): Omit<MetricsInput, "status" | "api">;
+  /** Closes all parts, the manager and the servers among them. */
   close(): Promise<void>;
 }
 
@@ -105,6 +113,7 @@ export async function startHost(
   files: LockableFiles,
   logger: Logger,
   manager: ManagerRole,
+  servers: HostPart,
   stop: (code: number) => void,
 ): Promise<RunningHost> {
   const ports = { clock: systemClock, random: systemRandom, logger };
@@ -153,15 +162,7 @@ export async function startHost(
       managers: () => agent.managerAddresses,
       beforeChange: () => kubernetes.beforeChange(),
     },
-    (status) => {
-      farPaths.update();
-      // Before the report, which must not call a workload attached without saying that it starts.
-      readiness.update();
-      agent.overlayChanged(status);
-      peerWatch.update();
-      podman.changed();
-      kubernetes.changed();
-    },
+    () => parts.update(),
   );
   const description = new HostDescription({
     host,
@@ -277,23 +278,40 @@ export async function startHost(
   const docker = new DockerSetting({ agent, overlay, files, resolvers, view, logger });
   const { runDir } = options;
   const kubernetes = new KubernetesNode({ agent, overlay, host, files, runDir, ...ports });
-  agent.addFaults(() => faultIf("store-unusable", manager.fault));
   const heapRest = new HeapRest({
     clock: systemClock,
     heap: ownHeap,
     sharesQuorum: () => agent.sharesQuorum,
   });
-  const limits = new LimitWatch({ host, clock: systemClock, leads: () => manager.leads() });
-  agent.addFaults(() => limits.faults());
-  agent.addFaults(() => resourceFaults(readResources(options)));
-  agent.addFaults(() => nameFaults(nameServer, podman, agent.projection()));
-  agent.addFaults(() => readiness.faults());
-  agent.addFaults(() => peerWatch.faults());
-  agent.addFaults(() => resolved.faults());
-  agent.addFaults(() => farPaths.faults());
-  agent.addFaults(() => publicCleartextFaults(agent.projection()));
-  agent.addFaults(() => dockerFaults(docker.status()));
-  agent.addFaults(() => kubernetes.faults());
+  // Docker closes first, so that containers that are starting still get their answers. Paths and readiness come
+  // before the agent, whose report must not call a workload attached without saying that it starts. The servers
+  // close once the agent asks nothing of them. The overlay and the watcher close after all that uses them.
+  const parts: HostParts = new HostParts([
+    { faults: () => dockerFaults(docker.status()), close: () => docker.close() },
+    addressWatch,
+    farPaths,
+    readiness,
+    { update: () => agent.overlayChanged(overlay.status), close: () => agent.close() },
+    servers,
+    { faults: () => faultIf("store-unusable", manager.fault), close: () => manager.close() },
+    new LimitWatch({ host, clock: systemClock, leads: () => manager.leads() }),
+    { faults: () => resourceFaults(readResources(options)) },
+    { faults: () => nameFaults(nameServer, podman, agent.projection()) },
+    { faults: () => publicCleartextFaults(agent.projection()) },
+    encryption,
+    announcements,
+    datagrams,
+    peerWatch,
+    paths,
+    resolvConf,
+    { faults: () => resolved.faults(), close: () => resolved.close() },
+    podman,
+    kubernetes,
+    tracer,
+    overlay,
+    heapRest,
+    watcher,
+  ], (source) => agent.addFaults(source));
   return {
     agent,
     docker,
@@ -323,21 +341,6 @@ export async function startHost(
       refusedFrames: overlay.refusedFrames,
       runDir: options.runDir,
     }),
-    close: async () => {
-      encryption.close();
-      announcements.close();
-      datagrams.close();
-      peerWatch.close();
-      paths.close();
-      farPaths.close();
-      resolvConf.close();
-      resolved.close();
-      podman.close();
-      kubernetes.close();
-      await tracer.close();
-      await overlay.close();
-      heapRest.close();
-      await watcher.close();
-    },
+    close: () => parts.close(),
   };
 }

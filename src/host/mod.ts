@@ -27,6 +27,7 @@ export { BootId } from "./keys/boot_id.ts";
 export { BootKeys, type BootKeysOptions, type ReportedKey } from "./keys/boot_keys.ts";
 export { HostAgent } from "./host_agent.ts";
 export type { HostAgentOptions } from "./host_agent_options.ts";
+export { type HostPart, HostParts } from "./host_parts.ts";
 export { HostError } from "./host_error.ts";
 export {
   IDENTITY_FILE,

@@ -83,7 +83,7 @@ export class KubernetesNode {
   }
 
   /** The projection or the kernel has changed. Cheap if that does not concern the pods. */
-  changed(): void {
+  update(): void {
     if (this.#checked === null || this.#checked === JSON.stringify(this.#wanted())) return;
     void this.#checks.want();
   }

@@ -52,7 +52,7 @@ export class PodmanResolvers {
   }
 
   /** Attachments may have come or gone. */
-  changed(): void {
+  update(): void {
     this.#isOutdated = true;
     if (existsSync(NETAVARK_DIRECTORY)) this.#looks.later(STARTING_MS);
   }
