@@ -143,7 +143,7 @@ Deno.test("each folder of kernel has a row and an entry, and no files there form
   const found = (lines: string) => checkLayers(graph(lines.replaceAll("~", "src/kernel"))).join();
   assert.equal(found("~/networks/a.ts > ~/filters/mod.ts"), "");
   assert.match(found("~/filters/a.ts > ~/networks/mod.ts:type"), /may not import kernel\/networks/);
-  assert.match(found("~/rules/a.ts > ~/name_part.ts:type"), /rules may not import kernel,/);
+  assert.match(found("~/rules/a.ts > ~/reconciler.ts:type"), /rules may not import kernel,/);
   assert.match(found("~/host_kernel.ts > ~/rules/table.ts"), /through its mod.ts/);
   assert.match(found("~/novel/a.ts > src/base/mod.ts"), /kernel\/novel needs a mod.ts, and a row/);
   assert.match(found("~/far/a.ts > ~/far/b.ts:type\n~/far/b.ts > ~/far/a.ts:type"), /a cycle/);

@@ -17,8 +17,6 @@ import type { Host } from "./access/mod.ts";
 import { BorderPart } from "./border/mod.ts";
 import { BurstPart } from "./bursts/mod.ts";
 import { ECHO_TABLE } from "./check/mod.ts";
-import { DropPart } from "./drop_part.ts";
-import { EndpointPart } from "./endpoint_part.ts";
 import type { FarSide } from "./far/mod.ts";
 import { GuardSupport, PIECES_TABLE } from "./filters/mod.ts";
 import {
@@ -29,17 +27,24 @@ import {
   SandboxTablePart,
 } from "./networks/mod.ts";
 import { HostGateway } from "./gateway/mod.ts";
-import { FarMembersPart } from "./far_members_part.ts";
-import { FarPart } from "./far_part.ts";
-import { GatewayPart } from "./gateway_part.ts";
 import { HostInterfacePart } from "./host_interfaces/mod.ts";
 import { HostNamespace } from "./host_namespace/mod.ts";
-import { HostNamespacePart } from "./host_namespace_part.ts";
 import { HostIpsec, type KeyRing } from "./ipsec/mod.ts";
-import { IpsecPart } from "./ipsec_part.ts";
-import { NamePart, type NameService } from "./name_part.ts";
-import { NetworkPart } from "./network_part.ts";
-import { RefusalPart } from "./refusal_part.ts";
+import {
+  DropPart,
+  EndpointPart,
+  FarMembersPart,
+  FarPart,
+  GatewayPart,
+  HostNamespacePart,
+  IpsecPart,
+  NamePart,
+  type NameService,
+  NetworkPart,
+  RefusalPart,
+  SubnetPart,
+  TrackingPart,
+} from "./parts/mod.ts";
 import {
   type Desired,
   type KernelPart,
@@ -50,8 +55,6 @@ import {
 } from "./round/mod.ts";
 import { RulesPart } from "./rules/mod.ts";
 import { AnswerRoutesPart, ServicesPart } from "./services/mod.ts";
-import { SubnetPart } from "./subnet_part.ts";
-import { TrackingPart } from "./tracking_part.ts";
 
 const PHASES = [
   "support",

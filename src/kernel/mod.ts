@@ -51,7 +51,7 @@ export {
   SANDBOX_PREFIX,
   sandboxName,
 } from "./round/mod.ts";
-export { buildDesired } from "./build_desired.ts";
+export { buildDesired } from "./build/mod.ts";
 export type {
   FrameChannel,
   FrameChoice,
@@ -64,7 +64,7 @@ export type {
   ProcessName,
   RelayedPort,
 } from "./access/mod.ts";
-export type { NameService } from "./name_part.ts";
+export type { NameService } from "./parts/mod.ts";
 export {
   carriesPackets,
   checkPairs,
@@ -90,8 +90,6 @@ export {
   hostPrefixes6,
   hostRoutes,
   MAX_HOST_ROUTES,
-  missingAddresses,
-  openAddressCheck,
   type SourceAddress,
   sourceAddressFor,
   type SourceChoice,
@@ -99,7 +97,7 @@ export {
   underlayMtu,
   uplinkAddress,
 } from "./route.ts";
-export { hasIpv6, POD_BRIDGE } from "./access/mod.ts";
+export { hasIpv6, missingAddresses, openAddressCheck, POD_BRIDGE } from "./access/mod.ts";
 export { type NetworkTraffic, readTraffic } from "./networks/mod.ts";
 export {
   type BorderFile,

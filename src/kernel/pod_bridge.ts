@@ -12,8 +12,7 @@ import {
   type Link,
   setLink,
 } from "../lib/netlink/mod.ts";
-import { type Host, POD_BRIDGE } from "./access/mod.ts";
-import { connected } from "./route.ts";
+import { connected, type Host, POD_BRIDGE } from "./access/mod.ts";
 
 /** What the kernel has of the bridge. */
 export interface PodBridge {

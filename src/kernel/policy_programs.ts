@@ -4,8 +4,7 @@
  * @module
  */
 import { dumpRulesWith, hasNftTable } from "../lib/netlink/mod.ts";
-import type { Host } from "./access/mod.ts";
-import { connected } from "./route.ts";
+import { connected, type Host } from "./access/mod.ts";
 
 /** The name of one that has rules on this host. Null: none has, or only in legacy iptables. */
 export function findPolicyProgram(host: Host): string | null {

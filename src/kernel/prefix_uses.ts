@@ -19,9 +19,9 @@ import {
   type Route,
 } from "../lib/netlink/mod.ts";
 import type { ClosingPrefix, PrefixUse } from "../model/mod.ts";
-import type { Host } from "./access/mod.ts";
+import { connected, type Host } from "./access/mod.ts";
 import { dumpRoutesInSubnets, planSubnetGuard } from "./filters/mod.ts";
-import { connected, hostInterfaces, type UnderlayInterface } from "./route.ts";
+import { hostInterfaces, type UnderlayInterface } from "./route.ts";
 
 /** Maximum number of uses of one kind for one prefix. */
 const MAX_OF_KIND = 3;

@@ -12,7 +12,7 @@ import type { Host } from "./access/mod.ts";
 import type { BorderFile, NameGate } from "./border/mod.ts";
 import { HostKernel } from "./host_kernel.ts";
 import { type KeyRing, NO_KEYS } from "./ipsec/mod.ts";
-import type { NameService } from "./name_part.ts";
+import type { NameService } from "./parts/mod.ts";
 import type {
   Desired,
   Problem,

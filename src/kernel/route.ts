@@ -13,7 +13,7 @@ import {
   RT_TABLE_MAIN,
 } from "../lib/netlink/mod.ts";
 import { GATEWAY_PREFIX6, isSummaryRoute } from "../protocol/mod.ts";
-import { type Host, isHostInterface, POD_BRIDGE } from "./access/mod.ts";
+import { connected, type Host, isHostInterface, POD_BRIDGE } from "./access/mod.ts";
 import {
   dumpRoutesInSubnets,
   guardRoutes,
@@ -178,32 +178,6 @@ export function underlayMtu(host: Host, vtepAddress: string, peers: readonly str
   });
 }
 
-/** Which of these addresses the host has on none of its interfaces. */
-export function missingAddresses(host: Host, wanted: readonly string[]): readonly string[] {
-  return connected(host, (connection) => findMissing(connection, wanted));
-}
-
-/** {@linkcode missingAddresses} for a caller that asks every second. To open a socket takes longer than the question. */
-export function openAddressCheck(host: Host): (wanted: readonly string[]) => readonly string[] {
-  const namespace = host.openHostNamespace();
-  try {
-    // It stays open until the process ends.
-    const connection = new Connection(host.openTransport(namespace));
-    return (wanted) => findMissing(connection, wanted);
-  } finally {
-    namespace.close();
-  }
-}
-
-function findMissing(connection: Connection, wanted: readonly string[]): readonly string[] {
-  return wanted.filter((text) => {
-    const ip = IpAddress.parse(text);
-    return !connection.dump(dumpAddresses({ family: ip.family })).some(({ address }) =>
-      address.equals(ip)
-    );
-  });
-}
-
 /** The name of an interface that has one of these addresses, and is down or has no carrier; or null. */
 export function deadInterface(host: Host, wanted: readonly string[]): string | null {
   return inHost(host, (connection, links) => {
@@ -249,25 +223,6 @@ function inHost<T>(
     const links = connection.dump(dumpLinks());
     return action(connection, new Map(links.map((link) => [link.index, link])));
   });
-}
-
-/** Runs an action with a connection to the host's namespace. */
-export function connected<T>(
-  host: Host,
-  action: (connection: Connection) => T,
-  open: "openTransport" | "openNftTransport" = "openTransport",
-): T {
-  const namespace = host.openHostNamespace();
-  try {
-    const connection = new Connection(host[open](namespace));
-    try {
-      return action(connection);
-    } finally {
-      connection.close();
-    }
-  } finally {
-    namespace.close();
-  }
 }
 
 /** Null when there is no route. */

@@ -127,3 +127,4 @@ export {
   PROBE_SOURCE,
 } from "./own_frames.ts";
 export { Memo } from "./memo.ts";
+export { connected, missingAddresses, openAddressCheck } from "./own_addresses.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { Slicer } from "../../../src/base/mod.ts";
 import { buildDesired } from "../../../src/kernel/mod.ts";
-import { TrackingPart } from "../../../src/kernel/tracking_part.ts";
+import { TrackingPart } from "../../../src/kernel/parts/tracking_part.ts";
 import { systemClock } from "../../../src/lib/sys/mod.ts";
 import { LackingHost } from "./lacking_host.ts";
 import { overlayTest, until } from "./overlay_lab.ts";

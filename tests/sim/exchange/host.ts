@@ -10,7 +10,7 @@ import { afterBoot } from "../../../src/host/offline/kept/after_boot.ts";
 import { grantsOf } from "../../../src/host/offline/kept/grants.ts";
 import { type InstalledSas, KeyExchange } from "../../../src/host/offline/keys/key_exchange.ts";
 import { type Statements, withStatements } from "../../../src/host/offline/keys/statements.ts";
-import { buildIpsec } from "../../../src/kernel/build_ipsec.ts";
+import { buildIpsec } from "../../../src/kernel/build/build_ipsec.ts";
 import type { DesiredEncryption, DesiredEpoch } from "../../../src/kernel/ipsec/mod.ts";
 import { checkCsr, createKeyAndCsr, type NodeSigner, nodeSigner } from "../../../src/lib/ca/mod.ts";
 import {

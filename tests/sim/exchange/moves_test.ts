@@ -4,7 +4,7 @@ import { concatBytes, newId } from "../../../src/base/mod.ts";
 import { HandClock } from "../../../src/base/testing/clock.ts";
 import { BootKeys } from "../../../src/host/keys/boot_keys.ts";
 import { DesiredState } from "../../../src/host/offline/mod.ts";
-import { buildIpsec } from "../../../src/kernel/build_ipsec.ts";
+import { buildIpsec } from "../../../src/kernel/build/build_ipsec.ts";
 import { epochsWithPeer, outboundEpoch } from "../../../src/lib/esp/mod.ts";
 import { reachIn } from "../../../src/protocol/mod.ts";
 import { Prng } from "../esp/prng.ts";

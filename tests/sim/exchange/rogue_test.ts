@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { encodeBase64url } from "../../../src/base/mod.ts";
 import { decodeMessage, encodeMessage } from "../../../src/host/offline/keys/message.ts";
 import { WornKeys } from "../../../src/host/offline/keys/worn_keys.ts";
-import { buildIpsec } from "../../../src/kernel/build_ipsec.ts";
+import { buildIpsec } from "../../../src/kernel/build/build_ipsec.ts";
 import { SimulatedIpsec } from "../../../src/kernel/ipsec/testing/ipsec.ts";
 import { Journal } from "../../../src/lib/esp/mod.ts";
 import { reachIn } from "../../../src/protocol/mod.ts";

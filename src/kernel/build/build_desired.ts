@@ -1,5 +1,5 @@
-import { Cidr, findOrdered, type Id } from "../base/mod.ts";
-import type { LocalEndpoint, ProjectedNetwork, Projection } from "../model/mod.ts";
+import { Cidr, findOrdered, type Id } from "../../base/mod.ts";
+import type { LocalEndpoint, ProjectedNetwork, Projection } from "../../model/mod.ts";
 import {
   defaultMac,
   failoverGroupsOf,
@@ -11,8 +11,8 @@ import {
   projectedOptionsOf,
   reachIn,
   type ReachOf,
-} from "../protocol/mod.ts";
-import { buildBorder } from "./border/mod.ts";
+} from "../../protocol/mod.ts";
+import { buildBorder } from "../border/mod.ts";
 import { buildGateway } from "./build_gateway.ts";
 import { buildGrants } from "./build_grants.ts";
 import { buildIpsec } from "./build_ipsec.ts";
@@ -27,11 +27,11 @@ import {
   realPrefixesOf,
   type RemoteEndpoint,
   routesOf,
-} from "./round/mod.ts";
-import { mergePrefixes } from "./filters/mod.ts";
-import { buildHostInterfaces } from "./host_interfaces/mod.ts";
-import { multicastRoutes } from "./networks/mod.ts";
-import { buildBalancer, gatewayWorkloadsOf } from "./services/mod.ts";
+} from "../round/mod.ts";
+import { mergePrefixes } from "../filters/mod.ts";
+import { buildHostInterfaces } from "../host_interfaces/mod.ts";
+import { multicastRoutes } from "../networks/mod.ts";
+import { buildBalancer, gatewayWorkloadsOf } from "../services/mod.ts";
 
 /**
  * Joins the cluster's projection with this host's attachments. Returns a network for each one in the

@@ -1,12 +1,12 @@
-import type { FarSide, OpenFarSide } from "./far/mod.ts";
+import type { FarSide, OpenFarSide } from "../far/mod.ts";
 import {
   farVxlanFilter,
   HostTable,
   type HostTableOptions,
   readRefusals,
   type RefusalCount,
-} from "./filters/mod.ts";
-import type { Desired, KernelPart, Round } from "./round/mod.ts";
+} from "../filters/mod.ts";
+import type { Desired, KernelPart, Round } from "../round/mod.ts";
 
 /**
  * The filter of other hosts' packets in `agent_far`. Plain networks share the transit keys, which every member has.

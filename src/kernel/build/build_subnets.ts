@@ -4,16 +4,16 @@
  *
  * @module
  */
-import { Cidr, type Id } from "../base/mod.ts";
-import type { LocalEndpoint, ProjectedNetwork, Projection } from "../model/mod.ts";
-import { mergePrefixes, prefixFinder, subtractPrefixes } from "./filters/mod.ts";
+import { Cidr, type Id } from "../../base/mod.ts";
+import type { LocalEndpoint, ProjectedNetwork, Projection } from "../../model/mod.ts";
+import { mergePrefixes, prefixFinder, subtractPrefixes } from "../filters/mod.ts";
 import {
   type DesiredInterface,
   type DesiredSubnets,
   reachedBy,
   realPrefixesOf,
   routesOf,
-} from "./round/mod.ts";
+} from "../round/mod.ts";
 
 /**
  * What the host closes for itself, and for its containers.

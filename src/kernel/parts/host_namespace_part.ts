@@ -1,10 +1,10 @@
-import { Cidr } from "../base/mod.ts";
-import type { KnownFault } from "../model/mod.ts";
-import { faultIf } from "../protocol/mod.ts";
-import { formatStep, hasIpv6, type Host } from "./access/mod.ts";
-import { containerShare, containerShare6, type GuardSupport } from "./filters/mod.ts";
-import type { HostNamespace } from "./host_namespace/mod.ts";
-import type { DesiredEndpoint, KernelPart, Round } from "./round/mod.ts";
+import { Cidr } from "../../base/mod.ts";
+import type { KnownFault } from "../../model/mod.ts";
+import { faultIf } from "../../protocol/mod.ts";
+import { formatStep, hasIpv6, type Host } from "../access/mod.ts";
+import { containerShare, containerShare6, type GuardSupport } from "../filters/mod.ts";
+import type { HostNamespace } from "../host_namespace/mod.ts";
+import type { DesiredEndpoint, KernelPart, Round } from "../round/mod.ts";
 import type { SubnetPart } from "./subnet_part.ts";
 
 /** What a {@linkcode HostNamespacePart} asks. */

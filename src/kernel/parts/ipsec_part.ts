@@ -1,13 +1,13 @@
-import { messageOf } from "../base/mod.ts";
-import type { KnownFault } from "../model/mod.ts";
-import { faultIf } from "../protocol/mod.ts";
+import { messageOf } from "../../base/mod.ts";
+import type { KnownFault } from "../../model/mod.ts";
+import { faultIf } from "../../protocol/mod.ts";
 import {
   type HostIpsec,
   type IpsecPreview,
   type NetworkSteps,
   type Note,
   statusWithoutPeers,
-} from "./ipsec/mod.ts";
+} from "../ipsec/mod.ts";
 import {
   type Desired,
   type DesiredNetwork,
@@ -15,7 +15,7 @@ import {
   type ReconcileResult,
   type Round,
   sandboxName,
-} from "./round/mod.ts";
+} from "../round/mod.ts";
 
 /** Key of the problem of the transit keys, and what it calls them. */
 const TRANSIT_PROBLEM = "transit keys";

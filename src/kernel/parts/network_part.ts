@@ -1,8 +1,8 @@
-import { messageOf, type Slicer } from "../base/mod.ts";
-import type { OpenFarSide } from "./far/mod.ts";
+import { messageOf, type Slicer } from "../../base/mod.ts";
+import type { OpenFarSide } from "../far/mod.ts";
 import type { FarMembersPart } from "./far_members_part.ts";
-import type { GuardSupport } from "./filters/mod.ts";
-import type { NetworkSteps } from "./ipsec/mod.ts";
+import type { GuardSupport } from "../filters/mod.ts";
+import type { NetworkSteps } from "../ipsec/mod.ts";
 import { type IpsecPart, noteOf } from "./ipsec_part.ts";
 import {
   type Endpoints,
@@ -14,8 +14,8 @@ import {
   type Sandboxes,
   type SandboxFailures,
   type SandboxPlan,
-} from "./networks/mod.ts";
-import type { DesiredNetwork, KernelPart, Round } from "./round/mod.ts";
+} from "../networks/mod.ts";
+import type { DesiredNetwork, KernelPart, Round } from "../round/mod.ts";
 
 /** What a {@linkcode NetworkPart} works with. */
 export interface NetworkPartOptions {

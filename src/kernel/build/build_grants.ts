@@ -1,8 +1,8 @@
 /** Which host may send with which address of a network, from a projection. Pure. */
-import { Cidr, findOrdered, type Id, IpAddress } from "../base/mod.ts";
-import type { LeftOutEndpoint, ProjectedNetwork, Projection } from "../model/mod.ts";
-import { defaultMac, nameServerIn, projectedRoutersOf, type ReachOf } from "../protocol/mod.ts";
-import type { DesiredGrants, GrantedAddress, GrantedHost } from "./round/mod.ts";
+import { Cidr, findOrdered, type Id, IpAddress } from "../../base/mod.ts";
+import type { LeftOutEndpoint, ProjectedNetwork, Projection } from "../../model/mod.ts";
+import { defaultMac, nameServerIn, projectedRoutersOf, type ReachOf } from "../../protocol/mod.ts";
+import type { DesiredGrants, GrantedAddress, GrantedHost } from "../round/mod.ts";
 
 /** The grants of one network. */
 export function buildGrants(

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { Cidr } from "../base/mod.ts";
-import { prefixSet } from "../lib/netlink/mod.ts";
+import { Cidr } from "../../base/mod.ts";
+import { prefixSet } from "../../lib/netlink/mod.ts";
 import { buildDesired } from "./build_desired.ts";
-import { containerShare, DOCKER_WAY_OUT } from "./filters/mod.ts";
+import { containerShare, DOCKER_WAY_OUT } from "../filters/mod.ts";
 
 const [REAL, MAPPED] = ["192.168.1.0/24", "10.200.7.0/24"];
 

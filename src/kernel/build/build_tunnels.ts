@@ -1,6 +1,6 @@
 /** Which tunnel leads to which gateway, and where the ports of every host go on to. */
-import type { Id } from "../base/mod.ts";
-import type { IngressHost, IngressPort, Projection } from "../model/mod.ts";
+import type { Id } from "../../base/mod.ts";
+import type { IngressHost, IngressPort, Projection } from "../../model/mod.ts";
 import {
   farAddressOf,
   farMtuBytes,
@@ -8,8 +8,8 @@ import {
   overlayMtuBytes,
   reachIn,
   underlayMtuBytesFor,
-} from "../protocol/mod.ts";
-import type { DesiredTunnel, TunnelEnd, TunnelWay } from "./gateway/mod.ts";
+} from "../../protocol/mod.ts";
+import type { DesiredTunnel, TunnelEnd, TunnelWay } from "../gateway/mod.ts";
 
 /** A tunnel with the nodes of its peers. */
 interface Way extends Omit<DesiredTunnel, "peers"> {

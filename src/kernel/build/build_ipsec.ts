@@ -1,12 +1,12 @@
 /** The IPsec half of the desired state: each peer belongs to the host's own IPsec, to that of its far side, or to neither. */
-import { decodeBase64url, findOrdered, type Id, SecretBytes } from "../base/mod.ts";
-import { cipherOfPair } from "../lib/esp/mod.ts";
+import { decodeBase64url, findOrdered, type Id, SecretBytes } from "../../base/mod.ts";
+import { cipherOfPair } from "../../lib/esp/mod.ts";
 import type {
   InstalledEpochs,
   ProjectedEncryption,
   ProjectedHolder,
   Projection,
-} from "../model/mod.ts";
+} from "../../model/mod.ts";
 import {
   carrierMtuBytes,
   farAddressOf,
@@ -16,7 +16,7 @@ import {
   receivedFrom,
   siteHostsById,
   TRANSIT_NAME,
-} from "../protocol/mod.ts";
+} from "../../protocol/mod.ts";
 import type {
   DesiredEncryption,
   DesiredEpoch,
@@ -24,8 +24,8 @@ import type {
   DesiredPeer,
   DesiredRetained,
   IpsecNetwork,
-} from "./ipsec/mod.ts";
-import type { Desired, DesiredFar } from "./round/mod.ts";
+} from "../ipsec/mod.ts";
+import type { Desired, DesiredFar } from "../round/mod.ts";
 
 /** What {@linkcode buildIpsec} contributes. */
 export interface BuiltIpsec

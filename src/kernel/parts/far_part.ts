@@ -1,6 +1,6 @@
-import { type Clock, type Id, IpAddress, messageOf } from "../base/mod.ts";
-import type { EncryptionStatus, KnownFault } from "../model/mod.ts";
-import { faultIf } from "../protocol/mod.ts";
+import { type Clock, type Id, IpAddress, messageOf } from "../../base/mod.ts";
+import type { EncryptionStatus, KnownFault } from "../../model/mod.ts";
+import { faultIf } from "../../protocol/mod.ts";
 import {
   type BlockedPort,
   CarrierExemptions,
@@ -11,8 +11,8 @@ import {
   type FarNamespaceOptions,
   type FarSide,
   type OpenFarSide,
-} from "./far/mod.ts";
-import type { GuardSupport } from "./filters/mod.ts";
+} from "../far/mod.ts";
+import type { GuardSupport } from "../filters/mod.ts";
 import {
   HostIpsec,
   type HostIpsecOptions,
@@ -20,10 +20,10 @@ import {
   type IpsecPreview,
   type KeyRing,
   mergeStatuses,
-} from "./ipsec/mod.ts";
+} from "../ipsec/mod.ts";
 import { type IpsecPart, noteOf } from "./ipsec_part.ts";
-import { findPortHolders } from "./networks/mod.ts";
-import type { Desired, DesiredFar, KernelPart, ReconcileResult, Round } from "./round/mod.ts";
+import { findPortHolders } from "../networks/mod.ts";
+import type { Desired, DesiredFar, KernelPart, ReconcileResult, Round } from "../round/mod.ts";
 
 /** What a {@linkcode FarPart} works with. */
 export interface FarPartOptions extends Omit<FarNamespaceOptions, "describeHolder"> {

@@ -1,9 +1,9 @@
-import type { Id } from "../base/mod.ts";
-import type { KnownFault } from "../model/mod.ts";
-import { faultIf } from "../protocol/mod.ts";
-import type { BorderPart } from "./border/mod.ts";
-import type { HostGateway } from "./gateway/mod.ts";
-import type { KernelPart, ReconcileResult, Round } from "./round/mod.ts";
+import type { Id } from "../../base/mod.ts";
+import type { KnownFault } from "../../model/mod.ts";
+import { faultIf } from "../../protocol/mod.ts";
+import type { BorderPart } from "../border/mod.ts";
+import type { HostGateway } from "../gateway/mod.ts";
+import type { KernelPart, ReconcileResult, Round } from "../round/mod.ts";
 
 /** The way out of workloads, and their published ports. */
 export class GatewayPart implements KernelPart {

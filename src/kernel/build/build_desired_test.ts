@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import { encodeBase32, encodeBase64url } from "../base/mod.ts";
+import { encodeBase32, encodeBase64url } from "../../base/mod.ts";
 import type {
   LocalEndpoint,
   ProjectedEncryption,
   ProjectedHolder,
   ProjectedNetwork,
   Projection,
-} from "../model/mod.ts";
+} from "../../model/mod.ts";
 import { buildDesired } from "./build_desired.ts";
-import { maybePortName, portName } from "./round/mod.ts";
+import { maybePortName, portName } from "../round/mod.ts";
 
 const id = (number: number) => encodeBase32(new Uint8Array(16).fill(number));
 const HERE = id(1);

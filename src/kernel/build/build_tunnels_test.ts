@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { IngressPort, Projection } from "../model/mod.ts";
+import type { IngressPort, Projection } from "../../model/mod.ts";
 import { buildGateway } from "./build_gateway.ts";
 
 /** `twin` has the address of `near`, in a different site. `old` cannot encrypt, and neither can `lost`. */

@@ -1,13 +1,13 @@
-import { type Clock, type Id, isSameJson } from "../base/mod.ts";
-import type { KnownFault } from "../model/mod.ts";
-import type { RefusalCount } from "./filters/mod.ts";
+import { type Clock, type Id, isSameJson } from "../../base/mod.ts";
+import type { KnownFault } from "../../model/mod.ts";
+import type { RefusalCount } from "../filters/mod.ts";
 import {
   type Desired,
   type DesiredGrants,
   type KernelPart,
   type RefusedFrames,
   REMEMBERED_MS,
-} from "./round/mod.ts";
+} from "../round/mod.ts";
 
 /** How often the counters are read. */
 const READING_MS = 5_000;

@@ -1,4 +1,4 @@
-import { Cidr, type IpFamily, messageOf } from "../base/mod.ts";
+import { Cidr, type IpFamily, messageOf } from "../../base/mod.ts";
 import {
   addRoute,
   deleteRoute,
@@ -14,8 +14,8 @@ import {
   RTNLGRP_IPV6_IFADDR,
   RTNLGRP_IPV6_ROUTE,
   RTNLGRP_LINK,
-} from "../lib/netlink/mod.ts";
-import type { KnownFault } from "../model/mod.ts";
+} from "../../lib/netlink/mod.ts";
+import type { KnownFault } from "../../model/mod.ts";
 import {
   batch,
   formatStep,
@@ -24,7 +24,7 @@ import {
   KeptNamespace,
   type KeptNamespaceOptions,
   type Step,
-} from "./access/mod.ts";
+} from "../access/mod.ts";
 import {
   dumpRoutesInSubnets,
   guardedFinder,
@@ -39,10 +39,10 @@ import {
   type SubnetGuard,
   subnetsOfFamily,
   subnetTable,
-} from "./filters/mod.ts";
-import { planPassing } from "./host_interfaces/mod.ts";
-import { isEndpointRoute } from "./networks/mod.ts";
-import type { DesiredInterface, DesiredSubnets, KernelPart, Round } from "./round/mod.ts";
+} from "../filters/mod.ts";
+import { planPassing } from "../host_interfaces/mod.ts";
+import { isEndpointRoute } from "../networks/mod.ts";
+import type { DesiredInterface, DesiredSubnets, KernelPart, Round } from "../round/mod.ts";
 
 /** What a {@linkcode SubnetPart} works with. */
 export interface SubnetPartOptions extends HostTableOptions, KeptNamespaceOptions {

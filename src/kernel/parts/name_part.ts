@@ -1,7 +1,7 @@
-import { type Cancel, type Id, messageOf } from "../base/mod.ts";
-import type { Namespace } from "./access/mod.ts";
-import type { LiveSandbox, Sandboxes } from "./networks/mod.ts";
-import type { KernelPart, Round } from "./round/mod.ts";
+import { type Cancel, type Id, messageOf } from "../../base/mod.ts";
+import type { Namespace } from "../access/mod.ts";
+import type { LiveSandbox, Sandboxes } from "../networks/mod.ts";
+import type { KernelPart, Round } from "../round/mod.ts";
 
 /** Answers the names that workloads ask for. */
 export interface NameService {

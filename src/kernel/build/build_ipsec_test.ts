@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import type { ProjectedEncryption, Projection } from "../model/mod.ts";
-import { reachIn } from "../protocol/mod.ts";
+import type { ProjectedEncryption, Projection } from "../../model/mod.ts";
+import { reachIn } from "../../protocol/mod.ts";
 import { buildIpsec, type BuiltIpsec } from "./build_ipsec.ts";
-import type { DesiredEncryption } from "./ipsec/mod.ts";
+import type { DesiredEncryption } from "../ipsec/mod.ts";
 
 /** `twin` has the underlay address of `near`, in a different site. `old` is in no list of the sites. */
 const HOSTS = [

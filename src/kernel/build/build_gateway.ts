@@ -1,11 +1,11 @@
-import { findOrdered, type IpFamily } from "../base/mod.ts";
+import { findOrdered, type IpFamily } from "../../base/mod.ts";
 import type {
   IngressPort,
   ProjectedEndpoint,
   ProjectedNetwork,
   Projection,
   PublishedPort,
-} from "../model/mod.ts";
+} from "../../model/mod.ts";
 import {
   ALL_OF_IPV6,
   CARRIER_PORT,
@@ -13,9 +13,9 @@ import {
   isForIpv6,
   MIN_IPV6_MTU_BYTES,
   readinessIn,
-} from "../protocol/mod.ts";
+} from "../../protocol/mod.ts";
 import { buildRefused } from "./build_subnets.ts";
-import { type DesiredEndpoint, realPrefixesOf, routesOf } from "./round/mod.ts";
+import { type DesiredEndpoint, realPrefixesOf, routesOf } from "../round/mod.ts";
 import { buildTunnels, type Targets } from "./build_tunnels.ts";
 import {
   type DesiredGateway,
@@ -25,8 +25,8 @@ import {
   type GatewayWorkload,
   isNeeded,
   type WorkloadPort,
-} from "./gateway/mod.ts";
-import { formatTarget } from "./networks/mod.ts";
+} from "../gateway/mod.ts";
+import { formatTarget } from "../networks/mod.ts";
 
 /** An endpoint of this host with what the cluster knows of it. */
 interface Joined {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { HandClock } from "../base/testing/clock.ts";
+import { HandClock } from "../../base/testing/clock.ts";
 import { DropPart } from "./drop_part.ts";
-import { type Desired, portName, REMEMBERED_MS } from "./round/mod.ts";
+import { type Desired, portName, REMEMBERED_MS } from "../round/mod.ts";
 
 /** `/proc/net/stat/arp_cache` of a machine with two processors, with this last figure. */
 function arpCache(tableFulls: string, forcedRuns = "00000000"): string {

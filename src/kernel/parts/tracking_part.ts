@@ -1,7 +1,7 @@
-import { IpAddress } from "../base/mod.ts";
-import { dumpNftCounters, NetlinkError } from "../lib/netlink/mod.ts";
-import type { KnownFault } from "../model/mod.ts";
-import { HOOKS } from "./access/mod.ts";
+import { IpAddress } from "../../base/mod.ts";
+import { dumpNftCounters, NetlinkError } from "../../lib/netlink/mod.ts";
+import type { KnownFault } from "../../model/mod.ts";
+import { HOOKS, missingAddresses } from "../access/mod.ts";
 import {
   HostTable,
   type HostTableOptions,
@@ -12,9 +12,8 @@ import {
   UNTRACKED_COUNTERS,
   VXLAN_TABLE,
   vxlanFilter,
-} from "./filters/mod.ts";
-import type { Desired, KernelPart, Round } from "./round/mod.ts";
-import { missingAddresses } from "./route.ts";
+} from "../filters/mod.ts";
+import type { Desired, KernelPart, Round } from "../round/mod.ts";
 
 /** Packets that were counted before and after other programs' filters. */
 interface Counts {

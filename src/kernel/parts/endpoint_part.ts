@@ -1,6 +1,6 @@
-import { messageOf, type Slicer } from "../base/mod.ts";
-import type { Host } from "./access/mod.ts";
-import type { HostTable } from "./filters/mod.ts";
+import { messageOf, type Slicer } from "../../base/mod.ts";
+import type { Host } from "../access/mod.ts";
+import type { HostTable } from "../filters/mod.ts";
 import {
   BRIDGE,
   bySandbox,
@@ -11,7 +11,7 @@ import {
   type ReconcileResult,
   type Round,
   sandboxName,
-} from "./round/mod.ts";
+} from "../round/mod.ts";
 import {
   deviceOf,
   type EndpointKind,
@@ -20,7 +20,7 @@ import {
   linkNamed,
   type SandboxApplier,
   type Sandboxes,
-} from "./networks/mod.ts";
+} from "../networks/mod.ts";
 
 /** What an {@linkcode EndpointPart} works with. */
 export interface EndpointPartOptions {

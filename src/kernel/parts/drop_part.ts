@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import type { Clock } from "../base/mod.ts";
-import type { KnownFault } from "../model/mod.ts";
-import type { Host } from "./access/mod.ts";
-import type { PortTables } from "./filters/mod.ts";
+import type { Clock } from "../../base/mod.ts";
+import type { KnownFault } from "../../model/mod.ts";
+import type { Host } from "../access/mod.ts";
+import type { PortTables } from "../filters/mod.ts";
 import {
   type Desired,
   type DesiredEndpoint,
@@ -10,7 +10,7 @@ import {
   portName,
   RisingCount,
   sandboxName,
-} from "./round/mod.ts";
+} from "../round/mod.ts";
 
 /** Maximum number of ports whose counters one poll reads. Each costs a request, so the ports take turns. */
 const PORTS_PER_POLL = 32;

@@ -1,0 +1,26 @@
+/**
+ * The parts of a round that join several folders of `kernel`. A part that needs only its own feature stands in that feature's
+ * folder. `../host_kernel.ts` has the order of all parts.
+ *
+ * ```ts
+ * import type { Clock } from "../../base/mod.ts";
+ * import type { KernelPart } from "../round/mod.ts";
+ * import { RefusalPart } from "./mod.ts";
+ *
+ * const example = (clock: Clock): KernelPart => new RefusalPart(clock, () => []);
+ * ```
+ *
+ * @module
+ */
+export { DropPart } from "./drop_part.ts";
+export { EndpointPart } from "./endpoint_part.ts";
+export { FarMembersPart } from "./far_members_part.ts";
+export { FarPart } from "./far_part.ts";
+export { GatewayPart } from "./gateway_part.ts";
+export { HostNamespacePart } from "./host_namespace_part.ts";
+export { IpsecPart } from "./ipsec_part.ts";
+export { NamePart, type NameService } from "./name_part.ts";
+export { NetworkPart } from "./network_part.ts";
+export { RefusalPart } from "./refusal_part.ts";
+export { SubnetPart } from "./subnet_part.ts";
+export { TrackingPart } from "./tracking_part.ts";
