@@ -14,18 +14,27 @@ export function mergeOrdered<Item>(
   few: readonly Item[],
   idOf: (item: Item) => string,
 ): Item[] {
-  const merged: Item[] = [];
+  const parts: (readonly Item[])[] = [];
   let next = 0;
-  const takeUpTo = (end: number): void => {
-    for (const item of many.slice(next, end)) merged.push(item);
-    next = end;
-  };
   for (const item of few) {
-    takeUpTo(placeIn(many, idOf, idOf(item)));
-    merged.push(item);
+    const end = placeIn(many, idOf, idOf(item));
+    if (end > next) parts.push(many.slice(next, end));
+    parts.push([item]);
+    next = end;
   }
-  takeUpTo(many.length);
-  return merged;
+  return joinLists([...parts, many.slice(next)]);
+}
+
+/** Maximum number of arguments that one call gets. */
+const MAX_ARGUMENTS = 4096;
+
+/** As `flat`, which takes ten times as long. */
+export function joinLists<Item>(lists: readonly (readonly Item[])[]): Item[] {
+  let joined: Item[] = [];
+  for (let at = 0; at < lists.length; at += MAX_ARGUMENTS) {
+    joined = joined.concat(...lists.slice(at, at + MAX_ARGUMENTS));
+  }
+  return joined;
 }
 
 /** The items that are not in `others` as the same objects. Both are ordered by id; otherwise more items may be left. */
@@ -44,7 +53,11 @@ export function withoutShared<Item>(
 }
 
 /** The index of the first item whose id is not below this one. */
-function placeIn<Item>(items: readonly Item[], idOf: (item: Item) => string, id: string): number {
+export function placeIn<Item>(
+  items: readonly Item[],
+  idOf: (item: Item) => string,
+  id: string,
+): number {
   let low = 0;
   let high = items.length;
   while (low < high) {

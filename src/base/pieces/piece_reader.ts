@@ -1,4 +1,6 @@
 import { decodeUtf8, encodeUtf8 } from "../bytes.ts";
+import { isSameJson } from "../json.ts";
+import { joinLists } from "../ordered.ts";
 import { applyEdit } from "./edit.ts";
 import { digestOfPiece, type PieceNames, SHORT_NAME_LENGTH, shortNameOf } from "./piece.ts";
 
@@ -12,14 +14,14 @@ interface ReadPiece {
   readonly items: readonly unknown[];
   /** Digests of the pieces that it names. */
   readonly parts: readonly string[];
+  /** The lists that these make, by their names. A later piece with the same names gets the same list. */
+  readonly lists: readonly (readonly [names: string, list: readonly unknown[]])[];
 }
-
-const NO_ITEMS: readonly unknown[] = [];
 
 /** Pieces whose digests have been checked. */
 const genuine = new WeakSet<ReadPiece>();
 
-/** Restores lists from news. */
+/** Restores lists from news. A list or an item that has not changed usually stays the same object. */
 export class PieceReader {
   /** All pieces of the last tree, by digest. */
   #known: ReadonlyMap<string, ReadPiece> = new Map();
@@ -60,13 +62,19 @@ export class PieceReader {
   read(news: Uint8Array, digest: string): readonly unknown[] | null {
     const [whole = "", ...lines] = decodeUtf8(news).split("\n");
     const fresh: Record<string, readonly unknown[]> = JSON.parse(whole);
-    for (const text of this.#edited(lines)) fresh[digestOfText(text)] = JSON.parse(text);
+    for (const [text, base] of this.#edited(lines)) {
+      fresh[digestOfText(text)] = withItemsOf(base, JSON.parse(text));
+    }
     if (fresh[digest] === undefined && !this.#known.has(digest)) return null;
     const used = new Map<string, ReadPiece>();
+    const lists = new Map<string, readonly unknown[]>();
+    for (const piece of this.#known.values()) {
+      for (const [names, list] of piece.lists) lists.set(names, list);
+    }
     const itemsOf = (name: string): readonly unknown[] => {
       const known = this.#known.get(name);
       known?.parts.forEach(itemsOf);
-      const piece = known ?? readPiece(name, fresh[name], itemsOf);
+      const piece = known ?? readPiece(name, fresh[name], itemsOf, lists);
       used.set(name, piece);
       return piece.items;
     };
@@ -76,15 +84,15 @@ export class PieceReader {
     return items;
   }
 
-  /** The JSON of the pieces that these lines make. */
-  #edited(lines: readonly string[]): readonly string[] {
+  /** The JSON of the pieces that these lines make, each with its base. */
+  #edited(lines: readonly string[]): readonly (readonly [string, ReadPiece])[] {
     if (lines.length === 0) return [];
     const bases = new Map(this.#known.entries().map(([name, piece]) => [shortNameOf(name), piece]));
     return lines.map((line) => {
       const name = line.slice(0, SHORT_NAME_LENGTH);
       const base = bases.get(name);
       if (base === undefined) throw new TypeError(`The piece ${name} was never received`);
-      return applyEdit(textOf(base), line.slice(SHORT_NAME_LENGTH));
+      return [applyEdit(textOf(base), line.slice(SHORT_NAME_LENGTH)), base];
     });
   }
 }
@@ -92,6 +100,16 @@ export class PieceReader {
 /** The JSON that the piece was read from: parsing has kept the order of its members. */
 function textOf({ sent }: ReadPiece): string {
   return JSON.stringify(sent);
+}
+
+/** These items, with the base's own objects for those that it has, too. */
+function withItemsOf({ sent }: ReadPiece, items: readonly unknown[]): readonly unknown[] {
+  let next = 0;
+  return items.map((item) => {
+    const at = sent.findIndex((one, place) => place >= next && isSameJson(one, item));
+    if (at >= 0) next = at + 1;
+    return at < 0 ? item : sent[at];
+  });
 }
 
 function digestOfText(text: string): string {
@@ -102,15 +120,19 @@ function readPiece(
   name: string,
   sent: readonly unknown[] | undefined,
   itemsOf: (name: string) => readonly unknown[],
+  known: ReadonlyMap<string, readonly unknown[]>,
 ): ReadPiece {
   if (sent === undefined) throw new TypeError(`The piece ${name} was never received`);
   const parts: string[] = [];
+  const lists: [string, readonly unknown[]][] = [];
   const restore = (value: unknown): unknown => {
     if (value === null || typeof value !== "object") return value;
     if (isNames(value)) {
       parts.push(...value.pieces);
-      // `flatMap` takes ten times as long.
-      return NO_ITEMS.concat(...value.pieces.map(itemsOf));
+      const [names, runs] = [value.pieces.join(), value.pieces.map(itemsOf)];
+      const list = known.get(names) ?? joinLists(runs);
+      lists.push([names, list]);
+      return list;
     }
     // What has no names in it is not copied.
     let copy: object | null = null;
@@ -123,7 +145,7 @@ function readPiece(
     }
     return copy ?? value;
   };
-  return { sent, items: sent.map(restore), parts };
+  return { sent, items: sent.map(restore), parts, lists };
 }
 
 function isNames(value: object): value is PieceNames {
