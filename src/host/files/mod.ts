@@ -10,6 +10,7 @@
  *
  * @module
  */
+export { DamagedFileError, EditedFile } from "./edited_file.ts";
 export { StateFiles } from "./files.ts";
 export { JsonFile, jsonLine } from "./json_file.ts";
 export {

@@ -25,6 +25,11 @@ export const SUBNETS_FILE = "subnets.json";
 /** The file of both directories with the last projection. */
 export const PROJECTION_FILE = "projection.json";
 
+/** The file with the edits of a large one: see `edited_file.ts`. */
+export function editsOf(name: string): string {
+  return `${name}.edits`;
+}
+
 /** The file of the state directory with the addresses to which the names of managers have last led. */
 export const LAST_ADDRESSES_FILE = "manager-addresses.json";
 
@@ -51,10 +56,9 @@ export const MEMBERSHIP_ENTRIES = [
   `${LAST_ADDRESSES_FILE}.new`,
   PROXY_FILE,
   `${PROXY_FILE}.new`,
-  PROJECTION_FILE,
-  `${PROJECTION_FILE}.new`,
-  `${PROJECTION_FILE}.sealed`,
-  `${PROJECTION_FILE}.sealed.new`,
+  ...[PROJECTION_FILE, editsOf(PROJECTION_FILE)].flatMap((name) =>
+    ["", ".new", ".sealed", ".sealed.new"].map((suffix) => name + suffix)
+  ),
 ] as const;
 
 /** The file of the run directory with the workloads that are not ready. */
@@ -97,12 +101,14 @@ export const RUN_ENTRIES = [
   "journal",
   BORDER_FILE,
   NAMES_FILE,
+  editsOf(NAMES_FILE),
   READINESS_FILE,
   LIVENESS_FILE,
   PAIRINGS_FILE,
   PATHS_FILE,
   PEER_PLACES_FILE,
   PROJECTION_FILE,
+  editsOf(PROJECTION_FILE),
   SPARE_NAMES_FILE,
   STATEMENTS_FILE,
   TRACE_TABLES_FILE,

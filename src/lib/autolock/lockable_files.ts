@@ -31,8 +31,8 @@ import { AutolockError, keyIdOf, openWith, sealTo } from "./unlock_key.ts";
 export const AUTOLOCK_FILE = "autolock.json";
 const DATA_KEYS = "store/data.key";
 const SECRET_FILES: readonly string[] = [DATA_KEYS, "tls/identity.pem", "tls/pending.json"];
-const PROJECTION = "projection.json";
-const SEALED_PROJECTION = `${PROJECTION}.sealed`;
+/** Each is sealed by itself, because they change often. A base without its edits is not used, so it comes last. */
+const PROJECTION_FILES: readonly string[] = ["projection.json.edits", "projection.json"];
 const NEVER_SET: Autolock = { lockKey: null, revision: 0 };
 
 /** The files of a state directory, as they are on the disk. */
@@ -56,8 +56,8 @@ export class LockableFiles {
   #setting: Autolock;
   /** Null without autolock, and until it is unlocked. */
   #secrets: Secrets | null = null;
-  /** The content of the sealed projection, or null. */
-  #projection: Bytes | null = null;
+  /** The contents of the sealed files of the projection. */
+  readonly #projection = new Map<string, Bytes>();
 
   /** The caller holds the lock of the directory. @throws {AutolockError} when the file is damaged */
   constructor(disk: PlainFiles, random: Random) {
@@ -90,8 +90,11 @@ export class LockableFiles {
     if (plain === null) throw damaged();
     const entries: [string, string][] = JSON.parse(decodeUtf8(plain));
     this.#secrets = new Map(entries.map(([name, text]) => [name, decodeBase64url(text)]));
-    const projection = this.#disk.read(SEALED_PROJECTION);
-    this.#projection = projection && openWith(unlockKey, lockKey, projection);
+    for (const name of PROJECTION_FILES) {
+      const file = this.#disk.read(sealedOf(name));
+      const content = file && openWith(unlockKey, lockKey, file);
+      if (content !== null) this.#projection.set(name, content);
+    }
   }
 
   /**
@@ -129,7 +132,9 @@ export class LockableFiles {
 
   /** The file's bytes, or null when there is none. */
   read(name: string): Bytes | null {
-    if (name === PROJECTION && this.#setting.lockKey !== null) return this.#projection;
+    if (PROJECTION_FILES.includes(name) && this.#setting.lockKey !== null) {
+      return this.#projection.get(name) ?? null;
+    }
     const secrets = this.#secretsWith(name);
     return secrets === null ? this.#disk.read(name) : secrets.get(name) ?? null;
   }
@@ -137,9 +142,9 @@ export class LockableFiles {
   /** Replaces the file; durable when it returns. */
   write(name: string, bytes: Uint8Array): void {
     const { lockKey } = this.#setting;
-    if (name === PROJECTION && lockKey !== null) {
-      this.#disk.write(SEALED_PROJECTION, sealTo(lockKey, bytes, this.#random));
-      this.#projection = new Uint8Array(bytes);
+    if (PROJECTION_FILES.includes(name) && lockKey !== null) {
+      this.#disk.write(sealedOf(name), sealTo(lockKey, bytes, this.#random));
+      this.#projection.set(name, new Uint8Array(bytes));
       return;
     }
     const secrets = this.#secretsWith(name);
@@ -149,7 +154,7 @@ export class LockableFiles {
 
   /** Does nothing if the file does not exist. */
   remove(name: string): void {
-    if (name === PROJECTION) this.#removeSealedProjection();
+    if (PROJECTION_FILES.includes(name)) this.#removeSealed(name);
     const secrets = this.#secretsWith(name);
     if (secrets === null) this.#disk.remove(name);
     else this.#save(this.#setting, new Map([...secrets].filter(([other]) => other !== name)));
@@ -168,19 +173,19 @@ export class LockableFiles {
 
   /** Keeps the projection through a change of the setting. After a kill or a failure, there is none. */
   #moveProjection(change: () => void): void {
-    const projection = this.read(PROJECTION);
-    this.#removeSealedProjection();
+    const contents = PROJECTION_FILES.map((name) => [name, this.read(name)] as const);
+    for (const name of PROJECTION_FILES) this.#removeSealed(name);
     change();
     try {
-      if (projection !== null) this.write(PROJECTION, projection);
+      for (const [name, bytes] of contents) if (bytes !== null) this.write(name, bytes);
     } catch {
       // The host writes it again with the next change of its networks.
     }
   }
 
-  #removeSealedProjection(): void {
-    this.#projection = null;
-    if (this.#disk.read(SEALED_PROJECTION) !== null) this.#disk.remove(SEALED_PROJECTION);
+  #removeSealed(name: string): void {
+    this.#projection.delete(name);
+    if (this.#disk.read(sealedOf(name)) !== null) this.#disk.remove(sealedOf(name));
   }
 
   #save(setting: Autolock, secrets: Secrets | null): void {
@@ -197,7 +202,7 @@ export class LockableFiles {
   }
 
   #wipePlain(): void {
-    for (const name of [...SECRET_FILES, PROJECTION]) this.#disk.wipe(name);
+    for (const name of [...SECRET_FILES, ...PROJECTION_FILES]) this.#disk.wipe(name);
   }
 
   #readFile(): { readonly setting: Autolock; readonly sealed: Bytes } {
@@ -217,6 +222,10 @@ export class LockableFiles {
     }
     throw damaged();
   }
+}
+
+function sealedOf(name: string): string {
+  return `${name}.sealed`;
 }
 
 function damaged(): AutolockError {
