@@ -1,4 +1,4 @@
-import type { Id, MacText } from "../base/mod.ts";
+import type { Id, MacText, Table } from "../base/mod.ts";
 import type { Cipher, EpochStance, PublishedPort } from "./cluster.ts";
 import type { EndpointNames } from "./command.ts";
 import type { ProjectedOptions } from "./network_options.ts";
@@ -243,7 +243,7 @@ export interface ProjectedNetwork extends ProjectedOptions {
   /** How packets between hosts are encrypted; null: they are in the clear. */
   readonly encryption: ProjectedEncryption | null;
   /** All endpoints of the network, ordered by id. */
-  readonly endpoints: readonly ProjectedEndpoint[];
+  readonly endpoints: Table<ProjectedEndpoint>;
   /** The prefixes behind its endpoints, ascending. Absent: none. */
   readonly routes?: readonly ProjectedRoute[];
   /** Ordered by name. Absent: none. */
@@ -259,7 +259,7 @@ export interface ProjectedNetwork extends ProjectedOptions {
   /** Ordered by node. Absent: none. */
   readonly signers?: readonly ProjectedSigner[];
   /** No leader sends it: a host adds it. Absent: none. */
-  readonly leftOut?: readonly LeftOutEndpoint[];
+  readonly leftOut?: Table<LeftOutEndpoint>;
 }
 
 /**

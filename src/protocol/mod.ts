@@ -133,8 +133,11 @@ export {
 } from "./routes.ts";
 export {
   activeRouterOf,
-  failoverGroupsOf,
+  hasFailoverGroups,
   livenessKey,
+  routerGroupsOf,
+  serviceNamesOf,
+  sharedGroupsOf,
   workingRoutersOf,
 } from "./services/liveness.ts";
 export {
@@ -192,12 +195,11 @@ export {
   formatServiceIngress,
   formatServicePort,
   hasLaterOptions,
-  holdersOf,
   isReplicaOf,
   MAX_SERVICE_ITEMS,
   MAX_SERVICE_RANGES,
   MAX_SERVICES,
-  replicasIn,
+  replicasOf,
 } from "./services/terms.ts";
 export {
   absenceOf,
@@ -214,7 +216,7 @@ export {
   unreadyOf,
   WORKLOAD_TROUBLES,
 } from "./services/readiness.ts";
-export { balancedAmong, chooseBackends } from "./services/backends.ts";
+export { chooseBackends, isBalanced, sharersOf } from "./services/backends.ts";
 export { type IngressGroup, ingressGroupsOf } from "./services/ingress_groups.ts";
 export {
   knowEachOther,
@@ -248,3 +250,4 @@ export { questionIn, QUESTIONS, type QuestionWay } from "./questions.ts";
 export { ageMs, clockSkew, dateMs } from "./time.ts";
 export { formatPiecesHeader, Header, NOT_LEADING, parsePiecesHeader, StreamFrame } from "./wire.ts";
 export { formatSpares } from "./spares.ts";
+export * from "./endpoints/indexes.ts";

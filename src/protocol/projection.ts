@@ -1,4 +1,11 @@
-import { type Id, mergeOrdered, type PieceReader } from "../base/mod.ts";
+import {
+  continueTable,
+  findOrdered,
+  type Id,
+  mergeOrdered,
+  type PieceReader,
+  view,
+} from "../base/mod.ts";
 import type {
   IngressPort,
   InstalledNetwork,
@@ -12,9 +19,10 @@ import type {
   PublishedPort,
   SiteHost,
 } from "../model/mod.ts";
+import { ofChangedIds } from "./endpoints/indexes.ts";
 import { type PackedInstalled, unpackInstalled } from "./installed.ts";
 import { OWN_LEVEL } from "./levels.ts";
-import { inOrder } from "./spokes/projection_order.ts";
+import { endpointsInOrder, inOrder } from "./spokes/projection_order.ts";
 
 /** Ports of the receiver that lead to one of its endpoints. They are sent apart from what all members get. */
 export interface PublishedPorts {
@@ -77,11 +85,24 @@ interface SentProjection extends Omit<Projection, "digest" | "transit" | "instal
   readonly ingress6?: readonly IngressPort[];
 }
 
+const withPorts = view<
+  ProjectedEndpoint,
+  ProjectedEndpoint,
+  ReadonlyMap<Id, readonly PublishedPorts[]>
+>({
+  show(endpoint, portsOf) {
+    const ports = portsOf.get(endpoint.id)?.flatMap(({ ports }) => ports);
+    return [ports === undefined ? endpoint : { ...endpoint, ports }];
+  },
+  staleIn: ofChangedIds,
+});
+
 /**
  * Reads the news of a projection; null: it has a different version. Nothing else is
  * checked, because it comes from a manager of this cluster.
  *
  * @param digest of the projection, which is sent beside it
+ * @param before the projection that was read last, whose tables this one continues
  * @throws {SyntaxError} when it is not JSON
  * @throws {TypeError} when one of its pieces was never received
  */
@@ -89,6 +110,7 @@ export function readProjection(
   reader: PieceReader,
   news: Uint8Array,
   digest: string,
+  before: Projection | null = null,
 ): Projection | null {
   const [content] = reader.read(news, digest) ?? [];
   if (!isContent(content)) return null;
@@ -107,9 +129,13 @@ export function readProjection(
     ...rest
   } = content;
   const portsOf = Map.groupBy([...published, ...published6], ({ endpointId }) => endpointId);
-  const withPorts = (endpoint: ProjectedEndpoint) => {
-    const ports = portsOf.get(endpoint.id)?.flatMap(({ ports }) => ports);
-    return ports === undefined ? endpoint : { ...endpoint, ports };
+  const endpointsOf = (
+    { id, endpoints: sent }: ProjectedNetwork,
+  ): ProjectedNetwork["endpoints"] => {
+    const endpoints = rest.node.isSpoke ? endpointsInOrder(sent) : sent;
+    const earlier = findOrdered(before?.networks ?? [], (one) => one.id, id);
+    if (earlier !== null) continueTable(endpoints, earlier.endpoints);
+    return portsOf.size === 0 ? endpoints : withPorts(endpoints, portsOf);
   };
   const known = levelledNetworks.flatMap(({ level, ...one }) => level <= OWN_LEVEL ? [one] : []);
   const all = [...networks, ...farNetworks, ...routedNetworks, ...extendedNetworks, ...known].sort((
@@ -128,7 +154,7 @@ export function readProjection(
     ...(transit !== undefined && { transit }),
     networks: all.map((one) => ({
       ...one,
-      endpoints: portsOf.size === 0 ? one.endpoints : one.endpoints.map(withPorts),
+      endpoints: endpointsOf(one),
       ...(one.rules &&
         { rules: { defaultAction: one.rules.defaultAction, rules: readRules(one.rules) } }),
       ...(one.border && { border: { rules: readRules(one.border) } }),
@@ -138,9 +164,17 @@ export function readProjection(
   return projection.node.isSpoke ? inOrder(projection) : projection;
 }
 
+/** The hosts of the hubs, and all hosts, by those of the spokes. A list that stays the same object keeps its index. */
+const allHosts = new WeakMap<object, readonly [readonly SiteHost[], readonly SiteHost[]]>();
+
 function readSites({ spokeHosts, ...sites }: NonNullable<SentProjection["sites"]>): ProjectedSites {
   if (spokeHosts === undefined) return sites;
-  return { ...sites, hosts: mergeOrdered(spokeHosts, sites.hosts, ({ nodeId }) => nodeId) };
+  const [ofHubs, known] = allHosts.get(spokeHosts) ?? [];
+  const hosts = known !== undefined && ofHubs === sites.hosts
+    ? known
+    : mergeOrdered(spokeHosts, sites.hosts, ({ nodeId }) => nodeId);
+  allHosts.set(spokeHosts, [sites.hosts, hosts]);
+  return { ...sites, hosts };
 }
 
 function readRules({ rules, trusts }: SentRules): ProjectedRules["rules"] {

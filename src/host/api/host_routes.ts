@@ -1,3 +1,4 @@
+import { walk } from "../../base/mod.ts";
 import type { ProjectedEncryption, Projection } from "../../model/mod.ts";
 import { ApiProblem, type Route } from "../../protocol/http/mod.ts";
 import { healthView } from "../../protocol/schema/cluster.ts";
@@ -165,6 +166,7 @@ const getHealth = hostRoute({
 function shownOf({ transit, ...projection }: Projection): ProjectionView {
   const networks = projection.networks.map(({ encryption, ...network }) => ({
     ...network,
+    endpoints: walk(network.endpoints),
     encryption: encryption === null ? null : withoutSecrets(encryption),
   }));
   if (transit === undefined) return { ...projection, networks };

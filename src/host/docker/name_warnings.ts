@@ -1,5 +1,6 @@
 /** Names of a container that do not mean on other hosts what its owner would expect. Pure. */
-import { isAlias, isContainerId, MAX_ALIASES } from "../../base/mod.ts";
+import { BY_NAME } from "../../protocol/mod.ts";
+import { isAlias, isContainerId, itemOf, MAX_ALIASES } from "../../base/mod.ts";
 import type { EndpointNames, ProjectedNetwork } from "../../model/mod.ts";
 import type { DockerContainer, DockerEndpoint } from "./engine.ts";
 
@@ -57,10 +58,13 @@ function sharedElsewhere(
   endpointId: string,
   { endpoints, services = [] }: Pick<ProjectedNetwork, "endpoints" | "services">,
 ): string | undefined {
-  const own = endpoints.find(({ id }) => id === endpointId);
-  if (own === undefined || services.some(({ name }) => aliases.includes(name))) return undefined;
-  const others = endpoints.filter(({ nodeId, isKept }) => nodeId !== own.nodeId && isKept !== true);
+  const own = itemOf(endpoints, endpointId);
+  if (own === null || services.some(({ name }) => aliases.includes(name))) return undefined;
+  const isShared = (alias: string): boolean =>
+    BY_NAME.of(endpoints, alias).some((other) =>
+      other.nodeId !== own.nodeId && other.isKept !== true && other.aliases.includes(alias)
+    );
   // The shortest is that of the Compose service, which clients use.
   return own.aliases.toSorted((one, other) => one.length - other.length)
-    .find((alias) => others.some((other) => other.aliases.includes(alias)));
+    .find(isShared);
 }

@@ -1,4 +1,4 @@
-import { type Clock, findOrdered, type Id } from "../../base/mod.ts";
+import { type Clock, type Id, itemOf } from "../../base/mod.ts";
 import type { LeaderProjection } from "../ports.ts";
 
 /** The newest projection that a leader has sent to this node. */
@@ -52,9 +52,7 @@ export class NewestProjection {
   /** Whether the projection has this endpoint. */
   has(endpointId: Id): boolean {
     const networks = this.#value?.networks ?? [];
-    return networks.some(({ endpoints }) =>
-      findOrdered(endpoints, ({ id }) => id, endpointId) !== null
-    );
+    return networks.some(({ endpoints }) => itemOf(endpoints, endpointId) !== null);
   }
 
   /**

@@ -23,10 +23,12 @@ export class ProjectionAssembly {
   #about: Frame["header"] = {};
   #parts: Uint8Array[] = [];
   #digest: unknown = null;
+  #last: Projection | null;
 
   /** Begins with the pieces of an earlier stream. */
   constructor(earlier?: ProjectionAssembly) {
     this.#reader = earlier === undefined ? new PieceReader() : earlier.#reader.fork();
+    this.#last = earlier === undefined ? null : earlier.#last;
   }
 
   /** For the request that opens the stream: they tell the leader what it need not send. */
@@ -58,7 +60,9 @@ export class ProjectionAssembly {
     // After a failure the next stream begins without pieces, in case they were the cause.
     const reader = this.#reader;
     this.#reader = new PieceReader();
-    const projection = typeof digest === "string" ? readProjection(reader, body, digest) : null;
+    const projection = typeof digest === "string"
+      ? readProjection(reader, body, digest, this.#last)
+      : null;
     if (projection === null || typeof revision !== "number" || !isManagerList(managers)) {
       throw new NodeError(
         "unavailable",
@@ -66,6 +70,7 @@ export class ProjectionAssembly {
       );
     }
     this.#reader = reader;
+    this.#last = projection;
     const committed = decodeCommitted(frame.header.committed);
     return {
       projection,

@@ -1,7 +1,24 @@
-import { formatMac, type Id, type MacText, parseMac } from "../../base/mod.ts";
+import {
+  changesBetween,
+  formatMac,
+  type Id,
+  type MacText,
+  parseMac,
+  type TableGroup,
+  tableOf,
+  TableView,
+  walk,
+} from "../../base/mod.ts";
 import type { EchoFrame, EchoPort, EchoSide } from "../../kernel/mod.ts";
 import type { ProjectedEndpoint, ProjectedNetwork, Projection } from "../../model/mod.ts";
-import { failoverGroupsOf, ingressGroupsOf, reachIn } from "../../protocol/mod.ts";
+import {
+  BY_NODE,
+  hostsOf,
+  ingressGroupsOf,
+  reachIn,
+  routerGroupsOf,
+  sharedGroupsOf,
+} from "../../protocol/mod.ts";
 
 /** Maximum number of requests in a row that a living peer leaves unanswered. A path to a far one may be changing. */
 const MAX_MISSES: Readonly<Record<EchoSide, number>> = { near: 6, far: 8 };
@@ -29,19 +46,29 @@ interface WatchedPeer {
   askedAtMs: number;
 }
 
+/** Endpoints of other hosts that stand in for each other. */
+type RemoteGroup = readonly ProjectedEndpoint[];
+
 /** Exchanges echoes with the peers of one network. Pure but for its sockets. */
 export class NetworkEchoes {
   readonly #sockets: EchoSockets;
   #own: readonly MacText[] = [];
   /** Each other host of the network. */
   #hosts = new Map<Id, { readonly mac: MacText; readonly side: EchoSide }>();
-  #hostOfMac = new Map<MacText, Id>();
-  #groups: readonly (readonly ProjectedEndpoint[])[] = [];
-  #peers = new Map<Id, WatchedPeer>();
+  #network: ProjectedNetwork | null = null;
+  readonly #hostOfMac = new Map<MacText, Id>();
+  readonly #shared = new TableView<TableGroup<ProjectedEndpoint>, RemoteGroup, Id>({
+    show: ({ items }, here) => [items.filter(({ nodeId }) => nodeId !== here)],
+  });
+  #groups: readonly RemoteGroup[] = [];
+  /** In how many places the groups have each MAC address, and each host. */
+  readonly #counts = new Map<MacText | Id, number>();
+  readonly #peers = new Map<Id, WatchedPeer>();
   /** Until when each endpoint of a group counts as used. The one that was looked at last comes last. */
-  #usedUntilMs = new Map<MacText, number>();
+  readonly #usedUntilMs = new Map<MacText, number>();
   #partners: ReadonlySet<Id> = new Set();
-  #behindIngress: ReadonlySet<Id> = new Set();
+  /** Made when it is needed. */
+  #behindIngress: ReadonlySet<Id> | null = null;
   #hasStandbys = false;
 
   constructor(sockets: EchoSockets) {
@@ -78,38 +105,41 @@ export class NetworkEchoes {
   ): void {
     const [here, reachOf] = [projection.node.id, reachIn(projection)];
     const isRemote = ({ nodeId }: ProjectedEndpoint): boolean => nodeId !== here;
-    const remotes = network.endpoints.filter(isRemote);
-    this.#own = network.endpoints.filter((one) => !isRemote(one)).map(({ mac }) => mac);
-    // The endpoint that was asked so far comes last, and so stays. The kernel may not know a new one yet.
-    const asked = remotes.filter(({ nodeId, mac }) => this.#hosts.get(nodeId)?.mac === mac);
+    const { endpoints } = network;
+    const { removed, added } = changesBetween(this.#network?.endpoints ?? null, endpoints);
+    this.#network = network;
+    for (const { mac } of removed) this.#hostOfMac.delete(mac);
+    for (const { mac, nodeId } of added.filter(isRemote)) this.#hostOfMac.set(mac, nodeId);
+    this.#own = BY_NODE.of(endpoints, here).map(({ mac }) => mac);
     this.#hosts = new Map(
-      [...remotes, ...asked].map((
-        one,
-      ) => [one.nodeId, { mac: one.mac, side: reachOf(one)?.side ?? "far" }]),
+      hostsOf(endpoints).filter(({ nodeId }) => nodeId !== here).map((host) => {
+        // The endpoint that was asked so far stays. The kernel may not know a new one yet.
+        const [{ nodeId }, asked = ""] = [host, this.#hosts.get(host.nodeId)?.mac];
+        const mac = this.#hostOfMac.get(asked) === nodeId
+          ? asked
+          : BY_NODE.of(endpoints, nodeId).at(-1)?.mac ?? "";
+        return [nodeId, { mac, side: reachOf(host)?.side ?? "far" }];
+      }),
     );
-    this.#hostOfMac = new Map(remotes.map(({ mac, nodeId }) => [mac, nodeId]));
-    this.#groups = failoverGroupsOf(network).map((group) => group.filter(isRemote));
-    const members = this.#groups.flat();
-    this.#usedUntilMs = new Map(
-      members.map(({ mac }) => [mac, this.#usedUntilMs.get(mac) ?? -Infinity]),
-    );
-    this.#peers = new Map(
-      members.map(({ nodeId }) => [nodeId, this.#peers.get(nodeId) ?? newPeer(recall(nodeId))]),
+    this.#setGroups(
+      walk(this.#shared.of(sharedGroupsOf(network), here))
+        .concat(routerGroupsOf(network).map((group) => group.filter(isRemote))),
+      recall,
     );
     const routers = (network.routes ?? []).map(({ routers = [] }) =>
       routers.map(({ nodeId }) => nodeId)
     );
     this.#partners = new Set(routers.filter((ids) => ids.includes(here)).flat());
-    this.#behindIngress = new Set(
-      ingressGroupsOf(network).flatMap(({ replicas }) => replicas.map(({ nodeId }) => nodeId)),
-    );
+    this.#behindIngress = null;
     this.#hasStandbys = routers.flat().length > 0;
   }
 
   /** Sends the requests that are due. @returns to whom */
   beat(nowMs: number, { worksAlone }: { readonly worksAlone: boolean }): readonly Id[] {
     // The bridge does not see the use of an ingress port. While there is a leader, that watches the hosts behind it.
-    const used = this.#findUsed(nowMs).union(worksAlone ? this.#behindIngress : new Set<Id>());
+    const used = this.#findUsed(nowMs).union(
+      worksAlone ? this.#findBehindIngress() : new Set<Id>(),
+    );
     const watched = [...this.#peers].filter(([id, peer]) =>
       used.has(id) || this.#isSilent(id, peer)
     );
@@ -148,6 +178,35 @@ export class NetworkEchoes {
 
   close(): void {
     this.#sockets.close();
+  }
+
+  #setGroups(
+    groups: readonly RemoteGroup[],
+    recall: (nodeId: Id) => PeerVerdict | undefined,
+  ): void {
+    const { removed, added } = changesBetween(tableOf(this.#groups), tableOf(groups));
+    this.#groups = groups;
+    const count = (key: string, step: 1 | -1): number => {
+      const now = (this.#counts.get(key) ?? 0) + step;
+      if (now === 0) this.#counts.delete(key);
+      else this.#counts.set(key, now);
+      return now;
+    };
+    for (const { mac, nodeId } of added.flat()) {
+      if (count(mac, 1) === 1) this.#usedUntilMs.set(mac, -Infinity);
+      if (count(nodeId, 1) === 1) this.#peers.set(nodeId, newPeer(recall(nodeId)));
+    }
+    for (const { mac, nodeId } of removed.flat()) {
+      if (count(mac, -1) === 0) this.#usedUntilMs.delete(mac);
+      if (count(nodeId, -1) === 0) this.#peers.delete(nodeId);
+    }
+  }
+
+  #findBehindIngress(): ReadonlySet<Id> {
+    const groups = this.#behindIngress || !this.#network ? [] : ingressGroupsOf(this.#network);
+    return this.#behindIngress ??= new Set(
+      groups.flatMap(({ replicas }) => replicas.map(({ nodeId }) => nodeId)),
+    );
   }
 
   #send(nodeId: Id, kind: "request" | "notice", bodyFor: (to: MacText) => Uint8Array): void {

@@ -9,7 +9,7 @@ import {
 } from "../../base/mod.ts";
 import type { EchoFrame } from "../../kernel/mod.ts";
 import type { KnownFault, LocalEndpoint, PeerLiveness, Projection } from "../../model/mod.ts";
-import { failoverGroupsOf, livenessKey } from "../../protocol/mod.ts";
+import { hasFailoverGroups, livenessKey } from "../../protocol/mod.ts";
 import { JsonFile, LIVENESS_FILE } from "../files/mod.ts";
 import type { RunFiles } from "../mod.ts";
 import {
@@ -85,7 +85,7 @@ export class PeerWatch {
     const projection = this.#options.agent().projection();
     if (this.#isClosed || projection === null || projection === this.#projection) return;
     this.#projection = projection;
-    const networks = projection.networks.filter((one) => failoverGroupsOf(one).length > 0);
+    const networks = projection.networks.filter(hasFailoverGroups);
     for (const [id, { name, echoes }] of this.#networks) {
       if (networks.some((one) => one.id === id && one.name === name)) continue;
       echoes.close();

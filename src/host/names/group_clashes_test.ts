@@ -18,8 +18,8 @@ Deno.test("only the host of the first allocation reports a group that two jobs h
 
 Deno.test("one job in two namespaces is a clash of both short names", () => {
   assert.deepEqual(clashesOf("here web a-web", "here web a-web test-a-web"), [
-    "web: a-web, test-a-web",
     "a-web: a-web, test-a-web",
+    "web: a-web, test-a-web",
   ]);
 });
 

@@ -2,11 +2,14 @@ import {
   type Cancel,
   Cidr,
   type Clock,
+  decodeUtf8,
+  encodeUtf8,
   type Id,
   type Logger,
   messageOf,
   RepeatingTask,
   requireFormat,
+  view,
 } from "../../base/mod.ts";
 import {
   type BorderFile,
@@ -18,9 +21,9 @@ import {
 } from "../../kernel/mod.ts";
 import type { LocalEndpoint, Projection } from "../../model/mod.ts";
 import { nameServerIn } from "../../protocol/mod.ts";
-import { BORDER_FILE, JsonFile, NAMES_FILE } from "../files/mod.ts";
+import { BORDER_FILE, EditedFile, JsonFile, NAMES_FILE } from "../files/mod.ts";
 import type { RunFiles } from "../mod.ts";
-import type { ClusterNames } from "./server/directory.ts";
+import type { ClusterNames, NamedEndpoint } from "./server/directory.ts";
 import type { FormerName } from "./server/former_names.ts";
 import type { NameServer } from "./server/name_server.ts";
 
@@ -47,7 +50,7 @@ interface Ports {
  */
 export class LastingNames implements NameService {
   readonly #ports: Ports;
-  readonly #file: JsonFile<Names>;
+  readonly #file: EditedFile<Names>;
   readonly #writes: RepeatingTask;
   /** The sockets that were opened at the start, until the reconciler takes them over. */
   readonly #early = new Map<string, Cancel>();
@@ -58,11 +61,14 @@ export class LastingNames implements NameService {
   /** Begins to answer with the names of the last process, in the sandboxes that it has left. */
   constructor(ports: Ports) {
     this.#ports = ports;
-    this.#file = new JsonFile(ports.files, NAMES_FILE);
+    this.#file = new EditedFile(ports.files, NAMES_FILE, {
+      encode: (names) => encodeUtf8(JSON.stringify(names)),
+      decode: (bytes) => JSON.parse(decodeUtf8(bytes)),
+    });
     this.#writes = new RepeatingTask(ports.clock, () => this.#write());
     try {
       const names = this.#file.read();
-      if (names !== undefined) this.#resume(names);
+      if (names !== null) this.#resume(names);
     } catch (error) {
       ports.logger.warn("Names are not answered until a leader is found", {
         reason: messageOf(error),
@@ -108,7 +114,8 @@ export class LastingNames implements NameService {
   close(): void {
     this.closeUnused();
     this.#writes.close();
-    this.#write();
+    if (this.#file.isSplit) this.#unwritten = this.#newest;
+    this.#write("writeWhole");
   }
 
   #answerWith(names: Names): void {
@@ -138,13 +145,17 @@ export class LastingNames implements NameService {
     }
   }
 
-  #write(): void {
+  #write(how: "write" | "writeWhole" = "write"): void {
     if (this.#unwritten === null) return;
     const { logger, server } = this.#ports;
     try {
-      // If the write fails, no names are better than outdated ones.
-      this.#file.write(null);
-      this.#file.write(encodeNames(this.#unwritten, server.former.save()));
+      try {
+        this.#file[how](encodeNames(this.#unwritten, server.former.save()));
+      } catch (error) {
+        // No names are better than outdated ones. This also makes room for the next try.
+        this.#file.remove();
+        throw error;
+      }
       this.#unwritten = null;
     } catch (error) {
       logger.debug("The names were not written", { reason: messageOf(error) });
@@ -152,6 +163,12 @@ export class LastingNames implements NameService {
     }
   }
 }
+
+const onlyNames = view<NamedEndpoint, NamedEndpoint>({
+  show: ({ id, name, aliases, spoke, givenNames, ip, nodeId }) => [
+    { id, name, aliases, ...(spoke && { spoke }), ...(givenNames && { givenNames }), ip, nodeId },
+  ],
+});
 
 function denyingAmong(names: Names | null): string {
   return names?.networks.flatMap(({ id, egress }) => egress === "deny" ? id : []).join() ?? "";
@@ -177,15 +194,7 @@ function encodeNames(
       ...(subnet6 && { subnet6 }),
       ...(services && { services }),
       ...(egress && { egress }),
-      endpoints: endpoints.map(({ id, name, aliases, spoke, givenNames, ip, nodeId }) => ({
-        id,
-        name,
-        aliases,
-        ...(spoke && { spoke }),
-        ...(givenNames && { givenNames }),
-        ip,
-        nodeId,
-      })),
+      endpoints: onlyNames(endpoints),
     })),
     absent,
     local,

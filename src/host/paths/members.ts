@@ -9,7 +9,13 @@ import {
   type PathMembers,
 } from "../../lib/paths/mod.ts";
 import type { Projection, SiteHost } from "../../model/mod.ts";
-import { CARRIER_PORT, ingressPeersOf, scopeOf, siteHostsById } from "../../protocol/mod.ts";
+import {
+  CARRIER_PORT,
+  hostsOf,
+  ingressPeersOf,
+  scopeOf,
+  siteHostsById,
+} from "../../protocol/mod.ts";
 
 /** Number of characters of each public key in the id of a pair's key: 96 bits. */
 const KEY_ID_LENGTH = 16;
@@ -40,7 +46,9 @@ export function pathMembersOf(
   const own = sites && siteHostsById(sites).get(node.id);
   if (sites === undefined || own === undefined) return null;
   const sharing = new Set<Id>(ingressPeersOf(projection));
-  for (const { endpoints } of networks) for (const { nodeId } of endpoints) sharing.add(nodeId);
+  for (const { endpoints } of networks) {
+    for (const { nodeId } of hostsOf(endpoints)) sharing.add(nodeId);
+  }
   const isPeer = ({ nodeId, site }: SiteHost): boolean => site !== own.site && sharing.has(nodeId);
   if (!own.isRelay && !sites.hosts.some(isPeer)) return null;
   const known = sites.hosts.filter((one) =>

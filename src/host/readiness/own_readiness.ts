@@ -11,13 +11,16 @@ import type {
   WorkloadVerdict,
 } from "../../model/mod.ts";
 import {
-  balancedAmong,
+  BY_NODE,
   CHECK_MS,
   checkKey,
   checkKeysIn,
   chooseBackends,
+  isBalanced,
   isReplicaOf,
   readinessIn,
+  replicasOf,
+  serviceNamesOf,
 } from "../../protocol/mod.ts";
 import type { RunFiles } from "../mod.ts";
 import { type CheckTarget, RunningCheck, type RunningCheckPorts } from "./running_check.ts";
@@ -87,7 +90,7 @@ export class OwnReadiness {
     const watched = new Map<Id, Watched>();
     const verdicts = projection.networks.flatMap((network) => {
       const keysOf = checkKeysIn(network.services);
-      const own = network.endpoints.filter(({ nodeId }) => nodeId === projection.node.id);
+      const own = BY_NODE.of(network.endpoints, projection.node.id);
       return own.flatMap((endpoint): WorkloadVerdict[] => {
         const [{ id }, container] = [endpoint, containerOf.get(endpoint.id)];
         if (container === undefined) {
@@ -123,7 +126,7 @@ export class OwnReadiness {
       const reason = watched && this.#failureOf(watched, trouble);
       if (watched === undefined || reason === undefined) return [];
       const { endpoint, network } = watched;
-      if (!balancedAmong(network.endpoints, network.services).has(endpoint)) return [];
+      if (!isBalanced(endpoint, network.endpoints, serviceNamesOf(network))) return [];
       const subject = endpoint.name === null ? endpoint.ip : `${endpoint.name}.${network.name}`;
       return [{ code: "replica-failing", subject, arguments: { reason } }];
     });
@@ -183,7 +186,7 @@ export class OwnReadiness {
     // Where a check finds the primary, all others fail it by design.
     const isStandbyIn = (service: ServiceTerms): boolean =>
       service.failsClosed === true && chooseBackends(
-          network.endpoints.filter((one) => isReplicaOf(service, one)),
+          replicasOf(service, network.endpoints),
           readinessIn(this.#options.projection() ?? {}),
           service,
         ).length > 0;

@@ -1,4 +1,4 @@
-import type { Id } from "../../base/mod.ts";
+import { type Id, walk } from "../../base/mod.ts";
 import type { Projection } from "../../model/mod.ts";
 import { readinessIn } from "../../protocol/mod.ts";
 import type { TraceWorld } from "../../protocol/trace/mod.ts";
@@ -8,7 +8,10 @@ export function worldOfHost(
   projection: Projection | null,
   self: { readonly nodeId: Id; readonly hostname: string },
 ): TraceWorld {
-  const networks = projection?.networks ?? [];
+  const networks = (projection?.networks ?? []).map((one) => ({
+    ...one,
+    endpoints: walk(one.endpoints),
+  }));
   const named = [self, ...projection?.sites?.hosts ?? []];
   const endpoints = networks.flatMap((network) => network.endpoints);
   return {

@@ -11,7 +11,7 @@ import type {
   TraceWatch,
   WorkloadTarget,
 } from "../../model/mod.ts";
-import { reachIn } from "../../protocol/mod.ts";
+import { hostsOf, reachIn } from "../../protocol/mod.ts";
 import type { TableWish } from "./table.ts";
 
 /** How a namespace is found: by its name, as that of a workload, or as the host's own. */
@@ -45,7 +45,7 @@ export async function findPlaces(
 ): Promise<readonly PlaceToWatch[]> {
   const network = projection?.networks.find(({ id }) => id === networkId);
   if (projection === null || network === undefined) throw new Error("lacks the network");
-  const member = network.endpoints.find(({ nodeId }) => nodeId === peerId);
+  const member = hostsOf(network.endpoints).find(({ nodeId }) => nodeId === peerId);
   const reach = member && reachIn(projection)(member);
   const peer = reach ? { side: reach.side, address: IpAddress.parse(reach.address) } : undefined;
   const places: PlaceToWatch[] = [{ place: "host", location: "host", probe, hasVxlan: true, peer }];

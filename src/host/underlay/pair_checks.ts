@@ -7,7 +7,14 @@ import type {
   Projection,
   ReportedRefusal,
 } from "../../model/mod.ts";
-import { farAddressOf, type Reach, reachIn, underlayMtuBytesFor } from "../../protocol/mod.ts";
+import {
+  BY_NODE,
+  farAddressOf,
+  hostsOf,
+  type Reach,
+  reachIn,
+  underlayMtuBytesFor,
+} from "../../protocol/mod.ts";
 import { refusalOf } from "../counters/mod.ts";
 import { checkFarPeers, type FarCheckPorts } from "./far_checks.ts";
 
@@ -119,16 +126,12 @@ function peersOn(
   { endpoints }: ProjectedNetwork,
 ): readonly PeerToCheck[] {
   const reachOf = reachIn(projection);
-  const peers = new Map<Id, PeerToCheck & { readonly macs: string[] }>();
-  for (const endpoint of endpoints) {
-    const { nodeId, mac } = endpoint;
-    const reach = reachOf(endpoint);
-    if (nodeId === projection.node.id || reach?.side !== side) continue;
-    const peer = peers.get(nodeId) ?? { nodeId, vtepAddress: reach.address, macs: [] };
-    peers.set(nodeId, peer);
-    peer.macs.push(mac);
-  }
-  return [...peers.values()];
+  return hostsOf(endpoints).flatMap((host): PeerToCheck[] => {
+    const [{ nodeId }, reach] = [host, reachOf(host)];
+    if (nodeId === projection.node.id || reach?.side !== side) return [];
+    const macs = BY_NODE.of(endpoints, nodeId).map(({ mac }) => mac);
+    return [{ nodeId, vtepAddress: reach.address, macs }];
+  });
 }
 
 function toCheck(
@@ -141,7 +144,7 @@ function toCheck(
     name,
     mtuBytes,
     self,
-    hosts: new Set(endpoints.map(({ nodeId }) => nodeId)).size,
+    hosts: hostsOf(endpoints).length,
     peers,
     encryption: encryption === null ? null : {
       slot: encryption.slot,

@@ -1,7 +1,7 @@
 import { type Clock, type Logger, messageOf, RepeatingTask } from "../../base/mod.ts";
 import { type Host, pathDigest } from "../../kernel/mod.ts";
 import type { Projection } from "../../model/mod.ts";
-import { reachIn } from "../../protocol/mod.ts";
+import { hostsOf, reachIn } from "../../protocol/mod.ts";
 
 /** How often to check the routes: the kernel does not announce every change that affects them. */
 const LOOK_MS = 5_000;
@@ -55,8 +55,8 @@ export class PathWatch {
     const reachOf = reachIn(present);
     const peers = new Set<string>();
     for (const { endpoints } of networks) {
-      for (const endpoint of endpoints) {
-        if (reachOf(endpoint)?.side === "near") peers.add(endpoint.vtepAddress);
+      for (const host of hostsOf(endpoints)) {
+        if (reachOf(host)?.side === "near") peers.add(host.vtepAddress);
       }
     }
     peers.delete(node.vtepAddress);

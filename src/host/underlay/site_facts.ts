@@ -1,6 +1,6 @@
 /** What a host shows about sites: its paths with names, and cleartext that should be between sites. */
 import type { KnownFault, NamedPath, PeerPath, Projection } from "../../model/mod.ts";
-import { reachIn, scopeOf } from "../../protocol/mod.ts";
+import { hostsOf, reachIn, scopeOf } from "../../protocol/mod.ts";
 
 /** Adds the names to a host's paths. Undefined in a cluster with one site. */
 export function namedPaths(
@@ -24,7 +24,7 @@ export function publicCleartextFaults(projection: Projection | null): readonly K
   const reachOf = reachIn(projection);
   for (const { name, encryption, endpoints } of projection.networks) {
     if (encryption !== null) continue;
-    const peer = endpoints.find((one) =>
+    const peer = hostsOf(endpoints).find((one) =>
       one.nodeId !== projection.node.id && reachOf(one)?.side === "near" &&
       scopeOf(one.vtepAddress) === "public"
     );

@@ -1,4 +1,4 @@
-import { fittingAliases, FORMER_MAX_ALIASES, type Id } from "../../base/mod.ts";
+import { fittingAliases, FORMER_MAX_ALIASES, type Id, itemOf, walk } from "../../base/mod.ts";
 import type { EndpointNames, Projection } from "../../model/mod.ts";
 import { Level } from "../../protocol/mod.ts";
 import { HostError } from "../host_error.ts";
@@ -37,15 +37,16 @@ export function aliasesWithRoom(
   if (!isMany(aliases)) return aliases;
   const hasRoom = knowsLevel
     ? level >= Level.spokes
-    : projection?.networks.some(({ endpoints }) => endpoints.some((one) => isMany(one.aliases)));
+    : projection?.networks.some(({ endpoints }) =>
+      walk(endpoints).some((one) => isMany(one.aliases))
+    );
   return hasRoom ? aliases : fittingAliases(aliases, FORMER_MAX_ALIASES);
 }
 
 /** Whether an endpoint has exactly these names. */
 export function hasNames(projection: Projection | null, id: Id, names: EndpointNames): boolean {
-  return (projection?.networks ?? []).some(({ endpoints }) =>
-    endpoints.some((one) =>
-      one.id === id && one.name === names.name && one.aliases.join() === names.aliases.join()
-    )
-  );
+  return (projection?.networks ?? []).some(({ endpoints }) => {
+    const one = itemOf(endpoints, id);
+    return one?.name === names.name && one.aliases.join() === names.aliases.join();
+  });
 }

@@ -1,4 +1,5 @@
-import { type Id, newId, present, publishedAt, type Random } from "../../base/mod.ts";
+import { BY_NAME } from "../../protocol/mod.ts";
+import { type Id, itemOf, newId, present, publishedAt, type Random } from "../../base/mod.ts";
 import type {
   AttachmentNetworkRequest,
   AttachmentRequest,
@@ -129,8 +130,8 @@ export function withPlace(
   const [own] = record.endpoints;
   if (!isOfHost(record) || own === undefined) return record;
   const network = projection?.networks.find(({ id }) => id === own.networkId);
-  const endpoint = network?.endpoints.find(({ id }) => id === own.endpointId);
-  if (network === undefined || endpoint === undefined) {
+  const endpoint = network && itemOf(network.endpoints, own.endpointId);
+  if (!network || !endpoint) {
     throw new HostError("unavailable", "The endpoint was deleted before it was attached");
   }
   return {
@@ -199,12 +200,13 @@ function findReserved(
 ): { readonly endpoint: ProjectedEndpoint; readonly networkId: Id } | null {
   if (name === undefined || projection === null) return null;
   const network = findNetwork(projection, wanted);
-  const endpoint = network?.endpoints.find((candidate) =>
-    candidate.nodeId === projection.node.id && candidate.name === name &&
-    !taken.has(candidate.id) && !candidate.isHost &&
-    (wanted.ip === undefined || wanted.ip === candidate.ip) &&
-    (wanted.mac === undefined || wanted.mac.toLowerCase() === candidate.mac)
-  );
+  const endpoint = network &&
+    BY_NAME.of(network.endpoints, name).find((candidate) =>
+      candidate.nodeId === projection.node.id && candidate.name === name &&
+      !taken.has(candidate.id) && !candidate.isHost &&
+      (wanted.ip === undefined || wanted.ip === candidate.ip) &&
+      (wanted.mac === undefined || wanted.mac.toLowerCase() === candidate.mac)
+    );
   if (network === undefined || endpoint === undefined) return null;
   return { endpoint, networkId: network.id };
 }

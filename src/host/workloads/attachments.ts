@@ -1,3 +1,4 @@
+import { BY_NODE } from "../../protocol/mod.ts";
 import { assert, type Id, newId, shortageOf } from "../../base/mod.ts";
 import type {
   AttachmentRequest,
@@ -90,9 +91,7 @@ export class Attachments {
     const { received } = projection;
     if (received === null) return;
     this.#keptAtLeader = received.networks.flatMap(({ endpoints }) =>
-      endpoints.filter(({ isKept, nodeId }) => isKept && nodeId === received.node.id).map((
-        { id },
-      ) => id)
+      BY_NODE.of(endpoints, received.node.id).flatMap(({ id, isKept }) => isKept ? id : [])
     );
     for (const record of this.#records.all()) {
       if (record.phase === "cut-off" && !this.cutOff().includes(record)) this.#remove(record);
@@ -322,7 +321,9 @@ export class Attachments {
     );
     // A projection of an earlier process may have endpoints that are deleted.
     const doubted = isKept
-      ? value?.networks.flatMap(({ endpoints }) => endpoints.map(({ id }) => id))
+      ? value?.networks.flatMap(({ endpoints }) =>
+        BY_NODE.of(endpoints, value.node.id).map(({ id }) => id)
+      )
       : [];
     return new Set([
       ...this.#records.all().flatMap(endpointIdsOf),

@@ -1,4 +1,4 @@
-import { Cidr, findOrdered, type Id, present } from "../../base/mod.ts";
+import { Cidr, type Id, itemOf, present } from "../../base/mod.ts";
 import type {
   ClosingPrefix,
   HostInterface,
@@ -222,7 +222,7 @@ export class HostInterfaces {
     const networkId = present(own.networkId, "the network of an endpoint that was made");
     const { networkName, subnet, ip } = present(record.place, "the place of a host's interface");
     const network = this.#network(networkId);
-    const endpoint = network && findOrdered(network.endpoints, ({ id }) => id, endpointId);
+    const endpoint = network && itemOf(network.endpoints, endpointId);
     const cidr = Cidr.parse(subnet);
     const ip6 = overlay.status.lacksIpv6 ? undefined : network && ipv6AddressOf(network, ip);
     const view = {

@@ -1,4 +1,4 @@
-import { Cidr } from "../../base/mod.ts";
+import { Cidr, itemOf } from "../../base/mod.ts";
 import type {
   Attachment,
   AttachmentInterface,
@@ -46,8 +46,8 @@ interface Place extends AttachedEndpoint {
 /** Empty while the projection does not have the endpoint, for example soon after a restart. */
 function placeOf(attached: AttachedEndpoint, projection: Projection | null): Place[] {
   for (const network of projection?.networks ?? []) {
-    const endpoint = network.endpoints.find(({ id }) => id === attached.endpointId);
-    if (endpoint !== undefined) return [{ ...attached, network, endpoint }];
+    const endpoint = itemOf(network.endpoints, attached.endpointId);
+    if (endpoint !== null) return [{ ...attached, network, endpoint }];
   }
   return [];
 }

@@ -1,5 +1,5 @@
 /** Which kept place a workload gets, and what it may do there without a leader. All pure. */
-import { findOrdered, type Id, isContainerId } from "../../base/mod.ts";
+import { type Id, isContainerId, itemOf } from "../../base/mod.ts";
 import type {
   AttachmentRequest,
   EndpointNames,
@@ -8,7 +8,7 @@ import type {
   Projection,
   PublishedPort,
 } from "../../model/mod.ts";
-import { isSamePort, projectedRoutersOf, publishedPortOf } from "../../protocol/mod.ts";
+import { BY_NAME, isSamePort, projectedRoutersOf, publishedPortOf } from "../../protocol/mod.ts";
 import { HostError } from "../host_error.ts";
 import type { WantedEndpoint } from "../leader/leader_requests.ts";
 import type { PlaceUse } from "../ports.ts";
@@ -31,7 +31,7 @@ export function placesOf(
 ): readonly HostPlace[] {
   return record.endpoints.flatMap((attached) => {
     const network = projection?.networks.find(({ id }) => id === attached.networkId);
-    const own = network && findOrdered(network.endpoints, ({ id }) => id, attached.endpointId);
+    const own = network && itemOf(network.endpoints, attached.endpointId);
     return network && own ? [{ record, attached, network, own }] : [];
   });
 }
@@ -224,7 +224,7 @@ function hasIngress(
   const { own } = place;
   const hasReplicas = (first: string | undefined): boolean =>
     first !== undefined &&
-    endpoints.some(({ id, aliases }) => id !== own.id && aliases[0] === first);
+    BY_NAME.of(endpoints, first).some(({ id, aliases }) => id !== own.id && aliases[0] === first);
   if (own.ports.some((one) => one.mode === "ingress" && isSamePort(one, port))) {
     return alias === own.aliases[0] || !hasReplicas(own.aliases[0]);
   }

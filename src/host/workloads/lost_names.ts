@@ -1,6 +1,6 @@
-import { findOrdered } from "../../base/mod.ts";
+import { itemOf } from "../../base/mod.ts";
 import type { KnownFault, Projection } from "../../model/mod.ts";
-import { isSamePort } from "../../protocol/mod.ts";
+import { BY_NAME, isSamePort } from "../../protocol/mod.ts";
 import type { AttachmentRecord } from "./attachment_store.ts";
 import { identityOf, placesOf } from "./kept_places.ts";
 
@@ -44,12 +44,12 @@ export function lostNameFaults(
     if (workload.target.kind === "handover") return [];
     return endpoints.flatMap(({ endpointId, networkId }, place) => {
       const network = projection?.networks.find(({ id }) => id === networkId);
-      const own = network && findOrdered(network.endpoints, ({ id }) => id, endpointId);
+      const own = network && itemOf(network.endpoints, endpointId);
       if (!network || !own) return [];
       // A person may have changed the names on purpose. So an alias counts only while it is the name of a different endpoint.
       const lostAliases = (place === 0 ? aliases : []).filter((alias) =>
         !own.aliases.includes(alias) &&
-        network.endpoints.some((one) => one !== own && one.name === alias)
+        BY_NAME.of(network.endpoints, alias).some((one) => one !== own && one.name === alias)
       );
       const lost = new Set(
         name !== null && own.name === null ? [name, ...lostAliases] : lostAliases,

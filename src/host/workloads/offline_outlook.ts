@@ -1,8 +1,8 @@
 /** Finds beforehand what a host would lack after a boot without its managers. */
 import { statfsSync } from "node:fs";
-import type { Id } from "../../base/mod.ts";
+import { type Id, walk } from "../../base/mod.ts";
 import type { OfflineOutlook, OfflineRiskCode, Projection, SpareCount } from "../../model/mod.ts";
-import { isForIpv6, reachIn } from "../../protocol/mod.ts";
+import { hostsOf, isForIpv6, reachIn } from "../../protocol/mod.ts";
 import { type HostPlace, lastUseOf, ownerOf } from "./kept_places.ts";
 
 /** `OVERLAYFS_SUPER_MAGIC` of linux/magic.h. */
@@ -71,7 +71,9 @@ export function outlookOf(facts: OutlookFacts): OfflineOutlook {
 function readdressed({ places, unnamedAtBoot }: OutlookFacts): readonly string[] {
   return places.flatMap((place) => {
     const { attached, network: { id, endpoints }, own } = place;
-    if (attached.isFixed === true || endpoints.every(({ nodeId }) => nodeId === own.nodeId)) {
+    if (
+      attached.isFixed === true || hostsOf(endpoints).every(({ nodeId }) => nodeId === own.nodeId)
+    ) {
       return [];
     }
     return unnamedAtBoot.find((one) => one.networkId === id && one.name === ownerOf(place))?.name ??
@@ -81,7 +83,8 @@ function readdressed({ places, unnamedAtBoot }: OutlookFacts): readonly string[]
 
 function farNames(projection: Projection): readonly string[] {
   const reachOf = reachIn(projection);
-  return projection.networks.flatMap(({ name: network, endpoints }) => {
+  return projection.networks.flatMap(({ name: network, endpoints: table }) => {
+    const endpoints = walk(table);
     const near = endpoints.filter((one) =>
       one.nodeId === projection.node.id || reachOf(one)?.side === "near"
     );

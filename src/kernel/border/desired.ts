@@ -1,5 +1,5 @@
 /** Finds, for each workload of this host, the rules that judge it at the border. Pure. */
-import { findOrdered, type Id, IpAddress } from "../../base/mod.ts";
+import { type Id, IpAddress, itemOf } from "../../base/mod.ts";
 import type {
   BorderDirection,
   KnownFault,
@@ -9,6 +9,7 @@ import type {
   WorkloadTarget,
 } from "../../model/mod.ts";
 import {
+  BY_RULE_NAME,
   directionOf,
   egressOf,
   endMatcherOf,
@@ -124,9 +125,8 @@ function buildWorkload(members: readonly Member[], groups: Groups): GuardedWorkl
 }
 
 function ruleNameOf({ endpoint, network: { endpoints } }: Member): string | undefined {
-  const projected = findOrdered(endpoints, ({ id }) => id, endpoint.id);
-  const countOf = (name: string): number =>
-    endpoints.filter((one) => ruleNamesOf(one).includes(name)).length;
+  const projected = itemOf(endpoints, endpoint.id);
+  const countOf = (name: string): number => BY_RULE_NAME.of(endpoints, name).length;
   return projected ? lastingNameOf({ ...projected, ...projected.givenNames }, countOf) : undefined;
 }
 
@@ -186,7 +186,7 @@ class Groups {
   }
 
   of({ endpoint, network }: Member, direction: BorderDirection): readonly string[] {
-    const projected = findOrdered(network.endpoints, ({ id }) => id, endpoint.id);
+    const projected = itemOf(network.endpoints, endpoint.id);
     const names = projected ? ruleNamesOf(projected) : [];
     const parties = routedAddressesOf(endpoint)
       .map((one) => ({ address: IpAddress.parse(one), names }));

@@ -1,21 +1,19 @@
-import { Cidr, findOrdered, type Id } from "../../base/mod.ts";
+import { Cidr, type Id, itemOf } from "../../base/mod.ts";
 import type { LocalEndpoint, ProjectedNetwork, Projection } from "../../model/mod.ts";
 import {
   defaultMac,
-  failoverGroupsOf,
   FAR_PREFIX,
-  farAddressOf,
-  farMtuBytes,
+  hasFailoverGroups,
   ipv6AddressOf,
   nameServerIn,
   projectedOptionsOf,
   reachIn,
-  type ReachOf,
 } from "../../protocol/mod.ts";
 import { buildBorder } from "../border/mod.ts";
 import { buildGateway } from "./build_gateway.ts";
 import { buildGrants } from "./build_grants.ts";
 import { buildIpsec } from "./build_ipsec.ts";
+import { buildRemotes } from "./build_remotes.ts";
 import { buildSubnets } from "./build_subnets.ts";
 import {
   type Desired,
@@ -25,7 +23,6 @@ import {
   type DesiredSubnets,
   type NameServerAddress,
   realPrefixesOf,
-  type RemoteEndpoint,
   routesOf,
 } from "../round/mod.ts";
 import { mergePrefixes } from "../filters/mod.ts";
@@ -98,7 +95,7 @@ function buildEndpoint(
   { network, routes: allRoutes, nameServer }: Shared,
   { endpointId, networkId, target, interfaceName, isContainer }: LocalEndpoint,
 ): DesiredEndpoint | null {
-  const endpoint = findOrdered(network.endpoints, ({ id }) => id, endpointId);
+  const endpoint = itemOf(network.endpoints, endpointId);
   if (endpoint?.nodeId !== here) return null;
   const name = endpoint.name ?? endpoint.aliases[0];
   const behind =
@@ -137,7 +134,7 @@ function buildEndpoint(
 /** A route without its endpoint is left out. Packets for it take the default route, and the gateway or the host refuses them. */
 function buildRoutes({ routes = [], endpoints }: ProjectedNetwork): readonly DesiredRoute[] {
   return routes.flatMap(({ prefix, endpointId }) => {
-    const via = endpointId === null ? null : findOrdered(endpoints, ({ id }) => id, endpointId)?.ip;
+    const via = endpointId === null ? null : itemOf(endpoints, endpointId)?.ip;
     return via ? [{ prefix, via }] : [];
   });
 }
@@ -172,7 +169,7 @@ function buildNetwork(
     ...projectedOptionsOf(network),
     ...(routed.length > 0 && { routed }),
     ...(realPrefixes.length > 0 && { realPrefixes }),
-    ...(failoverGroupsOf(network).length > 0 && { answersEchoes: true }),
+    ...(hasFailoverGroups(network) && { answersEchoes: true }),
     ...(rules &&
       {
         rules: {
@@ -185,30 +182,6 @@ function buildNetwork(
         },
       }),
   };
-}
-
-/** An endpoint whose host is neither near nor can be reached in ESP is left out. */
-function buildRemotes(
-  { node, transit, sites }: Projection,
-  network: ProjectedNetwork,
-  reachOf: ReachOf,
-): Pick<DesiredNetwork, "remotes" | "far"> {
-  const { endpoints, encryption, port } = network;
-  const near: RemoteEndpoint[] = [];
-  const far: RemoteEndpoint[] = [];
-  for (const endpoint of endpoints) {
-    const reach = endpoint.nodeId === node.id ? null : reachOf(endpoint);
-    if (reach === null) continue;
-    const ip6 = ipv6AddressOf(network, endpoint.ip);
-    const remote = ip6 === undefined ? endpoint : { ...endpoint, ip6 };
-    if (reach.side === "near") near.push(remote);
-    else far.push({ ...remote, vtepAddress: reach.address });
-  }
-  const farPort = encryption === null ? transit?.port : port;
-  if (far.length === 0 || farPort === undefined) return { remotes: near };
-  const device = { port: farPort, vtepAddress: farAddressOf(node.index), remotes: far };
-  const wholeBytes = sites === undefined ? Infinity : farMtuBytes(sites);
-  return { remotes: near, far: wholeBytes < network.mtuBytes ? { ...device, wholeBytes } : device };
 }
 
 function nameServerOf({ subnet, vni }: ProjectedNetwork): NameServerAddress {

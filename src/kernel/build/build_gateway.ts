@@ -1,4 +1,4 @@
-import { findOrdered, type IpFamily } from "../../base/mod.ts";
+import { type IpFamily, itemOf } from "../../base/mod.ts";
 import type {
   IngressPort,
   ProjectedEndpoint,
@@ -53,7 +53,7 @@ export function buildGateway(
     // A runtime that takes an interface over has its own way out and its own ports.
     if (endpoint.target.kind === "handover" || endpoint.target.kind === "host") continue;
     const network = byId.get(endpoint.networkId);
-    const projected = network && findOrdered(network.endpoints, ({ id }) => id, endpoint.id);
+    const projected = network && itemOf(network.endpoints, endpoint.id);
     if (network === undefined || !projected) continue;
     const key = formatTarget(endpoint.target);
     const isReady = readinessOf(endpoint.id) === undefined;

@@ -10,6 +10,7 @@ import type {
 import {
   carrierMtuBytes,
   farAddressOf,
+  hostsOf,
   ingressPeersOf,
   type Reach,
   type ReachOf,
@@ -104,7 +105,7 @@ function buildFar(
 /** The members with which this host has a plain network in common. */
 function plainPeersOf({ networks }: Projection): readonly Id[] {
   return networks.filter(({ encryption }) => encryption === null)
-    .flatMap(({ endpoints }) => endpoints.map(({ nodeId }) => nodeId));
+    .flatMap(({ endpoints }) => hostsOf(endpoints).map(({ nodeId }) => nodeId));
 }
 
 /** Every member holds the transit keys. The others count as having left: they get no new SAs, and keep those they have. */

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { hostsOf } from "../../protocol/mod.ts";
 import { Cidr, type Id } from "../../base/mod.ts";
 import type { LocalEndpoint, ProjectedNetwork, Projection } from "../../model/mod.ts";
 import { mergePrefixes, prefixFinder, subtractPrefixes } from "../filters/mod.ts";
@@ -89,7 +90,9 @@ function buildOfEarlierLeader(
 ): DesiredSubnets {
   const prefixes = networks.map(({ subnet }) => subnet);
   const isInside = prefixFinder(prefixes.map((prefix) => Cidr.parse(prefix)));
-  const peers = networks.flatMap(({ endpoints }) => endpoints.map((one) => one.vtepAddress));
+  const peers = networks.flatMap(({ endpoints }) =>
+    hostsOf(endpoints).map((one) => one.vtepAddress)
+  );
   const memberAddresses = [...new Set([...peers, ...managers])]
     .filter((peer) => !peer.includes(":") && isInside(Cidr.parse(`${peer}/32`)));
   return { prefixes, memberAddresses };

@@ -1,4 +1,4 @@
-import { present, type Slicer } from "../../base/mod.ts";
+import { present, type Slicer, tableOf } from "../../base/mod.ts";
 import type { NftTable } from "../../lib/netlink/mod.ts";
 import type { UnguardedNetworks } from "../../model/mod.ts";
 import {
@@ -31,8 +31,8 @@ const PLAIN = {
   port: 4789,
   vtepAddress: "192.0.2.1",
   encryption: null,
-  remotes: [],
-  grants: { subnet: "10.64.0.0/24", addresses: [], prefixes: [] },
+  remotes: tableOf([]),
+  grants: { subnet: "10.64.0.0/24", addresses: tableOf([]), prefixes: [] },
 } as const;
 
 const GUARDS: readonly GuardKind[] = [

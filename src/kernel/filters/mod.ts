@@ -54,3 +54,4 @@ export {
   VXLAN_TABLE,
   vxlanFilter,
 } from "./vxlan_filter.ts";
+export { sendersOf } from "./sender_elements.ts";

@@ -1,8 +1,8 @@
 /** The elements that one network's grants give to the sets of `sender_sets.ts`. A host can have tens of thousands. */
-import { IpAddress } from "../../base/mod.ts";
+import { grouping, IpAddress, type Table, TableView, walk } from "../../base/mod.ts";
 import type { NftKey } from "../../lib/netlink/mod.ts";
 import { ipv6AddressOf, linkLocalOf, type Reach } from "../../protocol/mod.ts";
-import type { DesiredGrants, GrantedAddress } from "../round/mod.ts";
+import type { DesiredGrants, GrantedAddress, GrantedHost } from "../round/mod.ts";
 
 /** A network whose frames are checked. */
 export interface GrantingNetwork {
@@ -20,43 +20,33 @@ type AddressSet = "senders4" | "senders6" | "macs" | "owned4" | "owned6" | "owne
 /** The elements of one network, by their set. */
 export type PlannedElements = Readonly<Record<AddressSet | "members", readonly NftKey[]>>;
 
-/** The elements of one address, and what they were made from. */
-interface AddressElements extends Readonly<Record<AddressSet, readonly NftKey[]>> {
-  readonly granted: GrantedAddress;
-  readonly outer: IpAddress | null;
-}
-
 /** No elements. */
 export const NONE: readonly NftKey[] = [];
 
+const BY_SENDER = grouping<GrantedAddress>(({ sender }) => sender === null ? [] : [sender.nodeId]);
+
+/** The other hosts that may send on a network. */
+export function sendersOf({ addresses }: DesiredGrants): readonly GrantedHost[] {
+  return walk(BY_SENDER.all(addresses)).flatMap(({ items }) => items[0]?.sender ?? []);
+}
+
 /** Plans for a network of which only the granted addresses change. An element that stays is the same object in the next plan. */
 export class NetworkElements {
+  readonly #views = new Map<AddressSet, TableView<GrantedAddress, NftKey, OuterOf>>();
   #last: { readonly grants: DesiredGrants; readonly planned: PlannedElements } | null = null;
-  #byIp = new Map<string, AddressElements>();
   #members = new Map<string, NftKey>();
 
   plan(network: GrantingNetwork, outerOf: OuterOf): PlannedElements {
     const { vni, grants, answersEchoes } = network;
     if (this.#last?.grants === grants) return this.#last.planned;
-    const byIp = new Map<string, AddressElements>();
     const members = new Map<string, NftKey>();
-    const all = grants.addresses.map((one) => {
-      const before = this.#byIp.get(one.ip);
-      const elements = before !== undefined && isSameGrant(before.granted, one)
-        ? before
-        : elementsOf(network, one, outerOf(one.sender));
-      byIp.set(one.ip, elements);
-      return elements;
-    });
-    for (const { granted: { sender }, outer } of all) {
-      if (outer === null || sender === null || members.has(sender.address)) continue;
+    for (const sender of sendersOf(grants)) {
+      const outer = outerOf(sender);
+      if (outer === null) continue;
       members.set(sender.address, this.#members.get(sender.address) ?? [outer, vni]);
     }
-    const collect = (name: AddressSet): readonly NftKey[] => {
-      const keys: NftKey[] = [];
-      for (const elements of all) for (const key of elements[name]) keys.push(key);
-      return keys;
-    };
+    const collect = (name: AddressSet): readonly NftKey[] =>
+      walk(this.#viewOf(name, network, grants.addresses, outerOf));
     const hasIpv6 = grants.subnet6 !== undefined;
     const planned = {
       members: [...members.values()],
@@ -68,38 +58,59 @@ export class NetworkElements {
       owned_macs: answersEchoes ? collect("owned_macs") : NONE,
     };
     this.#last = { grants, planned };
-    this.#byIp = byIp;
     this.#members = members;
     return planned;
   }
+
+  #viewOf(
+    name: AddressSet,
+    { vni, grants: { subnet, subnet6 } }: GrantingNetwork,
+    addresses: Table<GrantedAddress>,
+    outerOf: OuterOf,
+  ): Table<NftKey> {
+    const view = this.#views.get(name) ?? elementsView(name, vni, { subnet, subnet6 });
+    this.#views.set(name, view);
+    return view.of(addresses, outerOf);
+  }
 }
 
-function isSameGrant(one: GrantedAddress, other: GrantedAddress): boolean {
-  return one.mac === other.mac && one.isStopped === other.isStopped &&
-    one.sender?.address === other.sender?.address && one.sender?.side === other.sender?.side;
+type Subnets = Pick<DesiredGrants, "subnet" | "subnet6">;
+
+const ipv4Of = ({ ip }: GrantedAddress): NftKey => [Number(IpAddress.parse(ip).value)];
+
+function ipv6Of({ ip, mac }: GrantedAddress, subnets: Subnets): NftKey {
+  const ip6 = ipv6AddressOf(subnets, ip);
+  return ip6 === undefined ? [] : [ip6, linkLocalOf(mac)].map((one) => IpAddress.parse(one));
 }
 
-function elementsOf(
-  { vni, grants, answersEchoes }: GrantingNetwork,
-  granted: GrantedAddress,
-  outer: IpAddress | null,
-): AddressElements {
-  const { ip, mac, isStopped } = granted;
-  const ip4 = Number(IpAddress.parse(ip).value);
-  const ip6 = ipv6AddressOf(grants, ip);
-  const all6 = ip6 === undefined
-    ? null
-    : [ip6, linkLocalOf(mac)].map((one) => IpAddress.parse(one));
-  // A stopped endpoint has no forwarding entry. With multicast, the reply to its request would go to all hosts.
-  const isEchoed = answersEchoes && !isStopped;
-  return {
-    granted,
-    outer,
-    senders4: outer === null ? NONE : [[outer, vni, ip4]],
-    senders6: outer === null || all6 === null ? NONE : all6.map((one) => [outer, vni, one]),
-    macs: outer === null || !isEchoed ? NONE : [[outer, vni, mac]],
-    owned4: [[vni, ip4]],
-    owned6: all6?.map((one) => [vni, one]) ?? NONE,
-    owned_macs: isEchoed ? [[vni, mac]] : NONE,
-  };
+/** A stopped endpoint has no forwarding entry. With multicast, the reply to its request would go to all hosts. */
+const echoedMacOf = ({ mac, isStopped }: GrantedAddress): NftKey => isStopped ? [] : [mac];
+
+/** The sources that each set has of an address, and whether it binds them to the outer address of their sender. */
+const SETS: Readonly<
+  Record<AddressSet, readonly [(one: GrantedAddress, subnets: Subnets) => NftKey, isBound: boolean]>
+> = {
+  senders4: [ipv4Of, true],
+  senders6: [ipv6Of, true],
+  macs: [echoedMacOf, true],
+  owned4: [ipv4Of, false],
+  owned6: [ipv6Of, false],
+  owned_macs: [echoedMacOf, false],
+};
+
+function elementsView(
+  name: AddressSet,
+  vni: number,
+  subnets: Subnets,
+): TableView<GrantedAddress, NftKey, OuterOf> {
+  const [sourcesOf, isBound] = SETS[name];
+  return new TableView<GrantedAddress, NftKey, OuterOf>({
+    show(granted, outerOf) {
+      if (!isBound) return sourcesOf(granted, subnets).map((source) => [vni, source]);
+      const outer = outerOf(granted.sender);
+      return outer === null ? NONE : sourcesOf(granted, subnets).map((one) => [outer, vni, one]);
+    },
+    // Each plan has a function of its own, and all give the same results.
+    staleIn: () => [],
+  });
 }

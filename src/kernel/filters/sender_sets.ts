@@ -1,5 +1,5 @@
 /** The sets that the chains of `senders.ts` look up, from the grants of a host's networks. */
-import { Cidr, IpAddress, type IpFamily } from "../../base/mod.ts";
+import { Cidr, IpAddress, type IpFamily, joinLists } from "../../base/mod.ts";
 import {
   type NftChain,
   type NftKey,
@@ -13,7 +13,6 @@ import { TUNNEL_VNI } from "../gateway/mod.ts";
 import {
   type GrantingNetwork,
   NetworkElements,
-  NONE,
   type OuterOf,
   type PlannedElements,
 } from "./sender_elements.ts";
@@ -89,7 +88,11 @@ export class SenderPlanner {
       return this.#networks.of(key, () => new NetworkElements()).plan(network, outerOf);
     });
     const all = (name: keyof PlannedElements): readonly NftKey[] =>
-      NONE.concat(...planned.map((one) => one[name]));
+      joinLists(planned.map((one) => one[name]));
+    // No two endpoints of a network share an address.
+    const ofAddresses = (name: keyof PlannedElements, fields: readonly RawField[]): NftSet => (
+      { ...setOfFields(name, fields, all(name)), isDistinct: true }
+    );
     const member = memberFields(family);
     const routes = prefixSets(
       "routes",
@@ -109,12 +112,12 @@ export class SenderPlanner {
     return {
       sets: [
         setOfFields(MEMBERS, member, tunnel.concat(all("members"))),
-        setOfFields("senders4", [...member, SOURCE4], all("senders4")),
-        setOfFields("senders6", [...member, SOURCE6], all("senders6")),
-        setOfFields("macs", [...member, SOURCE_MAC], all("macs")),
-        setOfFields("owned4", [VNI, SOURCE4], all("owned4")),
-        setOfFields("owned6", [VNI, SOURCE6], all("owned6")),
-        setOfFields("owned_macs", [VNI, SOURCE_MAC], all("owned_macs")),
+        ofAddresses("senders4", [...member, SOURCE4]),
+        ofAddresses("senders6", [...member, SOURCE6]),
+        ofAddresses("macs", [...member, SOURCE_MAC]),
+        ofAddresses("owned4", [VNI, SOURCE4]),
+        ofAddresses("owned6", [VNI, SOURCE6]),
+        ofAddresses("owned_macs", [VNI, SOURCE_MAC]),
         setOfFields(
           "with_echoes",
           [VNI],

@@ -7,7 +7,7 @@
  *
  * For a plain network within a site, it trusts the outer source address. Everywhere else, an SA proves it.
  */
-import { IpAddress } from "../../base/mod.ts";
+import { IpAddress, type Table, tableOf, walk } from "../../base/mod.ts";
 import {
   type Connection,
   dumpNftElements,
@@ -38,7 +38,7 @@ const IS_UDP = { field: packetField.l4proto, is: IPPROTO.udp };
 
 /** A plain network, or the plain tunnel. */
 interface PlainNetwork extends Pick<DesiredNetwork, "vni" | "port" | "vtepAddress" | "encryption"> {
-  readonly remotes: readonly { readonly vtepAddress: string }[];
+  readonly remotes: Table<{ readonly vtepAddress: string }>;
 }
 
 /** The properties of a network that the table depends on. */
@@ -50,7 +50,7 @@ function asNetwork({ local, port, peers }: DesiredTunnel): PlainNetwork {
     port,
     vtepAddress: local.vtepAddress,
     encryption: null,
-    remotes: peers,
+    remotes: tableOf(peers),
   };
 }
 
@@ -97,7 +97,7 @@ export function vxlanTable(
     return { port, toPort, fromMember, ofOwnNetwork };
   });
   const senders = check.plan(family, networks, {
-    tunnelPeers: tunnels.flatMap(({ remotes }) => remotes.map((one) => one.vtepAddress)),
+    tunnelPeers: tunnels.flatMap(({ remotes }) => walk(remotes).map((one) => one.vtepAddress)),
     untracked: tracking === "untracked" ? packets.map(({ toPort }) => toPort) : [],
   });
   const inEsp = checkInEsp(networks.filter(({ encryption }) => encryption !== null));

@@ -20,6 +20,13 @@ export class EntryTables {
     this.farIndex = farIndex;
   }
 
+  /** Whether a change of this entry may concern a remote endpoint. */
+  isOfRemotes({ index, mac }: FdbEntry): boolean {
+    return [index, this.#bridgeEntries.get(mac)?.port].some((port) =>
+      port === this.vxlanIndex || port === this.farIndex
+    );
+  }
+
   get bridgeEntries(): ReadonlyMap<MacText, BridgeEntry> {
     return this.#bridgeEntries;
   }

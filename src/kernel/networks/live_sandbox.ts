@@ -1,4 +1,4 @@
-import type { Cancel } from "../../base/mod.ts";
+import type { Cancel, MacText } from "../../base/mod.ts";
 import {
   type ComparableDump,
   Connection,
@@ -29,7 +29,7 @@ import { BRIDGE, FAR_VXLAN, maybePortName, VXLAN } from "../round/mod.ts";
 import { type Announced, encodeAnnouncement } from "./announcement.ts";
 import { isEndpointRoute } from "./endpoint_routes.ts";
 import { EntryTables } from "./entry_tables.ts";
-import { indexLinks, linkNamed, type Sandbox } from "./model.ts";
+import { type CheckedEntries, indexLinks, linkNamed, type Sandbox } from "./model.ts";
 import { SETTING_NAMES } from "./plan.ts";
 
 /** Called when something has changed since it was last read. */
@@ -84,6 +84,11 @@ export class LiveSandbox {
   #asDumped = false;
   /** Notifications that arrive while the tables are dumped; null when no dump is under way. */
   #heardMeanwhile: TableNotification[] | null = null;
+  /** What the entries were last made right for. Null: all have to be compared. */
+  #checkedFor: CheckedEntries["network"] | null = null;
+  #localMacs = new Set<MacText>();
+  /** Counts the reasons to compare all entries. */
+  #doubts = 0;
 
   /** Takes over `namespace`. */
   constructor(
@@ -130,6 +135,28 @@ export class LiveSandbox {
       copies: this.#tables.copies,
       neighbours: this.#tables.neighbours,
     };
+  }
+
+  /**
+   * Begins a plan of the entries. Until `confirm` is called, the next plan compares all of them.
+   *
+   * @returns what the plan may rely on, and the function to call when all its operations have succeeded
+   */
+  beginPlan(
+    network: CheckedEntries["network"],
+  ): { readonly checked: CheckedEntries | null; readonly confirm: () => void } {
+    const checked = this.#checkedFor && { network: this.#checkedFor, localMacs: this.#localMacs };
+    this.#localMacs = new Set();
+    const doubts = this.#doubt();
+    const confirm = (): void => {
+      if (this.#doubts === doubts) this.#checkedFor = network;
+    };
+    return { checked, confirm };
+  }
+
+  #doubt(): number {
+    this.#checkedFor = null;
+    return ++this.#doubts;
   }
 
   /** Hears of the workloads' routes from now on. The host's come with them, and can change all the time. */
@@ -184,6 +211,7 @@ export class LiveSandbox {
       const vxlanIndex = linkNamed(this.#links, VXLAN)?.index ?? null;
       const farIndex = linkNamed(this.#links, FAR_VXLAN)?.index ?? null;
       const replaced = vxlanIndex !== this.#tables.vxlanIndex || farIndex !== this.#tables.farIndex;
+      if (replaced || stale === "everything") this.#doubt();
       if (replaced || stale === "everything" && !await this.#areTablesAsDumped(pause)) {
         await this.#lookAtTables(new EntryTables(vxlanIndex, farIndex), pause);
       }
@@ -330,9 +358,13 @@ export class LiveSandbox {
 
   #record(notification: TableNotification): boolean {
     const { change } = notification;
-    return notification.kind === "fdb"
+    const isOfRemotes = notification.kind !== "fdb" || this.#tables.isOfRemotes(notification.entry);
+    const isNews = notification.kind === "fdb"
       ? this.recordEntry(notification.entry, change)
       : this.recordNeighbour(notification.neighbour, change);
+    if (isNews && isOfRemotes) this.#doubt();
+    else if (isNews && notification.kind === "fdb") this.#localMacs.add(notification.entry.mac);
+    return isNews;
   }
 
   #noteNews(isNews: boolean): boolean {

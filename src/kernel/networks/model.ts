@@ -2,7 +2,14 @@ import type { Id, MacText } from "../../base/mod.ts";
 import type { FdbEntry, InterfaceAddress, Link, Route } from "../../lib/netlink/mod.ts";
 import { LINK_GROUP } from "../access/mod.ts";
 import type { Sender } from "../filters/mod.ts";
-import { BRIDGE, FAR_VXLAN, networkOfAlias, VXLAN, VXLAN_INDEX } from "../round/mod.ts";
+import {
+  BRIDGE,
+  type DesiredNetwork,
+  FAR_VXLAN,
+  networkOfAlias,
+  VXLAN,
+  VXLAN_INDEX,
+} from "../round/mod.ts";
 
 /** The parts of a sandbox that matter to us. */
 export interface Sandbox {
@@ -28,6 +35,14 @@ export interface Sandbox {
   readonly copies: ReadonlyMap<number, ReadonlySet<string>>;
   /** Permanent neighbours of the first VXLAN device, which answers ARP and solicitations for both: MAC address by IP address. */
   readonly neighbours: ReadonlyMap<string, MacText>;
+}
+
+/** What is known of a sandbox's entries and neighbours without a look at each. */
+export interface CheckedEntries {
+  /** They were right for this network, and no other program has changed those of its VXLAN devices since. */
+  readonly network: Pick<DesiredNetwork, "remotes" | "far" | "balancer">;
+  /** The addresses for which other ports of the bridge have got an entry since. */
+  readonly localMacs: ReadonlySet<MacText>;
 }
 
 /** Where a bridge sends frames for a MAC address. */
@@ -131,21 +146,21 @@ export function freeIndex(links: ReadonlyMap<number, Link>): number {
   return Math.max(VXLAN_INDEX, ...links.keys()) + 1;
 }
 
-/** The sandbox after a link has been deleted: the entries that lead to it go too. */
+/** The sandbox after a link has been deleted. The entries of a bridge or a VXLAN device go too. Those of a port lead nowhere. */
 export function withoutLink(sandbox: Sandbox, index: number): Sandbox {
   const links = indexLinks([...sandbox.links.values()].filter((link) => link.index !== index));
   const deleted = sandbox.links.get(index);
   const isBridge = deleted?.info?.kind === "bridge";
   const isFar = deleted?.name === FAR_VXLAN;
   const isVxlan = deleted?.info?.kind === "vxlan" && !isFar;
-  const bridgeEntries = [...sandbox.bridgeEntries].filter(([, { port }]) =>
-    !isBridge && port !== index
-  );
+  const bridgeEntries = isBridge || isFar || isVxlan
+    ? new Map([...sandbox.bridgeEntries].filter(([, { port }]) => !isBridge && port !== index))
+    : sandbox.bridgeEntries;
   return {
     ...sandbox,
     links,
     addresses: sandbox.addresses.filter((address) => address.index !== index),
-    bridgeEntries: new Map(bridgeEntries),
+    bridgeEntries,
     vxlanEntries: isVxlan ? new Map() : sandbox.vxlanEntries,
     farEntries: isFar ? new Map() : sandbox.farEntries,
     copies: new Map([...sandbox.copies].filter(([device]) => device !== index)),

@@ -24,6 +24,7 @@ import {
   VXLAN_INDEX,
 } from "../round/mod.ts";
 import {
+  type CheckedEntries,
   EMPTY_SANDBOX,
   freeIndex,
   hasAddress,
@@ -81,12 +82,14 @@ type Support = Pick<GuardSupport, "lacks" | "rangeEnd">;
  * @param endpoints those of this network on this host
  * @param found null when there is no namespace of its name
  * @param support guards that the kernel can have
+ * @param checked null: all entries are compared
  */
 export function planSandbox(
   network: DesiredNetwork | null,
   endpoints: readonly DesiredEndpoint[],
   found: Sandbox | null,
   support: Support = FULL_SUPPORT,
+  checked: CheckedEntries | null = null,
 ): SandboxPlan {
   const owner = found === null ? null : networkOf(found);
   if (found !== null && (owner === null || isElsewhere(found))) {
@@ -101,7 +104,7 @@ export function planSandbox(
   // A different owner is a network of the same name that was deleted while this agent did not run.
   if (found === null || owner !== network.id) planner.replaceSandbox(found);
   else planner.keepSandbox(found);
-  return planner.plan(endpoints);
+  return planner.plan(endpoints, checked);
 }
 
 const FULL_SUPPORT: Support = { lacks: () => false, rangeEnd: "excluded" };
@@ -182,7 +185,7 @@ class Planner {
     }
   }
 
-  plan(endpoints: readonly DesiredEndpoint[]): SandboxPlan {
+  plan(endpoints: readonly DesiredEndpoint[], checked: CheckedEntries | null): SandboxPlan {
     const byPort = new Map(endpoints.map((endpoint) => [portName(endpoint.id), endpoint]));
     this.#removeStalePorts(byPort);
     for (const name of [BRIDGE, VXLAN, FAR_VXLAN]) {
@@ -197,7 +200,9 @@ class Planner {
     this.#planIpv6(vxlan);
     const far = this.#planFar(bridge);
     this.#planSenders(byPort);
-    const entries = planEntries(this.#network, byPort, this.#sandbox, vxlan, far);
+    const keepsDevices = [...this.#removals, ...this.#devices].every(isOfPort);
+    const known = keepsDevices ? checked : null;
+    const entries = planEntries(this.#network, byPort, this.#sandbox, vxlan, far, known);
     return {
       refusal: null,
       bridge: deviceOf(bridge),
@@ -348,6 +353,12 @@ class Planner {
     this.#removals.push({ kind: "delete-link", device: deviceOf(link) });
     this.#sandbox = withoutLink(this.#sandbox, link.index);
   }
+}
+
+/** Whether an operation concerns only the port of one workload. */
+function isOfPort(operation: Operation): boolean {
+  return operation.kind === "set-sender" || operation.kind === "delete-sender" ||
+    (operation.kind === "delete-link" && maybePortName(operation.device.name));
 }
 
 /** Name and index of a link. */

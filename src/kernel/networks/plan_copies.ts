@@ -12,7 +12,6 @@
  * back to the port that it came from, and the two VXLAN devices are isolated from each other.
  */
 import type { MacText } from "../../base/mod.ts";
-import type { RemoteEndpoint } from "../round/mod.ts";
 import type { Device, Operation } from "./operation.ts";
 
 /** Changes of forwarding entries and neighbours. */
@@ -25,19 +24,19 @@ export interface EntryPlan {
 export const ANY_MAC: MacText = "00:00:00:00:00:00";
 
 /**
- * Plans one copy for each host of these endpoints, and none for any other. Pure.
+ * Plans one copy for each of these VTEPs, and none for any other. Pure.
  *
  * @param found the VTEPs that get copies now
  */
 export function planCopies(
-  remotes: readonly RemoteEndpoint[],
+  vteps: readonly string[],
   found: ReadonlySet<string> | undefined,
   { index, name }: Device,
 ): EntryPlan {
   const device = { index, name };
   const deletion = { kind: "delete-vxlan-entry", mac: ANY_MAC, device } as const;
-  if (remotes.length === 0) return { removals: found?.size ? [deletion] : [], additions: [] };
-  const wanted = new Set(remotes.map(({ vtepAddress }) => vtepAddress));
+  if (vteps.length === 0) return { removals: found?.size ? [deletion] : [], additions: [] };
+  const wanted = new Set(vteps);
   return {
     removals: [...found ?? []].filter((one) => !wanted.has(one))
       .map((vtepAddress) => ({ ...deletion, vtepAddress })),

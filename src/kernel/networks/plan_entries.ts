@@ -1,4 +1,11 @@
-import type { MacText } from "../../base/mod.ts";
+import {
+  changesBetween,
+  grouping,
+  type MacText,
+  type Table,
+  tableOf,
+  walk,
+} from "../../base/mod.ts";
 import {
   type DesiredEndpoint,
   type DesiredNetwork,
@@ -8,7 +15,7 @@ import {
   virtualNeighboursOf,
 } from "../round/mod.ts";
 import { ipv6AddressesOf } from "./ipv6.ts";
-import { isOurs, type Sandbox, type VxlanEntry } from "./model.ts";
+import { type CheckedEntries, isOurs, type Sandbox, type VxlanEntry } from "./model.ts";
 import type { Device, Operation } from "./operation.ts";
 import { type EntryPlan, planCopies } from "./plan_copies.ts";
 
@@ -22,6 +29,16 @@ interface Side {
   readonly found: ReadonlyMap<MacText, VxlanEntry>;
 }
 
+/** The part of a sandbox that a plan looks at, and the remote endpoints that belong in this part. */
+interface Scope {
+  readonly near: readonly RemoteEndpoint[];
+  readonly far: readonly RemoteEndpoint[];
+  readonly sandbox: Sandbox;
+}
+
+const NO_REMOTES: Table<RemoteEndpoint> = tableOf([]);
+const BY_VTEP = grouping<RemoteEndpoint>(({ vtepAddress }) => [vtepAddress]);
+
 /**
  * Plans forwarding entries and neighbours for a network's remote endpoints, and removes those of endpoints
  * that are gone. The entries of local endpoints are planned with their ports. Pure.
@@ -31,18 +48,23 @@ interface Side {
  *
  * @param vxlan the device of the network; it may not exist yet
  * @param far its second device; null when it has no endpoint in a different site
+ * @param checked limits the plan to what has changed since; null: it goes over all entries
  */
 export function planEntries(
   network: DesiredNetwork,
   endpoints: EndpointsByPort,
-  sandbox: Sandbox,
+  whole: Sandbox,
   vxlan: Device,
   far: Device | null = null,
+  checked: CheckedEntries | null = null,
 ): EntryPlan {
-  const sides: Side[] = [{ device: vxlan, remotes: network.remotes, found: sandbox.vxlanEntries }];
-  if (far !== null) {
-    sides.push({ device: far, remotes: network.far?.remotes ?? [], found: sandbox.farEntries });
-  }
+  const farRemotes = (far && network.far?.remotes) ?? NO_REMOTES;
+  const scope = checked === null
+    ? { near: walk(network.remotes), far: walk(farRemotes), sandbox: whole }
+    : changedSince(checked, network, whole);
+  const { sandbox } = scope;
+  const sides: Side[] = [{ device: vxlan, remotes: scope.near, found: sandbox.vxlanEntries }];
+  if (far !== null) sides.push({ device: far, remotes: scope.far, found: sandbox.farEntries });
   const remotes = new Set<MacText>();
   const { balancer } = network;
   const virtual = balancer === undefined ? [] : virtualNeighboursOf(balancer);
@@ -72,9 +94,11 @@ export function planEntries(
   for (const ip of sandbox.neighbours.keys()) {
     if (!wantedNeighbours.has(ip)) removals.push({ kind: "delete-neighbour", ip, device: vxlan });
   }
-  const copies = sides.map(({ device, remotes }) =>
-    planCopies(network.multicast ? remotes : [], sandbox.copies.get(device.index), device)
-  );
+  const copies = sides.map(({ device }) => {
+    const all = device === vxlan ? network.remotes : farRemotes;
+    const hosts = network.multicast ? walk(BY_VTEP.all(all)).map(({ id }) => id) : [];
+    return planCopies(hosts, sandbox.copies.get(device.index), device);
+  });
   return {
     removals: [...copies.flatMap((plan) => plan.removals), ...removals],
     additions: [
@@ -85,6 +109,47 @@ export function planEntries(
       ): Operation => ({ kind: "replace-neighbour", ...one, device: vxlan })),
     ],
   };
+}
+
+/** All other entries are as the last plan has left them: no two endpoints of a network share an address. */
+function changedSince(checked: CheckedEntries, network: DesiredNetwork, sandbox: Sandbox): Scope {
+  const before = checked.network;
+  const near = changesBetween(before.remotes, network.remotes);
+  const far = changesBetween(before.far?.remotes ?? NO_REMOTES, network.far?.remotes ?? NO_REMOTES);
+  const changed = [...near.removed, ...near.added, ...far.removed, ...far.added];
+  const balancers = [before, network].flatMap(({ balancer }) => balancer ?? []);
+  const macs = [
+    ...changed.map(({ mac }) => mac),
+    ...balancers.flatMap(({ frontMac, backMac }) => [frontMac, backMac]),
+    ...checked.localMacs,
+  ];
+  const ips = [
+    ...changed.flatMap(addressesOf),
+    ...balancers.flatMap(virtualNeighboursOf).map(({ ip }) => ip),
+  ];
+  return {
+    near: near.added,
+    far: far.added,
+    sandbox: {
+      ...sandbox,
+      bridgeEntries: only(macs, sandbox.bridgeEntries),
+      vxlanEntries: only(macs, sandbox.vxlanEntries),
+      farEntries: only(macs, sandbox.farEntries),
+      neighbours: only(ips, sandbox.neighbours),
+    },
+  };
+}
+
+function only<Value>(
+  keys: readonly string[],
+  all: ReadonlyMap<string, Value>,
+): ReadonlyMap<string, Value> {
+  const some = new Map<string, Value>();
+  for (const key of keys) {
+    const value = all.get(key);
+    if (value !== undefined) some.set(key, value);
+  }
+  return some;
 }
 
 function planRemotes(

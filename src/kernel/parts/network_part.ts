@@ -150,12 +150,15 @@ export class NetworkPart implements KernelPart {
         const failures = await this.#holdBack(network, live, steps);
         if (failures.length > 0) return { failures };
       }
-      const plan = planSandbox(network, endpoints, live?.sandbox ?? null, support);
+      const { checked, confirm } = (network && live?.beginPlan(network)) ?? {};
+      const plan = planSandbox(network, endpoints, live?.sandbox ?? null, support, checked);
       this.#note(name, plan, round);
-      return await applier.apply(name, network, live, plan, {
+      const result = await applier.apply(name, network, live, plan, {
         beforeEntries: () => steps?.afterDevices() ?? Promise.resolve([]),
         beforeEnd: async (port) => port === null ? [] : await ipsec.end(port, note),
       });
+      if (result.failures.length === 0) confirm?.();
+      return result;
     } catch (error) {
       live?.readAgain();
       return { failures: [messageOf(error)] };

@@ -1,6 +1,6 @@
-import { type Clock, type Id, isSameJson } from "../../base/mod.ts";
+import { changesBetween, type Clock, type Id, isSameJson } from "../../base/mod.ts";
 import type { KnownFault } from "../../model/mod.ts";
-import type { RefusalCount } from "../filters/mod.ts";
+import { type RefusalCount, sendersOf } from "../filters/mod.ts";
 import {
   type Desired,
   type DesiredGrants,
@@ -90,7 +90,7 @@ export class RefusalPart implements KernelPart {
       const network = networks.find((one) => one.vni === vni);
       if (network === undefined) continue;
       const { id, name: networkName, grants } = network;
-      const hosts = new Map(grants.addresses.map(({ sender }) => [sender?.address, sender]));
+      const hosts = new Map(sendersOf(grants).map((sender) => [sender.address, sender]));
       for (const { side, address, frames } of ofNetwork) {
         const host = hosts.get(address);
         if (host?.side !== side) continue;
@@ -111,17 +111,18 @@ export class RefusalPart implements KernelPart {
 
 /** Only a host with an address on one of the networks can have a count. */
 function hasPeers({ networks }: Desired): boolean {
-  return networks.some(({ grants }) => grants.addresses.some(({ sender }) => sender !== null));
+  return networks.some(({ grants }) => sendersOf(grants).length > 0);
 }
 
 /** Whether a host has got an address from a different owner, or a prefix. It may have known that before this host did. */
 function hasTakenOver(nodeId: Id, before: DesiredGrants, now: DesiredGrants): boolean {
   if (before === now) return false;
+  const { removed, added } = changesBetween(before.addresses, now.addresses);
   const ofOthers = new Set(
-    before.addresses.filter(({ sender }) => sender?.nodeId !== nodeId).map(({ ip }) => ip),
+    removed.filter(({ sender }) => sender?.nodeId !== nodeId).map(({ ip }) => ip),
   );
   const prefixesOf = ({ prefixes }: DesiredGrants): ReadonlySet<string> =>
     new Set(prefixes.filter(({ sender }) => sender.nodeId === nodeId).map(({ prefix }) => prefix));
-  return now.addresses.some(({ ip, sender }) => sender?.nodeId === nodeId && ofOthers.has(ip)) ||
+  return added.some(({ ip, sender }) => sender?.nodeId === nodeId && ofOthers.has(ip)) ||
     !prefixesOf(now).isSubsetOf(prefixesOf(before));
 }

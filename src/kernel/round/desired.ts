@@ -1,4 +1,4 @@
-import type { Id, MacText } from "../../base/mod.ts";
+import type { Id, MacText, Table } from "../../base/mod.ts";
 import type {
   Multicast,
   OpenPorts,
@@ -68,7 +68,7 @@ export interface FarDevice {
   /** Far address of this host. */
   readonly vtepAddress: string;
   /** Ordered by id. */
-  readonly remotes: readonly RemoteEndpoint[];
+  readonly remotes: Table<RemoteEndpoint>;
   /** Maximum size of a packet that passes in one piece. Absent: the network's MTU. */
   readonly wholeBytes?: number;
 }
@@ -106,7 +106,7 @@ export interface DesiredNetwork extends IpsecNetwork, ProjectedOptions {
   /** Absent: it has no services. */
   readonly balancer?: DesiredBalancer;
   /** Endpoints on other hosts of this site, ordered by id. */
-  readonly remotes: readonly RemoteEndpoint[];
+  readonly remotes: Table<RemoteEndpoint>;
   /** Absent: it has no endpoint in a different site. */
   readonly far?: FarDevice;
   /** The prefixes of its routes, without those of pods. Absent: none. */
@@ -124,7 +124,7 @@ export interface DesiredGrants {
   readonly subnet: string;
   /** Absent: this host has only IPv4 on the network. */
   readonly subnet6?: string | undefined;
-  readonly addresses: readonly GrantedAddress[];
+  readonly addresses: Table<GrantedAddress>;
   /** Of routes and pods, once for each router on a different host. */
   readonly prefixes: readonly { readonly prefix: string; readonly sender: GrantedHost }[];
 }
@@ -156,7 +156,7 @@ export interface DesiredRules extends ProjectedRules {
   /** Whether the network has a balancer. */
   readonly hasServices?: true;
   /** All of the network, ordered by id. */
-  readonly endpoints: readonly ProjectedEndpoint[];
+  readonly endpoints: Table<ProjectedEndpoint>;
 }
 
 /**

@@ -1,5 +1,6 @@
 /** The sets in which the kernel counts connections. They stay in place when rules change, and when the agent restarts. */
 
+import { changesBetween, type Table } from "../../base/mod.ts";
 import {
   type Connection,
   deleteNftElements,
@@ -96,6 +97,7 @@ export class Holders {
   readonly #byAddress = new Map<string, ProjectedEndpoint>();
   /** Addresses that were counted before this agent started. Who had them is not known, unless they are still in use. */
   #unknown: Set<string> | null = null;
+  #noted: Table<ProjectedEndpoint> | null = null;
 
   /**
    * Notes the present endpoints.
@@ -107,7 +109,9 @@ export class Holders {
     const isFirst = this.#unknown === null;
     const unknown = this.#unknown ??= new Set(readCounted());
     const passed = new Set<string>();
-    for (const endpoint of network.endpoints) {
+    const { added } = changesBetween(this.#noted, network.endpoints);
+    this.#noted = network.endpoints;
+    for (const endpoint of added) {
       const before = this.#byAddress.get(endpoint.ip);
       this.#byAddress.set(endpoint.ip, endpoint);
       if (before !== undefined && isSameWorkload(before, endpoint)) continue;

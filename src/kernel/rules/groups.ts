@@ -5,11 +5,20 @@
  * address, and each layer has a map. Subnets of one length are a layer, whose map is asked with the masked address. Names
  * and hosts go to the first layer in which their addresses are free. Most networks need one or two layers.
  */
-import { Cidr, type Id, IpAddress, type IpFamily } from "../../base/mod.ts";
+import {
+  Cidr,
+  differingKeys,
+  grouping,
+  type Id,
+  IpAddress,
+  type IpFamily,
+  type Table,
+  type ViewRule,
+  walk,
+} from "../../base/mod.ts";
 import { netmask } from "../../lib/netlink/mod.ts";
 import type { ProjectedEndpoint, RuleEnd } from "../../model/mod.ts";
 import { ipv6AddressOf, linkLocalOf, ruleNamesOf } from "../../protocol/mod.ts";
-import type { Memo } from "../access/mod.ts";
 import type { DesiredRules } from "../round/mod.ts";
 import { Numbers } from "./numbers.ts";
 
@@ -32,8 +41,48 @@ export interface AddressGroup {
   readonly layer: Layer | null;
   readonly number: number;
   /** The endpoints in it, if it is a name or a host. */
-  readonly members: readonly ProjectedEndpoint[];
+  readonly members: readonly GroupMember[];
 }
+
+/** An endpoint that some rule names. */
+export interface GroupMember extends Pick<ProjectedEndpoint, "id" | "ip" | "mac"> {
+  readonly addresses: readonly IpAddress[];
+  /** The keys of its groups. */
+  readonly groups: readonly string[];
+}
+
+/** What decides the groups of an endpoint. */
+export interface GroupTerms extends Pick<DesiredRules, "subnet" | "subnet6"> {
+  /** The groups of each name. Null: the name counts on all hosts. */
+  readonly byName: ReadonlyMap<string, Readonly<Record<string, readonly Id[] | null>>>;
+}
+
+/** The view of the endpoints that rules name. */
+export const GROUP_MEMBERS: ViewRule<ProjectedEndpoint, GroupMember, GroupTerms> = {
+  show(endpoint, terms) {
+    const { id, ip, mac, nodeId } = endpoint;
+    const groups = namesOf(endpoint).flatMap((name) =>
+      Object.entries(terms.byName.get(name) ?? {}).flatMap(([key, nodeIds]) =>
+        nodeIds?.includes(nodeId) ?? true ? key : []
+      )
+    );
+    if (groups.length === 0) return [];
+    return [{ id, ip, mac, addresses: addressesOf(terms, endpoint), groups }];
+  },
+  staleIn: (_, before, now) =>
+    before.subnet === now.subnet && before.subnet6 === now.subnet6 &&
+      differingKeys(before.byName, now.byName).length === 0
+      ? []
+      : null,
+};
+
+const BY_GROUP = grouping<GroupMember>(({ groups }) => groups);
+const BY_OVERLAP = grouping<GroupMember>(({ groups }) =>
+  groups.length > 1 ? [groups.join("\n")] : []
+);
+
+/** The elements of a member, or of all members of a group, by the number of the group. So they stay the same objects. */
+const madeElements = new WeakMap<object, Map<number, readonly AddressElement[]>>();
 
 const EVERY_ADDRESS: AddressGroup = { layer: null, number: 0, members: [] };
 
@@ -58,25 +107,45 @@ function hostName(nodeId: Id): string {
   return `host:${nodeId}`;
 }
 
+function groupKey(name: string, nodeIds: readonly Id[] | undefined): string {
+  return nodeIds === undefined ? name : `${name} on ${nodeIds}`;
+}
+
+/** The names and hosts that the rules of a network have as ends. */
+export function groupTermsOf({ rules, subnet, subnet6 }: DesiredRules): GroupTerms {
+  const byName = new Map<string, Record<string, readonly Id[] | null>>();
+  const add = (name: string, nodeIds: readonly Id[] | undefined): void => {
+    byName.set(name, { ...byName.get(name), [groupKey(name, nodeIds)]: nodeIds ?? null });
+  };
+  for (const { from, to, nodeIds } of rules) {
+    for (const end of [from, to]) {
+      if (end.kind === "name") add(end.name, nodeIds);
+      if (end.kind === "host") add(hostName(end.nodeId), undefined);
+    }
+  }
+  return { subnet, subnet6, byName };
+}
+
 /** The groups on one side of a network's rules: the sources, or the destinations. */
 export class AddressGroups {
   readonly #network: DesiredRules;
-  readonly #memo: Memo<readonly AddressElement[]>;
-  readonly #byName = new Map<string, ProjectedEndpoint[]>();
+  readonly #members: Table<GroupMember>;
+  /** The groups with which each shares an endpoint. */
+  readonly #overlaps = new Map<string, Set<string>>();
   readonly #groups = new Map<string, AddressGroup>();
   readonly #numbers = new Numbers();
   readonly #layers = new Map<string, Layer>();
-  /** The endpoints in each layer of names. */
-  readonly #placed: Set<Id>[] = [];
+  /** The place of each group of names among their layers. */
+  readonly #levels = new Map<string, number>();
 
-  constructor(network: DesiredRules, memo: Memo<readonly AddressElement[]>) {
-    this.#memo = memo;
+  constructor(network: DesiredRules, members: Table<GroupMember>) {
     this.#network = network;
-    for (const endpoint of network.endpoints) {
-      for (const name of namesOf(endpoint)) {
-        const others = this.#byName.get(name);
-        if (others === undefined) this.#byName.set(name, [endpoint]);
-        else others.push(endpoint);
+    this.#members = members;
+    for (const { id } of walk(BY_OVERLAP.all(members))) {
+      const keys = id.split("\n");
+      for (const key of keys) {
+        const others = this.#overlaps.getOrInsertComputed(key, () => new Set());
+        for (const other of keys) others.add(other);
       }
     }
   }
@@ -119,32 +188,21 @@ export class AddressGroups {
   }
 
   #named(name: string, nodeIds: readonly Id[] | undefined): AddressGroup {
-    const key = nodeIds === undefined ? name : `${name} on ${nodeIds}`;
+    const key = groupKey(name, nodeIds);
     const known = this.#groups.get(key);
     if (known !== undefined) return known;
-    const trusted = nodeIds && new Set(nodeIds);
-    const members = (this.#byName.get(name) ?? []).filter(({ nodeId }) =>
-      trusted?.has(nodeId) ?? true
-    );
+    const members = BY_GROUP.of(this.#members, key);
+    const taken = new Set(this.#overlaps.get(key)?.values().map((one) => this.#levels.get(one)));
     let level = 0;
-    while (members.some(({ id }) => this.#placed[level]?.has(id))) level++;
-    const placed = this.#placed[level] ??= new Set();
-    for (const { id } of members) placed.add(id);
+    while (taken.has(level)) level++;
+    this.#levels.set(key, level);
     const layer = this.#layers.get(`names${level}`) ??
       this.#addLayer({ name: `names${level}` }, familiesOf(this.#network));
     const group = this.#add(key, layer, members);
-    for (const element of members.flatMap((member) => this.#elementsOf(member, group))) {
+    for (const element of elementsOf(group)) {
       layer.elements.get(element[0].family)?.push(element);
     }
     return group;
-  }
-
-  #elementsOf(member: ProjectedEndpoint, { number }: AddressGroup): readonly AddressElement[] {
-    const { subnet, subnet6 } = this.#network;
-    return this.#memo.of(
-      `${number} ${member.ip} ${member.mac} ${subnet} ${subnet6}`,
-      () => addressesOf(this.#network, member).map((address) => [address, number]),
-    );
   }
 
   #addLayer(which: Omit<Layer, "elements">, families: readonly IpFamily[]): Layer {
@@ -153,11 +211,23 @@ export class AddressGroups {
     return layer;
   }
 
-  #add(key: string, layer: Layer, members: readonly ProjectedEndpoint[]): AddressGroup {
+  #add(key: string, layer: Layer, members: readonly GroupMember[]): AddressGroup {
     const group = { layer, members, number: this.#numbers.add(key) };
     this.#groups.set(key, group);
     return group;
   }
+}
+
+function elementsOf({ members, number }: AddressGroup): readonly AddressElement[] {
+  const once = (of: object, make: () => readonly AddressElement[]): readonly AddressElement[] =>
+    madeElements.getOrInsertComputed(of, () => new Map()).getOrInsertComputed(number, make);
+  return members.length === 0
+    ? []
+    : once(members, () =>
+      members.flatMap((one) =>
+        once(one, () =>
+          one.addresses.map((address) => [address, number]))
+      ));
 }
 
 function familiesOf({ subnet6 }: DesiredRules): readonly IpFamily[] {

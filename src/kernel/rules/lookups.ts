@@ -5,7 +5,15 @@
  * Each pair of layers that a rule joins has a line in the first chain. The packet's mark and priority only hold the two
  * groups meanwhile. A rule has the same elements however many workloads its ends stand for.
  */
-import { encodeUtf8, type IpFamily, sha256 } from "../../base/mod.ts";
+import type { ProjectedEndpoint } from "../../model/mod.ts";
+import {
+  encodeUtf8,
+  type IpFamily,
+  isSameJson,
+  sha256,
+  type Table,
+  TableView,
+} from "../../base/mod.ts";
 import {
   conntrackTuple,
   type NftChain,
@@ -16,7 +24,14 @@ import {
   packetField,
 } from "../../lib/netlink/mod.ts";
 import type { DesiredRules } from "../round/mod.ts";
-import { type AddressElement, AddressGroups, type Layer } from "./groups.ts";
+import {
+  AddressGroups,
+  GROUP_MEMBERS,
+  type GroupMember,
+  type GroupTerms,
+  groupTermsOf,
+  type Layer,
+} from "./groups.ts";
 import { Memo } from "../access/mod.ts";
 import { Numbers } from "./numbers.ts";
 import { SERVICE_MAPS, serviceFieldsOf, type ServiceMap, servicesOf } from "./services.ts";
@@ -56,19 +71,40 @@ interface ServiceElement {
 
 /** What the plans of one network keep for the next. It changes no result. */
 export class ElementMemos {
-  readonly addresses = new Memo<readonly AddressElement[]>();
+  readonly members: TableView<ProjectedEndpoint, GroupMember, GroupTerms> = new TableView(
+    GROUP_MEMBERS,
+  );
   readonly services = new Memo<readonly ServiceElement[]>();
+  last: {
+    /** All that the lookups follow from, beside the members. */
+    readonly inputs: readonly unknown[];
+    readonly terms: GroupTerms;
+    readonly members: Table<GroupMember>;
+    readonly lookups: Lookups;
+  } | null = null;
 }
+
+/** The members of a group as they go into the digest. */
+const memberTexts = new WeakMap<readonly GroupMember[], string>();
 
 /** Plans them. It does not look at the kernel. */
 export function planLookups(network: DesiredRules, memos = new ElementMemos()): Lookups {
-  const { addresses, services } = memos;
-  addresses.begin();
+  const inputs = [network.rules, network.subnet, network.subnet6];
+  const last = isSameJson(inputs, memos.last?.inputs) ? memos.last : null;
+  const terms = last?.terms ?? groupTermsOf(network);
+  const members = memos.members.of(network.endpoints, terms);
+  const lookups = last?.members === members ? last.lookups : planAll(network, members, memos);
+  memos.last = { inputs, terms, members, lookups };
+  return lookups;
+}
+
+function planAll(
+  network: DesiredRules,
+  named: Table<GroupMember>,
+  { services }: ElementMemos,
+): Lookups {
   services.begin();
-  const groups = {
-    from: new AddressGroups(network, addresses),
-    to: new AddressGroups(network, addresses),
-  };
+  const groups = { from: new AddressGroups(network, named), to: new AddressGroups(network, named) };
   const numbers = new Numbers();
   const ruleIds = new Map<number, string>();
   const pairs = new Map<string, LayerPair>();
@@ -94,9 +130,13 @@ export function planLookups(network: DesiredRules, memos = new ElementMemos()): 
   }
   const used = [...elements].filter(([, { size }]) => size > 0);
   const members = [...groups.from.all, ...groups.to.all].map((group) =>
-    group.members.map(({ id, ip, mac }) => [id, ip, mac])
+    memberTexts.getOrInsertComputed(
+      group.members,
+      (all) => JSON.stringify(all.map(({ id, ip, mac }) => [id, ip, mac])),
+    )
   );
-  const digest = sha256(encodeUtf8(JSON.stringify([network.rules, network.subnet6, members])));
+  const head = JSON.stringify([network.rules, network.subnet6]).slice(0, -1);
+  const digest = sha256(encodeUtf8(`${head},[${members.join()}]]`));
   return {
     sets: [
       ...layerMaps("from", groups.from),
@@ -133,6 +173,8 @@ function layerMaps(side: Side, { layers }: AddressGroups): readonly NftSet[] {
       data: [SIDES[side].holder.type],
       counting: false,
       elements,
+      // Two subnets that are written differently may be the same.
+      ...(layer.mask === undefined && { isDistinct: true }),
     }))
   );
 }

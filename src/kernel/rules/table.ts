@@ -28,7 +28,7 @@ import {
   type NftVerdict,
   packetField,
 } from "../../lib/netlink/mod.ts";
-import { CLIENT_PORTS } from "../../protocol/mod.ts";
+import { BY_NODE, CLIENT_PORTS } from "../../protocol/mod.ts";
 import { HOOKS } from "../access/mod.ts";
 import { AT_FRONT, type DesiredRules } from "../round/mod.ts";
 import { ALLOWED, REFUSED, REFUSED_KINDS } from "./counts.ts";
@@ -98,7 +98,7 @@ export function planRules(network: DesiredRules, memos?: ElementMemos): RulesCon
     ...here,
     { fields: [metaMark], in: ALLOWED.name },
   ]);
-  const local = network.endpoints.filter(({ nodeId }) => nodeId === network.nodeId);
+  const local = BY_NODE.of(network.endpoints, network.nodeId);
   const counters: readonly NftSet[] = [
     { name: LOCAL, key: ["ether_addr"], counting: false, elements: local.map(({ mac }) => [mac]) },
     { ...ALLOWED, counting: true, elements: [...ruleIds.keys()].map((number) => [number]) },

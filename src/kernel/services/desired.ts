@@ -1,21 +1,26 @@
 /** What a network's balancer should be, from a projection. Pure. */
-import { Cidr, type Id, IpAddress, type MacText } from "../../base/mod.ts";
+import { Cidr, type Id, IpAddress, isSameJson, itemOf, type MacText } from "../../base/mod.ts";
 import type {
+  AbsentEndpoint,
   ProjectedEndpoint,
   ProjectedNetwork,
   ProjectedService,
   Projection,
 } from "../../model/mod.ts";
 import {
+  BY_NAME,
+  BY_NODE,
   chooseBackends,
   defaultMac,
   findServicePort,
+  hostsOf,
   isReplicaOf,
   nameServerIn,
+  namesOf,
   reachIn,
   readinessIn,
   reasonsIn,
-  replicasIn,
+  replicasOf,
 } from "../../protocol/mod.ts";
 import type {
   BackendShares,
@@ -33,6 +38,9 @@ const STICKY_SHARES = 256;
 
 type Replica = Pick<ProjectedEndpoint, "id" | "ip" | "mac" | "nodeId" | "vtepAddress">;
 
+/** What each service was last balanced from, and the result. A service whose replicas stay as they are costs nothing. */
+const balanced = new WeakMap<ProjectedService, readonly [inputs: unknown, BalancedService]>();
+
 /** The balancer of a network with services. */
 export function buildBalancer(
   projection: Projection,
@@ -40,11 +48,7 @@ export function buildBalancer(
   routes: DesiredBalancer["routes"],
 ): DesiredBalancer {
   const { services = [], subnet, subnet6, mtuBytes, vni, endpoints } = network;
-  const [readinessOf, reachOf, replicasOf] = [
-    readinessIn(projection),
-    reachIn(projection),
-    replicasIn(endpoints),
-  ];
+  const [readinessOf, reachOf] = [readinessIn(projection), reachIn(projection)];
   const reasonsOf = reasonsIn(projection);
   const macOf = (address: IpAddress): MacText => defaultMac(vni, Number(address.value));
   const isHere = ({ nodeId }: Replica): boolean => nodeId === projection.node.id;
@@ -53,8 +57,9 @@ export function buildBalancer(
   const balance = (service: ProjectedService): BalancedService => {
     const { ip, ports, published, addresses, prefer = "none", affinity, failsClosed } = service;
     const plan = affinity === undefined ? planShares : planStickyShares;
-    const replicas = (addresses?.flatMap((one) => behindRoute(network, one)) ?? replicasOf(service))
-      .filter((one) => isHere(one) || reachOf(one) !== null);
+    const replicas =
+      (addresses?.flatMap((one) => behindRoute(network, one)) ?? replicasOf(service, endpoints))
+        .filter((one) => isHere(one) || reachOf(one) !== null);
     const backends = chooseBackends(replicas, readinessOf, service);
     const preferred = preferences[prefer].map((is) => backends.filter(is)).find(({ length }) =>
       length > 0
@@ -85,11 +90,30 @@ export function buildBalancer(
       isIpv4Only: addresses !== undefined,
     };
   };
+  const absent = absentByName(projection, network);
+  const notNear = hostsOf(endpoints).flatMap((host) => {
+    const side = reachOf(host)?.side;
+    return side === "near" ? [] : `${host.nodeId} ${side}`;
+  }).join();
+  const balanceOnce = (service: ProjectedService): BalancedService => {
+    if (service.addresses !== undefined) return balance(service);
+    const { name } = service;
+    const inputs = [
+      projection.node.id,
+      vni,
+      notNear,
+      BY_NAME.of(endpoints, name),
+      absent.get(name),
+    ];
+    const [before, known] = balanced.get(service) ?? [];
+    const result = known !== undefined && isSameJson(before, inputs) ? known : balance(service);
+    balanced.set(service, [inputs, result]);
+    return result;
+  };
+  const local = BY_NODE.of(endpoints, projection.node.id);
   const prefix = Cidr.parse(subnet);
   const keeping = services.filter(({ keepsSource }) => keepsSource);
-  const keepers = (keeping.length > 0 ? endpoints : []).filter(isHere).flatMap((one) =>
-    keeperOf(one, keeping, macOf)
-  );
+  const keepers = (keeping.length > 0 ? local : []).flatMap((one) => keeperOf(one, keeping, macOf));
   return {
     subnet,
     ...(subnet6 !== undefined && { subnet6 }),
@@ -98,11 +122,26 @@ export function buildBalancer(
     // No endpoint can have the MAC addresses of the subnet's lowest and highest address.
     frontMac: macOf(prefix.address),
     backMac: macOf(prefix.at(prefix.size - 1n)),
-    services: services.map(balance),
-    clients: endpoints.filter(isHere).map(hopOf),
+    services: services.map(balanceOnce),
+    clients: local.map(hopOf),
     ...(keepers.length > 0 && { keepers }),
     routes,
   };
+}
+
+/** The endpoints of a network that are not ready, by each of their names. */
+function absentByName(
+  { absent = [] }: Projection,
+  { endpoints }: ProjectedNetwork,
+): ReadonlyMap<string, readonly AbsentEndpoint[]> {
+  const byName = new Map<string, AbsentEndpoint[]>();
+  for (const entry of absent) {
+    const endpoint = itemOf(endpoints, entry.id);
+    for (const name of endpoint === null ? [] : namesOf(endpoint)) {
+      byName.getOrInsertComputed(name, () => []).push(entry);
+    }
+  }
+  return byName;
 }
 
 /** A port that the workload has published itself is left out: those answers have to go to the gateway. */
@@ -180,8 +219,6 @@ function hopOf({ ip, mac }: Hop): Hop {
 /** A fixed address, with the MAC address and the readiness of its router. None while its route is closed. */
 function behindRoute({ routes = [], endpoints }: ProjectedNetwork, ip: string): readonly Replica[] {
   const route = routes.find(({ prefix }) => Cidr.parse(prefix).contains(IpAddress.parse(ip)));
-  return endpoints.filter(({ id }) => id === route?.endpointId).map((router) => ({
-    ...router,
-    ip,
-  }));
+  const router = itemOf(endpoints, route?.endpointId ?? "");
+  return router === null ? [] : [{ ...router, ip }];
 }

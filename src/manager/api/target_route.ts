@@ -1,3 +1,4 @@
+import { walk } from "../../base/mod.ts";
 import type { Endpoint, Network } from "../../model/mod.ts";
 import { ApiProblem, type Route } from "../../protocol/http/mod.ts";
 import { ipv6AddressOf, siteOf } from "../../protocol/mod.ts";
@@ -30,7 +31,7 @@ export const listTargets: Route<ClusterContext> = clusterRoute({
       one.isSpare !== true &&
       (name === undefined || one.name === name || one.aliases.includes(name));
     const body = networks.flatMap((network) =>
-      state.endpointsOf(network.id).filter(isMeant).map((endpoint) => ({
+      walk(state.endpointsOf(network.id)).filter(isMeant).map((endpoint) => ({
         targets: [port === undefined ? endpoint.ip : `${endpoint.ip}:${port}`],
         labels: labelsOf(state, network, endpoint),
       }))

@@ -1,4 +1,4 @@
-import { hostOf, type Id } from "../../base/mod.ts";
+import { hostOf, type Id, type Table, tableOf, view } from "../../base/mod.ts";
 import type {
   Authority,
   Autolock,
@@ -43,6 +43,8 @@ import { planPut } from "./spec/put.ts";
 import { type TaggedPart, tagOf } from "./spec/tags.ts";
 import { ipv4Number, Tables } from "./tables.ts";
 import { tryCommand } from "./trial.ts";
+
+const notKept = view<Endpoint, Endpoint>({ show: (one) => isNotKept(one) ? [one] : [] });
 
 /** The contents of a {@linkcode ClusterState}, for snapshots and projections. */
 export interface Internals {
@@ -309,9 +311,9 @@ export class ClusterState {
   }
 
   /** Endpoints of a network, ordered by id; none when there is no such network. */
-  endpointsOf(networkId: Id): readonly Endpoint[] {
-    if (!this.#tables.networks.has(networkId)) return [];
-    return this.#tables.networkIndex(networkId).endpoints.ordered().filter(isNotKept);
+  endpointsOf(networkId: Id): Table<Endpoint> {
+    if (!this.#tables.networks.has(networkId)) return tableOf([]);
+    return notKept(this.#tables.networkIndex(networkId).endpoints.table());
   }
 
   /** Kept places of a network that exists, ordered by id. */
@@ -397,6 +399,11 @@ export class ClusterState {
   /** Whether a person has taken an endpoint out of its aliases and services. */
   isDrained(endpointId: Id): boolean {
     return this.#tables.services.drained.has(endpointId);
+  }
+
+  /** The endpoints that a person has drained. */
+  get drained(): ReadonlySet<Id> {
+    return this.#tables.services.drained;
   }
 
   /** What a leader has last stored of an endpoint's workload. */

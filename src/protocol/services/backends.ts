@@ -1,8 +1,8 @@
 /** The one choice of backends, for names, virtual IPs and ingress ports. Pure. */
-import type { Id } from "../../base/mod.ts";
+import { grouping, type Id, type Table } from "../../base/mod.ts";
 import type { EndpointNames, ServiceTerms } from "../../model/mod.ts";
+import { namesOf } from "../endpoints/indexes.ts";
 import { rankOf, type ReadinessOf } from "./readiness.ts";
-import { holdersOf } from "./terms.ts";
 
 /**
  * The replicas that get new connections: the ready ones, or else those with the least trouble.
@@ -22,14 +22,30 @@ export function chooseBackends<Replica extends { readonly id: Id }>(
   return replicas.filter((_, at) => ranks[at] === best);
 }
 
-/** The endpoints of a network whose readiness matters: they share a name within the hubs or a spoke, or are replicas of a service. */
-export function balancedAmong<Named extends EndpointNames>(
-  endpoints: readonly Named[],
-  services: readonly ServiceTerms[] = [],
-): ReadonlySet<Named> {
-  const served = new Set(services.map(({ name }) => name));
-  return new Set(
-    Map.groupBy(endpoints, ({ spoke }) => spoke).values().flatMap(holdersOf)
-      .flatMap(([name, holders]) => holders.length > 1 || served.has(name) ? holders : []),
-  );
+/** A name counts within the hubs, or within one spoke. */
+function scopedNamesOf(endpoint: EndpointNames): readonly string[] {
+  const { spoke } = endpoint;
+  return spoke === undefined
+    ? namesOf(endpoint)
+    : namesOf(endpoint).map((one) => `${one} ${spoke}`);
+}
+
+const BY_SCOPED_NAME = grouping(scopedNamesOf);
+
+/** For each name of an endpoint, the endpoints of the network that have it within the same hubs or spoke. */
+export function sharersOf<Named extends EndpointNames>(
+  endpoint: EndpointNames,
+  endpoints: Table<Named>,
+): readonly (readonly Named[])[] {
+  return scopedNamesOf(endpoint).map((name) => BY_SCOPED_NAME.of(endpoints, name));
+}
+
+/** Whether the readiness of one of these endpoints matters: it shares a name, or has that of a service. */
+export function isBalanced(
+  endpoint: EndpointNames,
+  endpoints: Table<EndpointNames>,
+  serviceNames: Pick<ReadonlySet<string>, "has">,
+): boolean {
+  return namesOf(endpoint).some((name) => serviceNames.has(name)) ||
+    sharersOf(endpoint, endpoints).some(({ length }) => length > 1);
 }

@@ -1,10 +1,14 @@
+import { grouping } from "../../base/mod.ts";
 import type {
   IngressPort,
   ProjectedEndpoint,
   ProjectedNetwork,
   ProjectedService,
 } from "../../model/mod.ts";
-import { isReplicaOf } from "./terms.ts";
+import { BY_NAME } from "../endpoints/indexes.ts";
+import { replicasOf } from "./terms.ts";
+
+const BY_PORT_MODE = grouping<ProjectedEndpoint>(({ ports }) => ports.map(({ mode }) => mode));
 
 /** The endpoints that share some ingress ports. */
 export interface IngressGroup {
@@ -23,14 +27,19 @@ export function ingressGroupsOf(
   const ofServices = services.flatMap((service) =>
     service.published === undefined ? [] : {
       ports: service.published,
-      replicas: endpoints.filter((one) => isReplicaOf(service, one)),
+      replicas: replicasOf(service, endpoints),
       service,
     }
   );
-  const ofEndpoints = endpoints.flatMap(({ ports: all, aliases: [alias] }) => {
-    const ports = all.filter(({ mode }) => mode === "ingress");
-    if (ports.length === 0 || alias === undefined) return [];
-    return { ports, replicas: endpoints.filter(({ aliases }) => aliases[0] === alias) };
-  });
+  const ofEndpoints = BY_PORT_MODE.of(endpoints, "ingress").flatMap(
+    ({ ports: all, aliases: [alias] }) => {
+      const ports = all.filter(({ mode }) => mode === "ingress");
+      if (alias === undefined) return [];
+      return {
+        ports,
+        replicas: BY_NAME.of(endpoints, alias).filter(({ aliases }) => aliases[0] === alias),
+      };
+    },
+  );
   return [...ofServices, ...ofEndpoints];
 }

@@ -1,43 +1,62 @@
 /** Which peers a host watches, and which router it uses. Pure. */
-import type { Id } from "../../base/mod.ts";
+import { type Id, itemOf, type Table, type TableGroup, view } from "../../base/mod.ts";
 import type {
   PeerLiveness,
   ProjectedEndpoint,
   ProjectedNetwork,
   ProjectedRoute,
   ProjectedRouter,
+  ProjectedService,
 } from "../../model/mod.ts";
+import { BY_NAME } from "../endpoints/indexes.ts";
 
 /** The key of a host on a network or in a route, in {@linkcode PeerLiveness}. */
 export function livenessKey(networkOrPrefix: string, nodeId: Id): string {
   return `${networkOrPrefix} ${nodeId}`;
 }
 
-/** The endpoints that stand in for each other: those of an alias on several hosts, of a service, or of a route with standby routers. */
-export function failoverGroupsOf(
-  { endpoints, routes = [], services = [] }: ProjectedNetwork,
+type Group = TableGroup<ProjectedEndpoint>;
+
+const NO_SERVICES: readonly ProjectedService[] = [];
+const serviceNames = new WeakMap<readonly ProjectedService[], ReadonlySet<string>>();
+
+/** The names of a network's services, as the same object while these do not change. */
+export function serviceNamesOf(
+  { services = NO_SERVICES }: Pick<ProjectedNetwork, "services">,
+): ReadonlySet<string> {
+  return serviceNames.getOrInsertComputed(
+    services,
+    () => new Set(services.map(({ name }) => name)),
+  );
+}
+
+const shared = view<Group, Group, ReadonlySet<string>>({
+  show(group, served) {
+    if (served.has(group.id)) return [group];
+    const items = group.items.filter(({ aliases }) => aliases.includes(group.id));
+    return items.some(({ nodeId }) => nodeId !== items[0]?.nodeId) ? [{ ...group, items }] : [];
+  },
+  staleIn: (groups, before, now) =>
+    [...before.symmetricDifference(now)].flatMap((name) => itemOf(groups, name) ?? []),
+});
+
+/** The endpoints that stand in for each other by a name: those of an alias on several hosts, or of a service. */
+export function sharedGroupsOf(network: ProjectedNetwork): Table<Group> {
+  return shared(BY_NAME.all(network.endpoints), serviceNamesOf(network));
+}
+
+/** The endpoints of each route with standby routers. */
+export function routerGroupsOf(
+  { endpoints, routes = [] }: ProjectedNetwork,
 ): readonly (readonly ProjectedEndpoint[])[] {
-  const ofServices = new Set(services.map(({ name }) => name));
-  const byName = new Map<string, ProjectedEndpoint[]>();
-  for (const one of endpoints) {
-    const names = one.name !== null && ofServices.has(one.name)
-      ? [one.name, ...one.aliases]
-      : one.aliases;
-    for (const name of names) {
-      const group = byName.get(name) ?? [];
-      group.push(one);
-      byName.set(name, group);
-    }
-  }
-  const shared = [...byName].filter(([name, group]) =>
-    ofServices.has(name) || group.some(({ nodeId }) => nodeId !== group[0]?.nodeId)
+  return routes.flatMap(({ routers }) =>
+    routers ? [routers.flatMap(({ endpointId }) => itemOf(endpoints, endpointId ?? "") ?? [])] : []
   );
-  const ofRoutes = routes.flatMap(({ routers }) =>
-    routers
-      ? [endpoints.filter(({ id }) => routers.some(({ endpointId }) => endpointId === id))]
-      : []
-  );
-  return [...shared.map(([, group]) => group), ...ofRoutes];
+}
+
+/** Whether any endpoints of a network stand in for each other. */
+export function hasFailoverGroups(network: ProjectedNetwork): boolean {
+  return sharedGroupsOf(network).length + routerGroupsOf(network).length > 0;
 }
 
 /** The router that has last taken the route over, or else its first. Undefined: it has no standby. */

@@ -1,4 +1,5 @@
 /** Rules about services that managers, hosts and clients share. */
+import type { Table } from "../../base/mod.ts";
 import type {
   EndpointNames,
   ServiceCheck,
@@ -6,6 +7,7 @@ import type {
   ServicePort,
   ServiceTerms,
 } from "../../model/mod.ts";
+import { BY_NAME } from "../endpoints/indexes.ts";
 
 /** Maximum number of services of one network. */
 export const MAX_SERVICES = 2048;
@@ -34,28 +36,12 @@ export function isReplicaOf(
     (name === service.name || aliases.includes(service.name));
 }
 
-/** The endpoints of each name and alias, in their order. */
-export function holdersOf<Named extends EndpointNames>(
-  endpoints: readonly Named[],
-): ReadonlyMap<string, readonly Named[]> {
-  const holders = new Map<string, Named[]>();
-  for (const endpoint of endpoints) {
-    const { name, aliases } = endpoint;
-    for (const one of name === null ? aliases : [name, ...aliases]) {
-      const before = holders.get(one);
-      if (before === undefined) holders.set(one, [endpoint]);
-      else if (before.at(-1) !== endpoint) before.push(endpoint);
-    }
-  }
-  return holders;
-}
-
-/** Makes a function that finds a service's replicas among the endpoints of its network. There may be thousands of both. */
-export function replicasIn<Named extends EndpointNames>(
-  endpoints: readonly Named[],
-): (service: ServiceTerms) => readonly Named[] {
-  const holders = holdersOf(endpoints);
-  return (service) => holders.get(service.name)?.filter((one) => isReplicaOf(service, one)) ?? [];
+/** The replicas of a service among the endpoints of its network, ordered by id. */
+export function replicasOf<Named extends EndpointNames>(
+  service: ServiceTerms,
+  endpoints: Table<Named>,
+): readonly Named[] {
+  return BY_NAME.of(endpoints, service.name).filter((one) => isReplicaOf(service, one));
 }
 
 /** As `--port` takes it: `80/tcp`, `80:8080/tcp`, `10000-10100/udp`. */

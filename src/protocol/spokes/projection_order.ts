@@ -1,8 +1,20 @@
 /** All spokes share the pieces of the hubs' part, and each gets its own part after them. So its host orders the lists. */
-import { Cidr } from "../../base/mod.ts";
-import type { ProjectedEncryption, ProjectedNetwork, Projection } from "../../model/mod.ts";
+import { Cidr, mergeOrdered, type Table, tableOf, walk } from "../../base/mod.ts";
+import type {
+  ProjectedEncryption,
+  ProjectedEndpoint,
+  ProjectedNetwork,
+  Projection,
+} from "../../model/mod.ts";
 
-/** The projection of a spoke's host, with each list in the order that its type states. */
+/** The endpoints that a spoke's host is sent, ordered by id. */
+export function endpointsInOrder(sent: Table<ProjectedEndpoint>): Table<ProjectedEndpoint> {
+  const all = walk(sent);
+  const own = all.findLastIndex(({ spoke }) => spoke === undefined) + 1;
+  return tableOf(mergeOrdered(all.slice(0, own), all.slice(own), ({ id }) => id));
+}
+
+/** The projection of a spoke's host, with each further list in the order that its type states. */
 export function inOrder(projection: Projection): Projection {
   const { networks, transit, installed } = projection;
   return {
@@ -14,12 +26,11 @@ export function inOrder(projection: Projection): Projection {
 }
 
 function orderNetwork(network: ProjectedNetwork): ProjectedNetwork {
-  const { endpoints, encryption, routes, rules, border, signers, spareHosts } = network;
+  const { encryption, routes, rules, border, signers, spareHosts } = network;
   const startOf = ({ prefix }: { readonly prefix: string }): number =>
     Number(Cidr.parse(prefix).address.value);
   return {
     ...network,
-    endpoints: ordered(endpoints, "id"),
     encryption: encryption && orderHolders(encryption),
     ...(routes && { routes: routes.toSorted((one, other) => startOf(one) - startOf(other)) }),
     ...(rules && { rules: { ...rules, rules: ordered(rules.rules, "id") } }),

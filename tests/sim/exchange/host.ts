@@ -7,7 +7,7 @@ import {
   SecretBytes,
 } from "../../../src/base/mod.ts";
 import { afterBoot } from "../../../src/host/offline/kept/after_boot.ts";
-import { grantsOf } from "../../../src/host/offline/kept/grants.ts";
+import { keepsGrants } from "../../../src/host/offline/kept/grants.ts";
 import { type InstalledSas, KeyExchange } from "../../../src/host/offline/keys/key_exchange.ts";
 import { type Statements, withStatements } from "../../../src/host/offline/keys/statements.ts";
 import { buildIpsec } from "../../../src/kernel/build/build_ipsec.ts";
@@ -142,7 +142,7 @@ export class Host {
   take(projection: Projection): void {
     this.#lostAtMs = null;
     this.#projection = this.memory.projection = projection;
-    if (this.disk && !grantsOf(this.disk).isSubsetOf(grantsOf(projection))) this.writeDisk();
+    if (this.disk && !keepsGrants(this.disk, projection)) this.writeDisk();
     this.#follow();
   }
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { type Bytes, type Id, newId } from "../../../src/base/mod.ts";
 import { afterBoot } from "../../../src/host/offline/kept/after_boot.ts";
-import { grantsOf } from "../../../src/host/offline/kept/grants.ts";
+import { keepsGrants } from "../../../src/host/offline/kept/grants.ts";
 import { merge } from "../../../src/host/offline/merge/merge.ts";
 import { StatementExchange } from "../../../src/host/offline/statement/statement_exchange.ts";
 import { nodeSigner } from "../../../src/lib/ca/mod.ts";
@@ -95,7 +95,7 @@ export class ShopHost {
     if (JSON.stringify(projection) === JSON.stringify(this.projection)) return;
     this.projection = projection;
     this.revisions.run = ++this.shop.revision;
-    if (this.disk && grantsOf(this.disk).isSubsetOf(grantsOf(projection))) return;
+    if (this.disk && keepsGrants(this.disk, projection)) return;
     this.disk = afterBoot(projection);
     this.revisions.disk = this.revisions.run;
   }

@@ -1,4 +1,12 @@
-import { Cidr, findOrdered, type Id, IpAddress } from "../../../base/mod.ts";
+import {
+  Cidr,
+  grouping,
+  type Id,
+  IpAddress,
+  itemOf,
+  type Table,
+  type TableGroup,
+} from "../../../base/mod.ts";
 import type {
   LocalEndpoint,
   ProjectedEndpoint,
@@ -7,11 +15,13 @@ import type {
   Projection,
 } from "../../../model/mod.ts";
 import {
+  BY_NAME,
+  BY_SPOKE,
   chooseBackends,
-  holdersOf,
   ipv6AddressOf,
   isReplicaOf,
   nameServerIn,
+  namesOf,
   readinessIn,
   type ReadinessOf,
 } from "../../../protocol/mod.ts";
@@ -38,7 +48,7 @@ export interface NetworkNames extends
     "id" | "name" | "internal" | "subnet" | "subnet6" | "services" | "egress"
   > {
   /** Ordered by id. */
-  readonly endpoints: readonly NamedEndpoint[];
+  readonly endpoints: Table<NamedEndpoint>;
 }
 
 /** What names need of a projection. */
@@ -158,6 +168,12 @@ export function addressRecord(ip: string): AnswerRecord {
   return { type: address.family === 4 ? TYPE_A : TYPE_AAAA, data: address.toBytes() };
 }
 
+const BY_IP = grouping<NamedEndpoint>(({ ip }) => [ip]);
+/** The endpoints of spokes, by their names with the site: `stock.shop7`. */
+const BY_NAME_IN_SPOKE = grouping<NamedEndpoint>((one) =>
+  one.spoke === undefined ? [] : namesOf(withSite(one))
+);
+
 /** What decides among the addresses that a name could have. */
 interface Choice {
   readonly readinessOf: ReadinessOf;
@@ -178,10 +194,6 @@ export class NamedNetwork {
   readonly #former: FormerNames;
   readonly #choice: Choice;
   readonly #services: ReadonlyMap<string, ProjectedService>;
-  /** Made by the first question: most projections are replaced before one comes. */
-  #holders: ReadonlyMap<string, readonly NamedEndpoint[]> | null = null;
-  /** The same for the names of spokes, each with its site: `stock.shop7`. */
-  #inSpokes: ReadonlyMap<string, readonly NamedEndpoint[]> | null = null;
   /** Of the names that were asked for. */
   readonly #addresses = new Map<string, readonly AnswerRecord[]>();
 
@@ -209,33 +221,35 @@ export class NamedNetwork {
   }
 
   /** The endpoints of each name and alias. */
-  get holders(): ReadonlyMap<string, readonly NamedEndpoint[]> {
-    return this.#holders ??= holdersOf(this.#endpoints);
+  get holders(): Table<TableGroup<NamedEndpoint>> {
+    return BY_NAME.all(this.#endpoints);
+  }
+
+  /** The endpoints of one name or alias. */
+  holdersOf(name: string): readonly NamedEndpoint[] {
+    return BY_NAME.of(this.#endpoints, name);
   }
 
   /** Whether an endpoint or a service has this name. */
   has(name: string): boolean {
-    return this.holders.has(name) || this.#services.has(name);
+    return this.holdersOf(name).length > 0 || this.#services.has(name);
   }
 
   /** Whether a workload of this host's spoke has this name. Those of other spokes have none here. */
   hasInSpoke(name: string): boolean {
-    return this.holders.get(name)?.some(({ spoke }) => spoke !== undefined) ?? false;
+    return this.holdersOf(name).some(({ spoke }) => spoke !== undefined);
   }
 
   /** The records of a name with its spoke, such as `stock.shop7`. None: the spoke is on the network, and lacks the name. Null: it is not. */
   addressesInSpoke(name: string): readonly AnswerRecord[] | null {
-    this.#inSpokes ??= holdersOf(
-      this.#endpoints.filter(({ spoke }) => spoke !== undefined).map(withSite),
-    );
-    const holders = this.#inSpokes.get(name);
-    if (holders !== undefined) {
+    const holders = BY_NAME_IN_SPOKE.of(this.#endpoints, name);
+    if (holders.length > 0) {
       return chooseBackends(holders, this.#choice.readinessOf).flatMap(({ ip }) =>
         this.recordsOf(ip)
       );
     }
     const site = name.slice(name.lastIndexOf(".") + 1);
-    return site !== name && this.#endpoints.some(({ spoke }) => spoke === site) ? [] : null;
+    return site !== name && BY_SPOKE.of(this.#endpoints, site).length > 0 ? [] : null;
   }
 
   /**
@@ -246,7 +260,7 @@ export class NamedNetwork {
    */
   addressesOf(name: string, asking: readonly Id[] = []): readonly AnswerRecord[] {
     if (!this.has(name)) return [];
-    const isReplica = this.holders.get(name)?.some(({ id }) => asking.includes(id));
+    const isReplica = this.holdersOf(name).some(({ id }) => asking.includes(id));
     if (isReplica && this.#serviceOf(name)?.failsClosed !== true) return this.#allOf(name);
     const records = this.#addresses.get(name) ?? this.#choose(name);
     this.#addresses.set(name, records);
@@ -270,7 +284,7 @@ export class NamedNetwork {
     if (found !== null) return this.addressesOf(found.service, asking);
     if (!/^\d+(-\d+){3}$/.test(name)) return null;
     const ip = name.replaceAll("-", ".");
-    return this.#endpoints.some((one) => one.ip === ip) ? this.recordsOf(ip) : null;
+    return BY_IP.of(this.#endpoints, ip).length > 0 ? this.recordsOf(ip) : null;
   }
 
   /** The records, of both families, of the endpoint with this IPv4 address. */
@@ -292,7 +306,7 @@ export class NamedNetwork {
   /** A name that leads to this address alone; null when there is none. */
   nameOf(ip: string): string | null {
     const wanted = ip.includes(":") ? this.#ipv4Of(IpAddress.parse(ip)) : ip;
-    const endpoint = this.#endpoints.find((one) => one.ip === wanted);
+    const [endpoint] = BY_IP.of(this.#endpoints, wanted ?? "");
     if (endpoint === undefined) {
       return this.#services.values().find((one) => one.ip === wanted)?.name ?? null;
     }
@@ -304,14 +318,14 @@ export class NamedNetwork {
     }
     const { name, aliases } = endpoint;
     const isReplica = (name === null ? aliases : [name]).some((one) =>
-      this.holders.get(one)?.length !== 1 || this.#services.has(one)
+      this.holdersOf(one).length !== 1 || this.#services.has(one)
     );
     return isReplica ? endpoint.ip.replaceAll(".", "-") : name;
   }
 
   /** Null when it is not on the network. */
   endpoint(endpointId: Id): NamedEndpoint | null {
-    return findOrdered(this.#endpoints, ({ id }) => id, endpointId);
+    return itemOf(this.#endpoints, endpointId);
   }
 
   #knows(name: string): boolean {
@@ -356,7 +370,7 @@ export class NamedNetwork {
     }
     if (service !== undefined && !lacksVirtualIps) return this.recordsOf(service.ip);
     return chooseBackends(
-      service === undefined ? this.#nearestOf(name) : this.holders.get(name) ?? [],
+      service === undefined ? this.#nearestOf(name) : this.holdersOf(name),
       readinessOf,
       service,
     ).flatMap(({ ip }) => this.recordsOf(ip));
@@ -381,13 +395,13 @@ export class NamedNetwork {
   #serviceOf(name: string): ProjectedService | undefined {
     const service = this.#services.get(name);
     const isHidden = service !== undefined &&
-      this.holders.get(name)?.some((one) => one.spoke !== undefined && !isReplicaOf(service, one));
+      this.holdersOf(name).some((one) => one.spoke !== undefined && !isReplicaOf(service, one));
     return isHidden ? undefined : service;
   }
 
   /** The holders of a name in this host's spoke, or else those of the hubs. */
   #nearestOf(name: string): readonly NamedEndpoint[] {
-    const holders = this.holders.get(name) ?? [];
+    const holders = this.holdersOf(name);
     return this.hasInSpoke(name) ? holders.filter(({ spoke }) => spoke !== undefined) : holders;
   }
 }

@@ -1,9 +1,18 @@
-import { type Clock, type Id, isContainerId } from "../../../base/mod.ts";
+import { namesOf } from "../../../protocol/mod.ts";
+import {
+  changesBetween,
+  type Clock,
+  type Id,
+  isContainerId,
+  itemOf,
+  type Table,
+  tableOf,
+} from "../../../base/mod.ts";
 import type { EndpointNames } from "../../../model/mod.ts";
 
 interface NetworkNames {
   readonly id: Id;
-  readonly endpoints: readonly (EndpointNames & { readonly id: Id })[];
+  readonly endpoints: Table<EndpointNames & { readonly id: Id }>;
 }
 
 /** How long a name stays the cluster's after its workload has ended. */
@@ -21,7 +30,7 @@ export type FormerName = readonly [key: string, endedAtMs: number];
 export class FormerNames {
   readonly #clock: Clock;
   /** The oldest first. */
-  #endedAtMs = new Map<string, number>();
+  #names = new Map<string, FormerName>();
   #networks: readonly NetworkNames[] = [];
 
   constructor(clock: Clock) {
@@ -32,13 +41,10 @@ export class FormerNames {
   update(networks: readonly NetworkNames[]): void {
     const present = new Map(networks.map(({ id, endpoints }) => [id, endpoints]));
     for (const { id: networkId, endpoints: before } of this.#networks) {
-      const now = present.get(networkId) ?? [];
-      let place = 0;
-      for (const { id, name, aliases } of before) {
-        // Both lists are ordered by id.
-        while ((now[place]?.id ?? id) < id) place++;
-        if (now[place]?.id === id) continue;
-        for (const one of name === null ? aliases : [name, ...aliases]) this.#add(networkId, one);
+      const now = present.get(networkId) ?? tableOf([]);
+      for (const endpoint of changesBetween(before, now).removed) {
+        if (itemOf(now, endpoint.id) !== null) continue;
+        for (const name of namesOf(endpoint)) this.#add(networkId, name);
       }
     }
     this.#networks = networks;
@@ -46,7 +52,7 @@ export class FormerNames {
 
   /** How long ago a workload with this name has ended; null when none is remembered. */
   goneForMs(networkId: Id, name: string): number | null {
-    const endedAtMs = this.#endedAtMs.get(keyOf(networkId, name));
+    const endedAtMs = this.#names.get(keyOf(networkId, name))?.[1];
     if (endedAtMs === undefined) return null;
     const goneForMs = this.#clock.nowMs() - endedAtMs;
     return goneForMs < KEPT_MS ? goneForMs : null;
@@ -54,23 +60,23 @@ export class FormerNames {
 
   /** All of them, for the next process. */
   save(): readonly FormerName[] {
-    return [...this.#endedAtMs];
+    return [...this.#names.values()];
   }
 
   /** Continues with those of the last process. */
   restore(names: readonly FormerName[]): void {
-    this.#endedAtMs = new Map(names);
+    this.#names = new Map(names.map((one) => [one[0], one]));
   }
 
   #add(networkId: Id, name: string): void {
     // An id never comes back.
     if (isContainerId(name)) return;
     const key = keyOf(networkId, name);
-    this.#endedAtMs.delete(key);
-    this.#endedAtMs.set(key, this.#clock.nowMs());
-    if (this.#endedAtMs.size <= MAX_NAMES) return;
-    const [oldest = key] = this.#endedAtMs.keys();
-    this.#endedAtMs.delete(oldest);
+    this.#names.delete(key);
+    this.#names.set(key, [key, this.#clock.nowMs()]);
+    if (this.#names.size <= MAX_NAMES) return;
+    const [oldest = key] = this.#names.keys();
+    this.#names.delete(oldest);
   }
 }
 

@@ -3,7 +3,7 @@ import type { NameGate } from "../../../kernel/mod.ts";
 import type { LocalEndpoint } from "../../../model/mod.ts";
 import { egressOf } from "../../../protocol/mod.ts";
 import { answerQuestion, type NameAnswer } from "./answer.ts";
-import { type Clash, findClashes } from "./clashes.ts";
+import { type Clash, findClashes, HiddenNames } from "./clashes.ts";
 import { BADVERS, CLASS_IN, NOERROR, NXDOMAIN, REFUSED, TYPE_A, TYPE_AAAA } from "./constants.ts";
 import { addressRecord, type ClusterNames, Directory, type NameClient } from "./directory.ts";
 import { askAcrossBorder, type OutsideQuery } from "./egress.ts";
@@ -82,6 +82,7 @@ export class NameServer {
   /** By the path of a container's namespace. */
   readonly #runtimes = new Map<string, RuntimeNames>();
   #names: readonly [ClusterNames, readonly LocalEndpoint[]] = [{ networks: [] }, []];
+  readonly #hiddenNames = new HiddenNames();
   #madeDirectory: Directory | null = null;
 
   /** Answers nothing before the first {@linkcode NameServer.update}. */
@@ -102,6 +103,7 @@ export class NameServer {
   /** Replaces the names, and the workloads of this host that may ask for them. */
   update(names: ClusterNames, local: readonly LocalEndpoint[]): void {
     this.former.update(names.networks);
+    this.#hiddenNames.keepOnly(names.networks);
     this.#names = [names, local];
     this.#madeDirectory = null;
   }
@@ -193,7 +195,7 @@ export class NameServer {
       one !== this.#directory.host
     );
     return workloads.flatMap(([path, client]) =>
-      findClashes(client, this.#runtimes.get(path)?.neighbours() ?? [])
+      findClashes(client, this.#runtimes.get(path)?.neighbours() ?? [], this.#hiddenNames)
     );
   }
 

@@ -1,8 +1,20 @@
 /** What a projection still means after a boot. */
-import { encodeBase64url, encodeUtf8, type Id, sha256 } from "../../../base/mod.ts";
-import type { ProjectedEncryption, Projection } from "../../../model/mod.ts";
+import type { Id } from "../../../base/mod.ts";
+import type {
+  ProjectedEncryption,
+  ProjectedHolder,
+  Projection,
+  SiteHost,
+} from "../../../model/mod.ts";
 import { absenceOf, generalReasonOf } from "../../../protocol/mod.ts";
 import { exchangedKeysOf } from "../keys/peers.ts";
+
+/** No leader has sent this digest, so a report of it confirms nothing. */
+const NO_DIGEST = "A".repeat(43);
+
+/** A hub has thousands of these. Those that stay are the same objects in the next copy, so they are not written again. */
+const keylessHolders = new WeakMap<ProjectedHolder, ProjectedHolder>();
+const keylessHosts = new WeakMap<SiteHost, SiteHost>();
 
 /**
  * The projection without boot keys and reports: peers tell theirs anew. It has the secrets only of networks on which a peer can
@@ -20,10 +32,12 @@ export function afterBoot(projection: Projection): Projection {
   const kept = (id: Id, { slot, epochs, holders }: ProjectedEncryption): ProjectedEncryption => ({
     slot,
     epochs: exchanged.has(id) ? epochs : [],
-    holders: holders.map((holder) => ({ ...holder, bootKey: null, revision: 0 })),
+    holders: holders.map((one) =>
+      keylessHolders.getOrInsertComputed(one, () => ({ ...one, bootKey: null, revision: 0 }))
+    ),
     upTo: 0,
   });
-  const content: Projection = {
+  return {
     ...rest,
     node: { ...node, bootKey: null },
     networks: networks.map((network) => ({
@@ -32,13 +46,18 @@ export function afterBoot(projection: Projection): Projection {
     })),
     ...(transit && { transit: { ...transit, encryption: kept(transit.id, transit.encryption) } }),
     ...(sites &&
-      { sites: { ...sites, hosts: sites.hosts.map((host) => ({ ...host, bootKey: null })) } }),
+      {
+        sites: {
+          ...sites,
+          hosts: sites.hosts.map((one) =>
+            keylessHosts.getOrInsertComputed(one, () => ({ ...one, bootKey: null }))
+          ),
+        },
+      }),
     ...(absent.length > 0 && { absent }),
     retained: [],
     installed: [],
     goneUpTo: 0,
-    digest: "",
+    digest: NO_DIGEST,
   };
-  // No leader has sent this digest, so a report of it confirms nothing.
-  return { ...content, digest: encodeBase64url(sha256(encodeUtf8(JSON.stringify(content)))) };
 }

@@ -2,10 +2,19 @@
  * What a projection allows, as texts to compare. If a later projection lacks one of them, a member or a right may have been taken
  * away, and the disk must have that at once: a reboot gives no right back. The compiler demands a row for each field. Pure.
  */
-import { findOrdered, withoutShared } from "../../../base/mod.ts";
-import type { ProjectedNetwork, Projection } from "../../../model/mod.ts";
-import { projectedRoutersOf, ruleNamesOf } from "../../../protocol/mod.ts";
+import {
+  changesBetween,
+  findOrdered,
+  type Id,
+  tableOf,
+  walk,
+  withoutShared,
+} from "../../../base/mod.ts";
+import type { ProjectedEndpoint, ProjectedNetwork, Projection } from "../../../model/mod.ts";
+import { BY_NODE, projectedRoutersOf, ruleNamesOf } from "../../../protocol/mod.ts";
 import { exchangedKeysOf } from "../keys/peers.ts";
+
+type Endpoints = readonly ProjectedEndpoint[];
 
 /** `urgent`: any change may take a right away. `lazy`: none does. A function lists the grants of the field. */
 type Rows<Whole> = {
@@ -90,30 +99,35 @@ const PROJECTION: Rows<Projection> = {
   digest: "lazy",
 };
 
-/** All grants of a projection. */
-export function grantsOf(projection: Projection): ReadonlySet<string> {
-  return new Set(list(PROJECTION, projection, projection));
+/** Whether `after` has all grants of `before`. It skips the hosts and endpoints that the two share, of which a hub has thousands. */
+export function keepsGrants(before: Projection, after: Projection): boolean {
+  const [had, has] = [new Map<Id, Endpoints>(), new Map<Id, Endpoints>()];
+  for (const { id, endpoints } of after.networks) {
+    const earlier = findOrdered(before.networks, (one) => one.id, id);
+    // What an endpoint grants also depends on its network's rules. But a change of those takes a grant away by itself.
+    const { removed, added } = changesBetween(earlier?.endpoints ?? endpoints, endpoints);
+    // Any other endpoint of a host gives that host's grant, too.
+    const others = removed.flatMap(({ nodeId }) => BY_NODE.of(endpoints, nodeId).slice(0, 1));
+    had.set(id, removed);
+    has.set(id, [...added, ...others]);
+  }
+  const grantsOf = (one: Projection, other: Projection, of: ReadonlyMap<Id, Endpoints>) =>
+    new Set(list(PROJECTION, reduced(one, other, of), one));
+  return grantsOf(before, after, had).isSubsetOf(grantsOf(after, before, has));
 }
 
-/**
- * True only if `after` has all grants of `before`. It skips the hosts and endpoints that the two share, of which a hub has thousands.
- * So it may be false although they still give a grant.
- */
-export function onlyAddsGrants(before: Projection, after: Projection): boolean {
-  const own = (one: Projection, other: Projection) =>
-    new Set(list(PROJECTION, withoutSharedItems(one, other), one));
-  return own(before, after).isSubsetOf(own(after, before));
-}
-
-/** What an endpoint grants also depends on its network's rules. But a change of those takes a grant away by itself. */
-function withoutSharedItems(one: Projection, other: Projection): Projection {
+/** A projection with only these endpoints, and without the hosts that it shares with the other. */
+function reduced(
+  one: Projection,
+  other: Projection,
+  endpoints: ReadonlyMap<Id, Endpoints>,
+): Projection {
   const { networks, sites } = one;
   return {
     ...one,
-    networks: networks.map((network) => {
-      const { endpoints = [] } = findOrdered(other.networks, ({ id }) => id, network.id) ?? {};
-      return { ...network, endpoints: withoutShared(network.endpoints, endpoints, ({ id }) => id) };
-    }),
+    networks: networks.map((network) => (
+      { ...network, endpoints: tableOf(endpoints.get(network.id) ?? []) }
+    )),
     ...(sites && {
       sites: {
         ...sites,
@@ -145,7 +159,7 @@ function endpointGrants(
   const names = new Set(ends.flatMap((end) => end.kind === "name" ? end.name : []));
   const hosts = new Set(ends.flatMap((end) => end.kind === "host" ? end.nodeId : []));
   const grants = new Set<string>();
-  for (const endpoint of endpoints) {
+  for (const endpoint of walk(endpoints)) {
     const { id, ip, nodeId, vtepAddress, isSpare, isHost } = endpoint;
     grants.add(`${nodeId} ${vtepAddress}`);
     if (isSpare && nodeId === node.id) grants.add(`spare ${id}`);

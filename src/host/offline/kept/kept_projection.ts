@@ -6,25 +6,26 @@
  * - The one on the disk serves after a boot. It has no boot keys. It may lag, which is the same as losing the leader a little
  *   earlier. But a lost member or right, and a new epoch, are on the disk before the kernel has them, and so before the leader is told.
  *
+ * A large copy is written as edits. At its end, the agent writes it whole, so that an earlier release can read it.
  * A copy that cannot be written is deleted, which also works on a full disk.
  */
 import {
-  type Bytes,
   type Clock,
   type Id,
+  isSameJson,
   type Logger,
   messageOf,
   RepeatingTask,
   shortageOf,
 } from "../../../base/mod.ts";
 import type { Projection } from "../../../model/mod.ts";
-import { PROJECTION_FILE } from "../../files/mod.ts";
+import { DamagedFileError, EditedFile, PROJECTION_FILE } from "../../files/mod.ts";
 import type { NodeRecord } from "../../identity/identity.ts";
 import type { BootKeys } from "../../keys/boot_keys.ts";
 import type { LeaderProjection, NodeFiles, RunFiles } from "../../ports.ts";
 import type { AttachmentStore } from "../../workloads/attachment_store.ts";
 import { afterBoot } from "./after_boot.ts";
-import { grantsOf, onlyAddsGrants } from "./grants.ts";
+import { keepsGrants } from "./grants.ts";
 import {
   decodeProjectionFile,
   encodeProjectionFile,
@@ -38,10 +39,8 @@ const SHORTEST_WAIT_MS = 250;
 const LONGEST_WAIT_MS = 60_000;
 /** Maximum rate of such writes, in bytes a millisecond: small hosts have flash that wears out. */
 const DISK_BYTES_PER_MS = 10;
-/** Maximum size of a copy in the run directory that is written for each projection. A larger one is deleted first. */
-const SMALL_BYTES = 64 * 1024;
-/** How long the larger one stays away: a busy cluster sends many projections in a second. The time grows with its size. */
-const LARGE_WAIT = { shortestMs: 1_000, longestMs: 30_000, bytesPerMs: 128 } as const;
+/** Minimum time between two such writes of edits, which are too small to limit their own rate. */
+const EDITS_REST_MS = 6_000;
 /** How long to wait after a write has failed. */
 const RETRY_MS = 5_000;
 
@@ -70,10 +69,9 @@ export interface FoundProjection extends Omit<ProjectionFile, "bootId"> {
 /** The copy on the disk. */
 interface DiskCopy {
   /** Null if it is of a different boot. */
-  readonly digest: string | null;
-  readonly grants: ReadonlySet<string>;
-  /** The last projection that was found to have all these grants. */
-  readonly covering?: Projection;
+  readonly content: Projection | null;
+  /** A projection with the same grants. */
+  readonly granted: Projection;
 }
 
 type Place = FoundProjection["from"];
@@ -84,13 +82,14 @@ const DIRECTORIES = { run: "the run directory", disk: "the state directory" } as
 export class KeptProjection {
   readonly #options: KeptProjectionOptions;
   readonly #writes: Readonly<Record<Place, RepeatingTask>>;
+  /** Null: nothing is kept. */
+  readonly #files: Readonly<Record<Place, EditedFile<ProjectionFile>>> | null;
   readonly #faults = new Map<Place, string>();
   #found: FoundProjection | null = null;
   /** What the copies should have; null: there should be none, or they are an earlier process's. */
   #newest: Projection | null = null;
   readonly #unwritten = new Set<Place>();
   #revision = 0;
-  #runBytes = 0;
   #onDisk: DiskCopy | null = null;
   #diskRestsUntilMs = -Infinity;
 
@@ -101,7 +100,13 @@ export class KeptProjection {
       run: new RepeatingTask(options.clock, () => this.#write("run")),
       disk: new RepeatingTask(options.clock, () => this.#write("disk")),
     };
-    if (options.runFiles !== undefined) this.#found = this.#find();
+    const { files, runFiles } = options;
+    const plain = { encode: encodeProjectionFile, decode: decodeProjectionFile };
+    this.#files = runFiles === undefined ? null : {
+      run: new EditedFile(runFiles, PROJECTION_FILE, plain),
+      disk: new EditedFile(files, PROJECTION_FILE, plain),
+    };
+    if (runFiles !== undefined) this.#found = this.#find();
   }
 
   /** The copy to use while no leader has sent a projection; null: there is none. */
@@ -127,19 +132,8 @@ export class KeptProjection {
     this.#newest = projection;
     this.#revision = revision;
     this.#unwritten.add("run").add("disk");
-    if (this.#runBytes <= SMALL_BYTES) this.#write("run");
-    else {
-      this.#remove("run");
-      const { shortestMs, longestMs, bytesPerMs } = LARGE_WAIT;
-      this.#writes.run.later(
-        Math.max(shortestMs, Math.min(this.#runBytes / bytesPerMs, longestMs)),
-      );
-    }
-    const old = this.#onDisk;
-    if (old !== null) {
-      if (isUrgent(old, projection)) return this.#write("disk");
-      this.#onDisk = { ...old, covering: projection };
-    }
+    this.#write("run");
+    if (this.#onDisk !== null && isUrgent(this.#onDisk, projection)) return this.#write("disk");
     const restMs = this.#diskRestsUntilMs - this.#options.clock.monotonicMs();
     this.#writes.disk.later(Math.max(SHORTEST_WAIT_MS, restMs));
   }
@@ -155,7 +149,7 @@ export class KeptProjection {
   /** Writes what the copies lack, and stops. */
   close(): void {
     for (const place of ["run", "disk"] as const) {
-      this.#write(place);
+      this.#write(place, { isLast: true });
       this.#writes[place].close();
     }
     this.#newest = null;
@@ -165,8 +159,8 @@ export class KeptProjection {
     const { bootId, bootKeys, peerKeys } = this.#options;
     const [run, disk] = [this.#read("run"), this.#read("disk")];
     if (disk !== null) {
-      const digest = disk.bootId === bootId ? disk.projection.digest : null;
-      this.#onDisk = { digest, grants: grantsOf(disk.projection) };
+      const { projection } = disk;
+      this.#onDisk = { content: disk.bootId === bootId ? projection : null, granted: projection };
     }
     if (run?.bootId === bootId) {
       // Without the key's journal, the SAs in the kernel would count as foreign, and their policies be deleted.
@@ -191,11 +185,10 @@ export class KeptProjection {
   }
 
   #read(place: Place): ProjectionFile | null {
-    const { files, runFiles, record, store } = this.#options;
+    const { record, store } = this.#options;
     try {
-      const bytes = (place === "run" ? runFiles : files)?.read(PROJECTION_FILE) ?? null;
-      if (bytes === null) return null;
-      const file = decodeProjectionFile(bytes);
+      const file = this.#files?.[place].read() ?? null;
+      if (file === null) return null;
       const { clusterId, node, incarnation } = file.projection;
       if (clusterId !== record.clusterId || node.id !== record.nodeId) {
         throw new VoidFileError("is of a different host");
@@ -210,7 +203,7 @@ export class KeptProjection {
       }
       return file;
     } catch (error) {
-      const reason = error instanceof VoidFileError
+      const reason = error instanceof VoidFileError || error instanceof DamagedFileError
         ? error.message
         : `cannot be read (${messageOf(error)})`;
       this.#fail(place, `${reason}. It is not used, and the next leader replaces it`);
@@ -218,13 +211,22 @@ export class KeptProjection {
     }
   }
 
-  #write(place: Place): void {
-    const projection = this.#newest;
-    if (projection === null || !this.#unwritten.has(place)) return;
+  #write(place: Place, { isLast = false }: { readonly isLast?: boolean } = {}): void {
+    const [projection, file] = [this.#newest, this.#files?.[place]];
+    if (projection === null || file === undefined) return;
+    const mustJoin = isLast && file.isSplit;
+    if (!this.#unwritten.has(place) && !mustJoin) return;
     try {
       this.#options.store.mark();
-      if (place === "run") this.#writeRun(projection);
-      else this.#writeDisk(afterBoot(projection));
+      const content = place === "run" ? projection : afterBoot(projection);
+      const value = { bootId: this.#options.bootId, projection: content, revision: this.#revision };
+      if (mustJoin || (isLast && place === "run")) file.writeWhole(value);
+      else if (place === "run") file.write(value);
+      else if (!isSameJson(content, this.#onDisk?.content)) {
+        if (isLast) file.writeWhole(value);
+        else this.#rest(file.write(value), file);
+      }
+      if (place === "disk") this.#onDisk = { content, granted: projection };
       this.#unwritten.delete(place);
       this.#faults.delete(place);
     } catch (error) {
@@ -233,28 +235,9 @@ export class KeptProjection {
     }
   }
 
-  #writeRun(projection: Projection): void {
-    const bytes = this.#encode(projection);
-    this.#runBytes = bytes.length;
-    this.#options.runFiles?.replace(PROJECTION_FILE, bytes);
-  }
-
-  #writeDisk(projection: Projection): void {
-    const { files, clock } = this.#options;
-    if (projection.digest === this.#onDisk?.digest) return;
-    const bytes = this.#encode(projection);
-    files.write(PROJECTION_FILE, bytes);
-    this.#onDisk = { digest: projection.digest, grants: grantsOf(projection) };
-    this.#diskRestsUntilMs = clock.monotonicMs() +
-      Math.min(bytes.length / DISK_BYTES_PER_MS, LONGEST_WAIT_MS);
-  }
-
-  #encode(projection: Projection): Bytes {
-    return encodeProjectionFile({
-      bootId: this.#options.bootId,
-      projection,
-      revision: this.#revision,
-    });
+  #rest(bytes: number, { isSplit }: EditedFile<ProjectionFile>): void {
+    const restMs = Math.max(bytes / DISK_BYTES_PER_MS, isSplit ? EDITS_REST_MS : 0);
+    this.#diskRestsUntilMs = this.#options.clock.monotonicMs() + Math.min(restMs, LONGEST_WAIT_MS);
   }
 
   #fail(place: Place, reason: string): void {
@@ -265,9 +248,8 @@ export class KeptProjection {
   }
 
   #remove(place: Place): void {
-    const { files, runFiles } = this.#options;
     try {
-      (place === "run" ? runFiles : files)?.remove(PROJECTION_FILE);
+      this.#files?.[place].remove();
       if (place === "disk") this.#onDisk = null;
     } catch (error) {
       this.#faults.set(
@@ -279,9 +261,7 @@ export class KeptProjection {
   }
 }
 
-function isUrgent({ digest, grants, covering }: DiskCopy, projection: Projection): boolean {
+function isUrgent({ content, granted }: DiskCopy, projection: Projection): boolean {
   // A copy of an earlier boot would be used if the one in the run directory were lost.
-  if (digest === null) return true;
-  if (covering !== undefined && onlyAddsGrants(covering, projection)) return false;
-  return !grants.isSubsetOf(grantsOf(projection));
+  return content === null || !keepsGrants(granted, projection);
 }

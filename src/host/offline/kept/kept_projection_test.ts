@@ -4,18 +4,28 @@ import { HandClock } from "../../../base/testing/clock.ts";
 import { keepingLogger } from "../../../base/testing/logger.ts";
 import type { ProjectedNetwork, Projection } from "../../../model/mod.ts";
 import { KeptProjection, type KeptProjectionOptions } from "./kept_projection.ts";
+import { decodeProjectionFile } from "./projection_file.ts";
 
-/** A directory with one file. */
+/** `bytes` is the projection's own file. */
 class Directory {
-  bytes: Bytes | null = null;
+  readonly files = new Map<string, Bytes>();
   writes = 0;
+  writtenBytes = 0;
   isFull = false;
-  read = () => this.bytes;
-  remove = () => void (this.bytes = null);
-  write = (_name: string, bytes: Uint8Array) => {
+  get bytes() {
+    return this.read("projection.json");
+  }
+  set bytes(bytes) {
+    if (bytes === null) this.remove();
+    else this.files.set("projection.json", bytes);
+  }
+  read = (name: string) => this.files.get(name) ?? null;
+  remove = (name = "projection.json") => void this.files.delete(name);
+  write = (name: string, bytes: Uint8Array) => {
     if (this.isFull) throw new Error("no room");
-    this.bytes = new Uint8Array(bytes);
+    this.files.set(name, new Uint8Array(bytes));
     this.writes++;
+    this.writtenBytes += bytes.length;
   };
   replace = this.write;
   size = () => assert.fail();
@@ -156,14 +166,45 @@ Deno.test("the first projection of a boot ends the use of the earlier boot's cop
   assert.equal(boot().found, null);
 });
 
-Deno.test("a large copy in the run directory is absent until it is the newest", () => {
-  const peers = Array.from({ length: 1000 }, (_, at) => `peer${at}`);
-  const { kept, start, clock } = hostWith(projectionWith(peers));
-  const newest = projectionWith([...peers, "b"]);
+const PEERS = Array.from({ length: 1000 }, (_, at) => `peer${at}`);
+
+/** The same objects, but for one endpoint. */
+function without(projection: Projection, id: string): Projection {
+  const [network] = projection.networks;
+  const endpoints = network.endpoints.filter((one) => one.id !== id);
+  return { ...projection, networks: [{ ...network, endpoints }] };
+}
+
+Deno.test("a change of a large projection is in both copies at once, and rewrites neither", () => {
+  const first = projectionWith(PEERS);
+  const { kept, start, boot, run, disk } = hostWith(first);
+  const before = run.writtenBytes + disk.writtenBytes;
+  const newest = without(first, "e7");
   kept.keep(newest);
-  assert.equal(start().found, null);
-  clock.pass(2_000);
+  assert(run.writtenBytes + disk.writtenBytes - before < 1_000);
   assert.deepEqual(start().found?.projection, newest);
+  assert.deepEqual(boot().found?.projection.networks, newest.networks);
+});
+
+Deno.test("a large copy is not used without its edits, which may have removed a member", () => {
+  const first = projectionWith(PEERS);
+  const { kept, boot, disk } = hostWith(first);
+  kept.keep(without(first, "e7"));
+  disk.remove("projection.json.edits");
+  const booted = boot();
+  assert.equal(booted.found, null);
+  assert.match(booted.fault, /state directory is damaged/);
+});
+
+Deno.test("an agent that ends leaves large copies in the format of the releases before", () => {
+  const first = projectionWith(PEERS);
+  const { kept, run, disk } = hostWith(first);
+  kept.keep(without(first, "e7"));
+  kept.close();
+  for (const { files, bytes } of [run, disk]) {
+    assert.deepEqual([...files.keys()], ["projection.json"]);
+    assert.equal(decodeProjectionFile(bytes).projection.networks[0].endpoints.length, 1000);
+  }
 });
 
 Deno.test("a lost member or right is on the disk at once, and a new peer soon", () => {

@@ -10,7 +10,7 @@ import {
   sha256,
 } from "../../../base/mod.ts";
 import type { Projection } from "../../../model/mod.ts";
-import { hasBorder, isMapped } from "../../../protocol/mod.ts";
+import { BY_SPOKE, hasBorder, isMapped } from "../../../protocol/mod.ts";
 import { PROJECTION_FILE } from "../../files/mod.ts";
 
 const VERSION = 1;
@@ -61,7 +61,7 @@ export function decodeProjectionFile(bytes: Bytes): ProjectionFile {
 
 function versionOf({ networks, sites, node }: Projection): number {
   const hasSpoke = node.isSpoke || sites?.hosts.some(({ isSpoke }) => isSpoke) ||
-    networks.some(({ endpoints }) => endpoints.some(({ spoke }) => spoke !== undefined));
+    networks.some(({ endpoints }) => BY_SPOKE.all(endpoints).length > 0);
   if (hasSpoke || networks.some(({ routes = [] }) => routes.some(isMapped))) return OF_SPOKES;
   return networks.some(hasBorder) ? WITH_BORDER : VERSION;
 }

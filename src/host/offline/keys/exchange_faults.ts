@@ -1,5 +1,5 @@
 import type { KnownFault, Projection } from "../../../model/mod.ts";
-import { reachIn, TRANSIT_NAME } from "../../../protocol/mod.ts";
+import { hostsOf, reachIn, TRANSIT_NAME } from "../../../protocol/mod.ts";
 import type { ClosedPair } from "./key_exchange.ts";
 
 const FAR =
@@ -36,18 +36,18 @@ export function exchangeFaults(
   const closedFar = new Map(closed.map((one) => [`${one.peer.nodeId} ${one.network}`, one]));
   const reachOf = reachIn(projection);
   for (const { name, encryption, endpoints } of isKeyCommitted ? [] : projection.networks) {
-    for (const endpoint of endpoints) {
-      if (reasons.has(name) || endpoint.nodeId === projection.node.id) continue;
-      if (reachOf(endpoint)?.side === "far") {
+    for (const host of hostsOf(endpoints)) {
+      if (reasons.has(name) || host.nodeId === projection.node.id) continue;
+      if (reachOf(host)?.side === "far") {
         const pair = closedFar.get(
-          `${endpoint.nodeId} ${encryption === null ? TRANSIT_NAME : name}`,
+          `${host.nodeId} ${encryption === null ? TRANSIT_NAME : name}`,
         );
-        if (pair === undefined && peers.has(endpoint.nodeId)) continue;
+        if (pair === undefined && peers.has(host.nodeId)) continue;
         reasons.set(name, pair && pair.reason !== "silent" ? WORDS[pair.reason](pair.peer) : FAR);
-      } else if (encryption !== null && !peers.has(endpoint.nodeId)) {
+      } else if (encryption !== null && !peers.has(host.nodeId)) {
         reasons.set(
           name,
-          `Only a leader passes its new key on to ${endpoint.vtepAddress}, whose agent is older.`,
+          `Only a leader passes its new key on to ${host.vtepAddress}, whose agent is older.`,
         );
       }
     }

@@ -1,7 +1,12 @@
 /** Puts into a projection the addresses that hosts have proven to each other. All pure. */
-import type { Id } from "../../../base/mod.ts";
-import type { ProjectedEncryption, ProjectedNetwork, Projection } from "../../../model/mod.ts";
-import { reachIn } from "../../../protocol/mod.ts";
+import { type Id, itemOf, view } from "../../../base/mod.ts";
+import type {
+  ProjectedEncryption,
+  ProjectedEndpoint,
+  ProjectedNetwork,
+  Projection,
+} from "../../../model/mod.ts";
+import { hostsOf, ofChangedHosts, reachIn } from "../../../protocol/mod.ts";
 import type { HostStatements } from "../statement/statement.ts";
 
 /** A new VTEP address of this host that the leader has not committed. */
@@ -16,6 +21,16 @@ interface Located {
   readonly vtepAddress: string;
 }
 
+/** The context has the address of each host that is not left out. */
+const located = view<ProjectedEndpoint, ProjectedEndpoint, ReadonlyMap<Id, string>>({
+  show(one, addresses) {
+    const vtepAddress = addresses.get(one.nodeId);
+    if (vtepAddress === undefined) return [];
+    return [vtepAddress === one.vtepAddress ? one : { ...one, vtepAddress }];
+  },
+  staleIn: ofChangedHosts,
+});
+
 /**
  * Where no host has moved, it is the same object. Two kinds of peers of this site are left out, because a stranger may be at
  * their address: those that have not probed this host's move, and those at whose address a different host has answered.
@@ -29,7 +44,7 @@ export function withAddresses(
   const { node, networks, transit, sites, ingress, ingressHosts, retained } = projection;
   const reachOf = reachIn(projection);
   const moves = new Map<Id, string>(own === null ? [] : [[node.id, own.address]]);
-  for (const { nodeId, vtepAddress } of networks.flatMap(({ endpoints }) => endpoints)) {
+  for (const { nodeId, vtepAddress } of networks.flatMap(({ endpoints }) => hostsOf(endpoints))) {
     const address = statements.get(nodeId)?.address ?? vtepAddress;
     if (address !== vtepAddress) moves.set(nodeId, address);
   }
@@ -56,10 +71,11 @@ export function withAddresses(
     holders: locate(keys.holders),
   });
   const locateNetwork = (network: ProjectedNetwork): ProjectedNetwork => {
-    const endpoints = locate(network.endpoints);
-    const ids = new Set(endpoints.map(({ id }) => id));
+    const hosts = locate(hostsOf(network.endpoints));
+    const addresses = new Map(hosts.map(({ nodeId, vtepAddress }) => [nodeId, vtepAddress]));
+    const endpoints = located(network.endpoints, addresses);
     const routes = network.routes?.map((one) =>
-      ids.has(one.endpointId ?? "") ? one : { ...one, endpointId: null }
+      itemOf(endpoints, one.endpointId ?? "") ? one : { ...one, endpointId: null }
     );
     const encryption = network.encryption && locateKeys(network.encryption);
     return { ...network, endpoints, encryption, ...(routes && { routes }) };

@@ -1,5 +1,26 @@
 /** An address stays its owner's while the merge leaves its endpoint out. Otherwise every member could send with it. Pure. */
-import type { LeftOutEndpoint, ProjectedNetwork, Projection } from "../../../model/mod.ts";
+import { hostsOf, ofChangedHosts } from "../../../protocol/mod.ts";
+import { type Id, joining, view } from "../../../base/mod.ts";
+import type {
+  LeftOutEndpoint,
+  ProjectedEndpoint,
+  ProjectedNetwork,
+  Projection,
+} from "../../../model/mod.ts";
+
+const stopped = view<ProjectedEndpoint, LeftOutEndpoint>({
+  show: ({ isKept, ip, mac, nodeId, vtepAddress }) =>
+    isKept ? [{ ip, mac, nodeId, vtepAddress }] : [],
+});
+
+/** The context has the hosts that are left. */
+const ofLostHosts = view<ProjectedEndpoint, LeftOutEndpoint, ReadonlyMap<Id, true>>({
+  show: ({ ip, mac, nodeId }, left) =>
+    left.has(nodeId) ? [] : [{ ip, mac, nodeId, vtepAddress: null }],
+  staleIn: ofChangedHosts,
+});
+
+const joined = joining();
 
 /**
  * Notes in each network which of the leader's endpoints it lacks. If none does, it is the same object. All three projections have
@@ -13,16 +34,11 @@ export function withLeftOut(
   leader: Projection,
 ): Projection {
   const networks = merged.networks.map((network, at): ProjectedNetwork => {
-    const granted = leader.networks[at]?.endpoints ?? [];
-    if (granted.length === network.endpoints.length) return network;
-    const present = new Set(network.endpoints.map(({ id }) => id));
-    const addresses = new Map(
-      located.networks[at]?.endpoints.map(({ nodeId, vtepAddress }) => [nodeId, vtepAddress]),
-    );
-    const leftOut = granted.filter(({ id }) => !present.has(id)).map((
-      { ip, mac, nodeId },
-    ): LeftOutEndpoint => ({ ip, mac, nodeId, vtepAddress: addresses.get(nodeId) ?? null }));
-    return { ...network, leftOut };
+    const [granted, found] = [leader.networks[at]?.endpoints, located.networks[at]?.endpoints];
+    if (!granted || !found || granted.length === network.endpoints.length) return network;
+    if (found.length === granted.length) return { ...network, leftOut: stopped(found) };
+    const left = new Map(hostsOf(found).map(({ nodeId }) => [nodeId, true] as const));
+    return { ...network, leftOut: joined(found, stopped(found), ofLostHosts(granted, left)) };
   });
   return networks.every((one, at) => one === merged.networks[at])
     ? merged

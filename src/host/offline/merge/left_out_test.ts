@@ -13,7 +13,7 @@ Deno.test("a stopped endpoint keeps its host, and one whose host is not located 
     endpoint("stopped", "192.0.2.2"),
     endpoint("lost", "192.0.2.3"),
   );
-  const located = projection(running, endpoint("stopped", "192.0.2.9"));
+  const located = projection(running, { ...endpoint("stopped", "192.0.2.9"), isKept: true });
   const [{ leftOut }] = withLeftOut(projection(running), located, leader).networks;
   assert.deepEqual(leftOut.map(({ ip, vtepAddress }) => [ip, vtepAddress]), [
     ["ip of stopped", "192.0.2.9"],

@@ -3,7 +3,9 @@ import type { PeerLiveness, ProjectedNetwork, Projection } from "../../../model/
 import {
   absenceOf,
   activeRouterOf,
+  endpointsOfNodes,
   generalReasonOf,
+  hostsOf,
   livenessKey,
   workingRoutersOf,
 } from "../../../protocol/mod.ts";
@@ -16,9 +18,11 @@ export function withLiveness(projection: Projection, liveness: PeerLiveness): Pr
   }
   const absent = new Map(projection.absent?.map((one) => [one.id, one]));
   for (const network of projection.networks) {
-    for (const { id, nodeId } of network.endpoints) {
+    const failed = hostsOf(network.endpoints).map(({ nodeId }) => nodeId).filter((nodeId) =>
+      [unreachable, unheard].some((some) => some.has(livenessKey(network.id, nodeId)))
+    );
+    for (const { id, nodeId } of endpointsOfNodes(network.endpoints, failed)) {
       const key = livenessKey(network.id, nodeId);
-      if (!unreachable.has(key) && !unheard.has(key)) continue;
       const told = absent.get(id);
       const before = generalReasonOf(told);
       const general = unreachable.has(key) && before !== "drained"

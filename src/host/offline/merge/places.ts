@@ -2,9 +2,18 @@
  * Puts into a projection which endpoints run, and under which names. A host gains no right by that: it speaks only of its own
  * endpoints, it could give the same names through the leader, and the leader's rules for names hold. All pure.
  */
-import type { Id } from "../../../base/mod.ts";
+import { type Id, itemOf, view } from "../../../base/mod.ts";
 import type { ProjectedEndpoint, ProjectedNetwork, Projection } from "../../../model/mod.ts";
-import { isSamePort, reachIn, takenNames } from "../../../protocol/mod.ts";
+import {
+  BY_NAME,
+  byId,
+  endpointsOfNodes,
+  isSamePort,
+  namesOf,
+  ofChangedIds,
+  reachIn,
+  takenNames,
+} from "../../../protocol/mod.ts";
 import type { PlaceUse, PlaceUses } from "../../ports.ts";
 import type { SpareNames } from "../../workloads/spares/spare.ts";
 import { signersOf } from "../statement/peers.ts";
@@ -14,6 +23,11 @@ import { type HostStatements, statedUse } from "../statement/statement.ts";
 type UseOf = (endpoint: ProjectedEndpoint) => PlaceUse | null | undefined;
 
 const STOPPED = { name: null, aliases: [], ports: [], isKept: true } as const;
+
+const replaced = view<ProjectedEndpoint, ProjectedEndpoint, ReadonlyMap<Id, ProjectedEndpoint>>({
+  show: (granted, merged) => [merged.get(granted.id) ?? granted],
+  staleIn: ofChangedIds,
+});
 
 /**
  * Its digest stays. Where the hosts say nothing new, it is the same object.
@@ -45,7 +59,16 @@ export function withPlaces(
     const names = saidOn(network, granted);
     return names && { name: names.name, aliases: names.aliases, ports: [] };
   };
-  const networks = projection.networks.map((one) => nameNetwork(one, useOn(one), projection));
+  const speakers = [...statements.keys(), ...spareNames.keys()]
+    .filter((id) => id !== projection.node.id);
+  const networks = projection.networks.map((one) => {
+    const spokenOf = [
+      ...endpointsOfNodes(one.endpoints, speakers),
+      ...own.keys().map((id) => itemOf(one.endpoints, id)).filter((endpoint) => endpoint !== null)
+        .filter(({ nodeId }) => nodeId === projection.node.id),
+    ];
+    return nameNetwork(one, spokenOf.sort(byId), useOn(one), projection);
+  });
   return networks.every((one, at) => one === projection.networks[at])
     ? projection
     : { ...projection, networks };
@@ -54,15 +77,16 @@ export function withPlaces(
 /** Of two claims to a name, the leader's word wins, and then the lower id. So all hosts choose the same winner. */
 function nameNetwork(
   network: ProjectedNetwork,
+  spokenOf: readonly ProjectedEndpoint[],
   useOf: UseOf,
   { ingress }: Projection,
 ): ProjectedNetwork {
-  const said = network.endpoints.flatMap((granted) => {
+  const said = spokenOf.flatMap((granted) => {
     const use = useOf(granted);
     return use === undefined ? [] : [{ granted, use }];
   });
   if (said.length === 0) return network;
-  const merged = new Map(network.endpoints.map((one) => [one.id, one]));
+  const merged = new Map<Id, ProjectedEndpoint>();
   for (const { granted, use } of said) {
     merged.set(granted.id, use === null ? { ...granted, ...STOPPED } : withAgreed(granted, use));
   }
@@ -72,7 +96,11 @@ function nameNetwork(
     const claim = { ...use, nodeId: granted.nodeId, spoke: granted.spoke };
     const isGranted = use.name === granted.name && use.aliases.join() === granted.aliases.join();
     const taken: string[] = [];
-    for (const other of isGranted ? [] : merged.values()) {
+    const rivals = isGranted ? [] : [
+      ...namesOf(use).flatMap((name) => BY_NAME.of(network.endpoints, name)),
+      ...merged.values(),
+    ];
+    for (const other of new Set(rivals.map((one) => merged.get(one.id) ?? one))) {
       const names = other.id === granted.id ? [] : takenNames(claim, other);
       if (other.nodeId !== granted.nodeId || saidIds.has(other.id)) taken.push(...names);
       // The host has given the name anew, so it knows that the earlier workload has ended.
@@ -88,7 +116,7 @@ function nameNetwork(
       ),
     });
   }
-  return { ...network, endpoints: [...merged.values()] };
+  return { ...network, endpoints: replaced(network.endpoints, merged) };
 }
 
 /** The endpoint with only those names on which the leader and its host agree. */

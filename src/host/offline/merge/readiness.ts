@@ -1,7 +1,13 @@
 /** Puts into a projection what hosts say of the readiness of their own endpoints. Pure. */
-import { findOrdered, type Id, isSameJson } from "../../../base/mod.ts";
+import { type Id, isSameJson, itemOf } from "../../../base/mod.ts";
 import type { AbsentEndpoint, Projection, WorkloadVerdict } from "../../../model/mod.ts";
-import { absenceOf, checkKeysIn, checkTroublesOf, generalReasonOf } from "../../../protocol/mod.ts";
+import {
+  absenceOf,
+  checkKeysIn,
+  checkTroublesOf,
+  endpointsOfNodes,
+  generalReasonOf,
+} from "../../../protocol/mod.ts";
 import type { HostStatements, StatedPlaces } from "../statement/statement.ts";
 
 /**
@@ -22,15 +28,15 @@ export function withReadiness(
   const ownWord: Pick<StatedPlaces, "unready" | "verdicts"> = { unready: [], verdicts: own };
   for (const network of networks) {
     const keysOf = checkKeysIn(network.services);
-    const granted = leader.networks.find(({ id }) => id === network.id)?.endpoints ?? [];
-    for (const endpoint of network.endpoints) {
+    const granted = leader.networks.find(({ id }) => id === network.id)?.endpoints;
+    for (const endpoint of endpointsOfNodes(network.endpoints, [node.id, ...statements.keys()])) {
       const { id, nodeId } = endpoint;
       const word = nodeId === node.id ? ownWord : statements.get(nodeId)?.places;
       if (!word) continue;
       const [told, isAbout] = [byId.get(id), (one: { readonly id: Id }): boolean => one.id === id];
       const verdict = word.verdicts?.find(isAbout);
       const checks = checkTroublesOf(keysOf(endpoint), verdict, (key) => {
-        const known = findOrdered(granted, (one) => one.id, id);
+        const known = granted && itemOf(granted, id);
         if (word.verdicts && !(known && keysOf(known).includes(key))) return "unchecked";
         return told?.checks?.find(({ check }) => check === key)?.state ?? "ready";
       });

@@ -1,7 +1,14 @@
 /** A route is bound to a name on a node. So it follows the names that hosts have given, and not the id of an endpoint. Pure. */
-import { findOrdered, type Id } from "../../../base/mod.ts";
+import { grouping, type Id, itemOf, type Table } from "../../../base/mod.ts";
 import type { ProjectedEndpoint, ProjectedNetwork, Projection } from "../../../model/mod.ts";
-import { isRouterEndpoint, resolveRoute, type RouterOfRoute } from "../../../protocol/mod.ts";
+import {
+  BY_NODE,
+  isRouterEndpoint,
+  resolveRoute,
+  type RouterOfRoute,
+} from "../../../protocol/mod.ts";
+
+const BY_KEPT_ROUTE = grouping<ProjectedEndpoint>(({ keptRoutes = [] }) => keptRoutes);
 
 /**
  * Resolves the routes anew on each network where hosts have changed an endpoint. Without any, it is the same object.
@@ -12,9 +19,8 @@ export function withRoutes(named: Projection, leader: Pick<Projection, "networks
   const networks = named.networks.map((network, at) => {
     const granted = leader.networks[at] ?? network;
     if (network === granted || network.routes === undefined) return network;
-    const running = network.endpoints.filter(({ isKept }) => isKept !== true);
     const routes = network.routes.map((route) =>
-      resolveRoute(route, (router) => findRouter(route.prefix, router, running, granted))
+      resolveRoute(route, (router) => findRouter(route.prefix, router, network.endpoints, granted))
     );
     return { ...network, routes };
   });
@@ -24,18 +30,19 @@ export function withRoutes(named: Projection, leader: Pick<Projection, "networks
 function findRouter(
   prefix: string,
   router: RouterOfRoute,
-  running: readonly ProjectedEndpoint[],
+  named: Table<ProjectedEndpoint>,
   granted: ProjectedNetwork,
 ): Id | null {
-  const byId = (all: readonly ProjectedEndpoint[]): ProjectedEndpoint | null =>
-    findOrdered(all, ({ id }) => id, router.endpointId ?? "");
-  const before = byId(granted.endpoints);
-  if (before?.isHost === true) return byId(running)?.id ?? null;
+  const runs = ({ isKept }: ProjectedEndpoint): boolean => isKept !== true;
+  const before = itemOf(granted.endpoints, router.endpointId ?? "");
+  if (before?.isHost === true) {
+    const now = itemOf(named, before.id);
+    return now !== null && runs(now) ? now.id : null;
+  }
   // A leader before 0.5.0 tells the name only by the endpoint, and not at all once that has stopped.
   const { nodeId = before?.nodeId, via = before?.name ?? null } = router;
-  const isRouter = (one: ProjectedEndpoint): boolean =>
-    nodeId !== undefined && via !== null
-      ? isRouterEndpoint({ nodeId, via }, one)
-      : one.keptRoutes?.includes(prefix) === true && one.nodeId === (nodeId ?? one.nodeId);
-  return running.find(isRouter)?.id ?? null;
+  const routers = nodeId !== undefined && via !== null
+    ? BY_NODE.of(named, nodeId).filter((one) => isRouterEndpoint({ nodeId, via }, one))
+    : BY_KEPT_ROUTE.of(named, prefix).filter((one) => one.nodeId === (nodeId ?? one.nodeId));
+  return routers.find(runs)?.id ?? null;
 }

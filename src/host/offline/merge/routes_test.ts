@@ -3,7 +3,7 @@ import { idOf, StateConversation } from "../../../manager/state/conversation_tes
 import { projected } from "../../../manager/state/testing/projection.ts";
 import { assertDone } from "../../../manager/state/testing/routes.ts";
 import { Level } from "../../../protocol/mod.ts";
-import { grantsOf } from "../kept/grants.ts";
+import { keepsGrants } from "../kept/grants.ts";
 import { merge } from "./merge.ts";
 
 const PREFIX = "172.20.0.0/16";
@@ -108,7 +108,7 @@ Deno.test("a spare gets no route before the leader has its name", () => {
 
 Deno.test("a route that passes from one stopped router to a different one reaches the disk at once", () => {
   const [before, after] = [ROUTE, `route shop ${PREFIX} blog@host2`].map((line) =>
-    grantsOf(projected(shop([line], ["vpn", "blog"]), "host1"))
+    projected(shop([line], ["vpn", "blog"]), "host1")
   );
-  assert(!before.isSubsetOf(after));
+  assert(!keepsGrants(before, after));
 });

@@ -1,6 +1,21 @@
 /** The last step of the merge: a kept place counts only while its host says that it runs. All pure. */
-import type { IngressHost, IngressPort, ProjectedNetwork, Projection } from "../../../model/mod.ts";
-import { isForIpv6, isSamePort, reachIn } from "../../../protocol/mod.ts";
+import { grouping, view } from "../../../base/mod.ts";
+import type {
+  IngressHost,
+  IngressPort,
+  ProjectedEndpoint,
+  ProjectedNetwork,
+  Projection,
+} from "../../../model/mod.ts";
+import { BY_NODE, hostsOf, isForIpv6, isSamePort, reachIn } from "../../../protocol/mod.ts";
+
+const running = view<ProjectedEndpoint, ProjectedEndpoint>({
+  show: (one) => one.isKept === true ? [] : [one],
+});
+
+const BY_RESUMPTION = grouping<ProjectedEndpoint>(({ isKept, keptPorts }) =>
+  keptPorts && isKept !== true ? ["with ports"] : []
+);
 
 /** Leaves the stopped places out, and gives the resumed ones their ingress ports. Without any, it is the same object. */
 export function withRunningPlaces<Merged extends Projection>(projection: Merged): Merged {
@@ -12,14 +27,19 @@ export function withRunningPlaces<Merged extends Projection>(projection: Merged)
 /** Leaves out the plain networks on which this host has only stopped places. An encrypted one stays, and follows its keys. */
 export function withoutIdleNetworks<Merged extends Projection>(projection: Merged): Merged {
   const networks = projection.networks.filter(({ encryption, endpoints }) =>
-    encryption !== null || endpoints.some(({ nodeId }) => nodeId === projection.node.id)
+    encryption !== null || BY_NODE.of(endpoints, projection.node.id).length > 0
   );
   return networks.length === projection.networks.length ? projection : { ...projection, networks };
 }
 
 function runningOn(network: ProjectedNetwork): ProjectedNetwork {
-  if (!network.endpoints.some((one) => one.isKept || one.keptPorts)) return network;
-  return { ...network, endpoints: network.endpoints.filter(({ isKept }) => isKept !== true) };
+  const endpoints = running(network.endpoints);
+  const isSame = endpoints.length === network.endpoints.length && resumedOn(network).length === 0;
+  return isSame ? network : { ...network, endpoints };
+}
+
+function resumedOn({ endpoints }: ProjectedNetwork): readonly ProjectedEndpoint[] {
+  return BY_RESUMPTION.of(endpoints, "with ports");
 }
 
 /**
@@ -30,15 +50,16 @@ function resumedIngress(projection: Projection): Pick<Projection, "ingress" | "i
   const reachOf = reachIn(projection);
   const hosts = new Map(projection.ingressHosts.map((host) => [host.nodeId, host]));
   const added: IngressPort[] = [];
-  for (const { encryption, endpoints, mtuBytes } of projection.networks) {
-    if (encryption !== null || !endpoints.some(({ keptPorts }) => keptPorts)) continue;
-    const near = endpoints.filter((one) =>
-      reachOf(one)?.side === "near" && !one.vtepAddress.includes(":")
-    );
-    for (const { nodeId, vtepAddress, keptPorts = [] } of near) {
-      if (!hosts.has(nodeId)) {
-        hosts.set(nodeId, { nodeId, vtepAddress, mtuBytes } satisfies IngressHost);
-      }
+  const isNear = (one: Pick<IngressHost, "nodeId" | "vtepAddress">): boolean =>
+    reachOf(one)?.side === "near" && !one.vtepAddress.includes(":");
+  for (const network of projection.networks) {
+    const { encryption, endpoints, mtuBytes } = network;
+    const resumed = encryption === null ? resumedOn(network) : [];
+    if (resumed.length === 0) continue;
+    for (const host of hostsOf(endpoints).filter(isNear)) {
+      if (!hosts.has(host.nodeId)) hosts.set(host.nodeId, { ...host, mtuBytes });
+    }
+    for (const { vtepAddress, keptPorts = [] } of resumed.filter(isNear)) {
       for (const port of keptPorts) {
         if (
           isForIpv6(port) || [...projection.ingress, ...added].some((one) => isSamePort(one, port))

@@ -1,9 +1,34 @@
 /** Leaves each endpoint only the names that lead to it on this host. So nothing after the merge takes a spoke's name for that of a hub. Pure. */
+import { view } from "../../../base/mod.ts";
 import type { ProjectedEndpoint, ProjectedNetwork, Projection } from "../../../model/mod.ts";
-import { holdersOf, type Spoke, spokeOf } from "../../../protocol/mod.ts";
+import {
+  BY_NAME,
+  BY_SPOKE,
+  namesOf,
+  serviceNamesOf,
+  type Spoke,
+  spokeOf,
+} from "../../../protocol/mod.ts";
 
-/** A hub has thousands of these, and few change. */
-const nameless = new WeakMap<ProjectedEndpoint, ProjectedEndpoint>();
+/** What decides the names of an endpoint on this host. */
+interface NameScope {
+  readonly here: Spoke;
+  /** The names of the hubs that those of this spoke hide. */
+  readonly hidden: ReadonlySet<string>;
+}
+
+const named = view<ProjectedEndpoint, ProjectedEndpoint, NameScope>({
+  show(one, { here, hidden }) {
+    if (one.spoke === here) return [one];
+    return [without(one, (name) => one.spoke !== undefined || hidden.has(name))];
+  },
+  staleIn: (endpoints, before, now) =>
+    before.here !== now.here
+      ? null
+      : [...before.hidden.symmetricDifference(now.hidden)].flatMap((name) =>
+        BY_NAME.of(endpoints, name)
+      ),
+});
 
 /** On a hub, the endpoints of spokes have no names. In a spoke, its own names hide those of the hubs. Without spokes, it is the same object. */
 export function withSpokeNames<Merged extends Projection>(projection: Merged): Merged {
@@ -15,20 +40,12 @@ export function withSpokeNames<Merged extends Projection>(projection: Merged): M
 }
 
 function nameNetwork(network: ProjectedNetwork, here: Spoke): ProjectedNetwork {
-  const { endpoints, services = [] } = network;
-  if (endpoints.every(({ spoke }) => spoke === undefined)) return network;
-  const own = holdersOf(endpoints.filter(({ spoke }) => spoke !== undefined && spoke === here));
+  const { endpoints } = network;
+  if (BY_SPOKE.all(endpoints).length === 0) return network;
+  const own = new Set(here === undefined ? [] : BY_SPOKE.of(endpoints, here).flatMap(namesOf));
   // The hubs' replicas stay behind the virtual IP.
-  const isHidden = (name: string): boolean =>
-    own.has(name) && !services.some((service) => service.name === name);
-  const named = endpoints.map((one) => {
-    if (one.spoke === here) return one;
-    if (one.spoke === undefined) return without(one, isHidden);
-    const made = nameless.get(one) ?? without(one, () => true);
-    nameless.set(one, made);
-    return made;
-  });
-  return { ...network, endpoints: named };
+  const hidden = own.difference(serviceNamesOf(network));
+  return { ...network, endpoints: named(endpoints, { here, hidden }) };
 }
 
 function without(

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { replicasIn, ruleNamesOf } from "../../../protocol/mod.ts";
+import { replicasOf, ruleNamesOf } from "../../../protocol/mod.ts";
 import { withPlaces } from "./places.ts";
 import { withSpokeNames } from "./spoke_names.ts";
 
@@ -50,7 +50,7 @@ Deno.test("in a spoke, its own name hides that of a hub, which keeps its rights"
 
 Deno.test("a spoke's workload is a replica only in its own site, and only with prefer", () => {
   const replicas = (node, service) =>
-    replicasIn(merged(projectionOn(node, [service])))(service).map(({ id }) => id);
+    replicasOf(service, merged(projectionOn(node, [service]))).map(({ id }) => id);
   assert.deepEqual(replicas(IN_SHOP, { name: "api" }), ["cloud"]);
   assert.deepEqual(replicas(IN_SHOP, { name: "api", prefer: "site" }), ["box", "cloud"]);
   assert.deepEqual(replicas({ id: "hub" }, { name: "api", prefer: "site" }), ["cloud"]);

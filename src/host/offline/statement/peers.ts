@@ -1,7 +1,7 @@
 /** The hosts with which this one exchanges statements, as a projection has them. All pure. */
 import type { Id } from "../../../base/mod.ts";
 import type { ProjectedEndpoint, Projection } from "../../../model/mod.ts";
-import { DEFAULT_SETTINGS, reachIn } from "../../../protocol/mod.ts";
+import { BY_NODE, DEFAULT_SETTINGS, reachIn } from "../../../protocol/mod.ts";
 import type { SigningPeer } from "../signed_datagram.ts";
 
 /** A host that has a network in common with this one. */
@@ -27,9 +27,9 @@ export function statementPeersOf(projection: Projection): ReadonlyMap<Id, Statem
   const peers = new Map<Id, StatementPeer>();
   const [reachOf, taking] = [reachIn(projection), signersOf(projection)];
   for (const { id, signers = [], endpoints } of projection.networks) {
-    const byNode = Map.groupBy(endpoints, ({ nodeId }) => nodeId);
+    const own = BY_NODE.of(endpoints, projection.node.id);
     for (const { nodeId, nodeKey, controlPort: port = DEFAULT_SETTINGS.controlPort } of signers) {
-      const granted = byNode.get(nodeId) ?? [];
+      const granted = BY_NODE.of(endpoints, nodeId);
       const [first] = granted;
       const reach = first && reachOf(first);
       if (!taking.has(nodeId) || !reach) continue;
@@ -41,8 +41,8 @@ export function statementPeersOf(projection: Projection): ReadonlyMap<Id, Statem
         nodeKey,
         isFar: reach.side === "far",
         networkIds: [...before?.networkIds ?? [], id],
-        endpoints: [...before?.endpoints ?? [], ...granted],
-        ownEndpoints: [...before?.ownEndpoints ?? [], byNode.get(projection.node.id) ?? []],
+        endpoints: before === undefined ? granted : [...before.endpoints, ...granted],
+        ownEndpoints: [...before?.ownEndpoints ?? [], own],
       });
     }
   }

@@ -7,10 +7,19 @@ import type {
   Projection,
   PublishedPort,
 } from "../../../model/mod.ts";
-import { isForIpv6, publishedPortOf, spokeOf } from "../../../protocol/mod.ts";
+import {
+  BY_NAME,
+  BY_NODE,
+  byId,
+  isForIpv6,
+  isSamePort,
+  namesOf,
+  publishedPortOf,
+  spokeOf,
+  takenNames,
+} from "../../../protocol/mod.ts";
 import { HostError } from "../../host_error.ts";
 import type { WantedEndpoint } from "../../leader/leader_requests.ts";
-import { isSamePort, takenNames } from "../../../protocol/mod.ts";
 import { endpointOf, isFree, rightsOf, type Spare, withUse } from "./spare.ts";
 
 /** What a choice depends on. */
@@ -84,7 +93,8 @@ export function requireFreeNames(
   { projection: { node }, used }: Pick<SpareFacts, "projection" | "used">,
   field: string,
 ): void {
-  for (const other of network.endpoints) {
+  const holders = namesOf(names).flatMap((name) => BY_NAME.of(network.endpoints, name));
+  for (const other of holders.sort(byId)) {
     if (other.id === ownId || (other.nodeId === node.id && !used.has(other.id))) continue;
     const [taken] = takenNames({ ...names, nodeId: node.id, spoke: spokeOf(node) }, other);
     if (taken === undefined) continue;
@@ -106,9 +116,10 @@ export function requireFreePorts(
   { projection, used }: Pick<SpareFacts, "projection" | "used">,
   field: string,
 ): void {
-  const others = projection.networks.flatMap(({ endpoints }) => endpoints).flatMap((
-    { id, ports },
-  ) => used.has(id) ? ports : []);
+  const others = projection.networks.flatMap(({ endpoints }) =>
+    BY_NODE.of(endpoints, projection.node.id)
+  )
+    .flatMap(({ id, ports }) => used.has(id) ? ports : []);
   ports.forEach((port, index) => {
     // Replicas share an ingress port.
     const rivals = port.mode === "ingress"

@@ -5,6 +5,7 @@ import {
   FORMER_MAX_ALIASES,
   type Id,
   isContainerId,
+  itemOf,
 } from "../../../base/mod.ts";
 import type {
   EndpointNames,
@@ -12,7 +13,7 @@ import type {
   ProjectedNetwork,
   Projection,
 } from "../../../model/mod.ts";
-import { ruleNamesOf } from "../../../protocol/mod.ts";
+import { BY_NODE, ruleNamesOf } from "../../../protocol/mod.ts";
 import type { PlaceUse, PlaceUses } from "../../ports.ts";
 import { LIFE, type SparePhase } from "../endpoint_life.ts";
 
@@ -82,7 +83,7 @@ export function ownSparesOn(
   { node }: Projection,
 ): readonly ProjectedEndpoint[] {
   if (network.spareHosts === undefined) return [];
-  return network.endpoints.filter(({ isSpare, nodeId }) => isSpare === true && nodeId === node.id);
+  return BY_NODE.of(network.endpoints, node.id).filter(({ isSpare }) => isSpare === true);
 }
 
 /** The endpoint of a spare, or null. */
@@ -91,7 +92,7 @@ export function endpointOf(
   { networks }: Projection,
 ): ProjectedEndpoint | null {
   const network = findOrdered(networks, (one) => one.id, networkId);
-  return network && findOrdered(network.endpoints, (one) => one.id, id);
+  return network && itemOf(network.endpoints, id);
 }
 
 /**
@@ -129,5 +130,5 @@ export function wantedOn(
   { node, workAlone }: Projection,
 ): number {
   if (spare === 0 || workAlone === "off") return 0;
-  return endpoints.some(({ nodeId, isHost }) => nodeId === node.id && isHost !== true) ? spare : 0;
+  return BY_NODE.of(endpoints, node.id).some(({ isHost }) => isHost !== true) ? spare : 0;
 }

@@ -9,7 +9,7 @@
  *
  * The elements of a set that rules fill are left alone.
  */
-import { equalBytes, IpAddress, isSameJson } from "../../../base/mod.ts";
+import { changesBetween, equalBytes, IpAddress, isSameJson, tableOf } from "../../../base/mod.ts";
 import type { Connection } from "../connection.ts";
 import type { Request } from "../request.ts";
 import * as c from "./constants.ts";
@@ -193,6 +193,10 @@ function planChange(
 
 /** Elements that are the same object need no comparison as text, unless a changed element may be a second copy of them. */
 function changeKeys(table: NftTable, set: NftSet, had: readonly NftKey[]): readonly Request[] {
+  if (set.isDistinct) {
+    const { removed, added } = changesBetween(tableOf(had), tableOf(set.elements));
+    return changeNftElements(table, set, added, removed.map((key) => ({ key })));
+  }
   if (isSameJson(had, set.elements)) return [];
   const gone = new Set(had);
   const changed = [...set.elements.filter((key) => !gone.delete(key)), ...gone];

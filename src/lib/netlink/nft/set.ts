@@ -38,6 +38,8 @@ export interface NftSet extends NftSetId {
   readonly timeoutMs?: number;
   /** Its first elements. */
   readonly elements: readonly NftKey[];
+  /** Promises that no two of them are equal. A change then looks only at those that are new objects. */
+  readonly isDistinct?: true;
   /** The fields that its elements are values of, if `nft` has no type for one of them. */
   readonly typeOf?: readonly Extract<NftField, { offset: number }>[];
   /** The same for the data of such a map. */

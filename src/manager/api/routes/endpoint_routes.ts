@@ -1,4 +1,4 @@
-import { type Id, jsonDigest } from "../../../base/mod.ts";
+import { type Id, jsonDigest, walk } from "../../../base/mod.ts";
 import type { Endpoint, NewEndpoint } from "../../../model/mod.ts";
 import {
   type Answer,
@@ -151,7 +151,7 @@ const listEndpoints = clusterRoute({
     const { id } = found.must(found.network(call.param, NETWORK_IN_PATH).object);
     const listed = call.query.kept === "true"
       ? view.state.keptPlacesOf(id)
-      : view.state.endpointsOf(id);
+      : walk(view.state.endpointsOf(id));
     return { body: pageOf(listed, call.query, viewOfIn(view)) };
   },
 });

@@ -1,5 +1,5 @@
 /** Hosts count refused connections by address. Here they get names, and the rule that would allow them. */
-import { addressBits, Cidr, type Id, IpAddress } from "../../../base/mod.ts";
+import { addressBits, Cidr, type Id, IpAddress, walk } from "../../../base/mod.ts";
 import type { Network, NetworkCounts, PortRange, Rule, RuleEnd } from "../../../model/mod.ts";
 import {
   CLIENT_PORTS,
@@ -212,7 +212,7 @@ function partyFinder(
 ): (address: string) => Party {
   const subnet = Cidr.parse(network.subnet);
   const subnet6 = network.subnet6 === undefined ? null : Cidr.parse(network.subnet6);
-  const endpoints = state.endpointsOf(network.id);
+  const endpoints = walk(state.endpointsOf(network.id));
   const byAddress = new Map(endpoints.map((one) => [one.ip, one]));
   if (subnet6 !== null) { for (const one of endpoints) byAddress.set(linkLocalOf(one.mac), one); }
   const ipv4Of = (address: IpAddress) => {

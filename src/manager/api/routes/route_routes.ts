@@ -1,3 +1,4 @@
+import { walk } from "../../../base/mod.ts";
 import type { Command, NetworkRoute } from "../../../model/mod.ts";
 import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
 import { hasTakenOver, isLan } from "../../../protocol/mod.ts";
@@ -77,7 +78,7 @@ const addRoute = clusterRoute({
     };
     if (!view.state.routes(network.id).some((one) => one.prefix === prefix)) {
       const hosts = new Set(
-        view.state.endpointsOf(network.id).filter(({ isHost }) => isHost).map(({ nodeId }) =>
+        walk(view.state.endpointsOf(network.id)).filter(({ isHost }) => isHost).map(({ nodeId }) =>
           nodeId
         ),
       );

@@ -1,4 +1,4 @@
-import { isEndpointName, quote } from "../../../base/mod.ts";
+import { isEndpointName, quote, walk } from "../../../base/mod.ts";
 import type { Endpoint, Network, NetworkRoute, Node } from "../../../model/mod.ts";
 import { ApiProblem } from "../../../protocol/http/mod.ts";
 import { routersOf } from "../../../protocol/mod.ts";
@@ -36,7 +36,7 @@ export function findRouteTarget(
     .find((one) => one.via === text && isOnNode(one.nodeId));
   if (same !== undefined) return same;
 
-  const fitting = state.endpointsOf(network.id).filter(({ id, ip, name, aliases, nodeId }) =>
+  const fitting = walk(state.endpointsOf(network.id)).filter(({ id, ip, name, aliases, nodeId }) =>
     isOnNode(nodeId) && [id, ip, name, ...aliases].includes(text)
   );
   const [endpoint, ...others] = fitting;

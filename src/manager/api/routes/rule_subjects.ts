@@ -1,4 +1,4 @@
-import { Cidr, closestTo, type Id, IpAddress } from "../../../base/mod.ts";
+import { Cidr, closestTo, type Id, IpAddress, walk } from "../../../base/mod.ts";
 import type {
   BorderDirection,
   Endpoint,
@@ -52,7 +52,7 @@ export class RuleSubjects {
     this.#ruleKeys = new Set(rules.map(keyOf));
     this.#state = state;
     this.#network = network;
-    for (const endpoint of state.endpointsOf(networkId)) {
+    for (const endpoint of walk(state.endpointsOf(networkId))) {
       if (endpoint.isHost === true) this.#attachedHosts.add(endpoint.nodeId);
       for (const name of namesOf(endpoint)) {
         const others = this.#workloads.get(name);

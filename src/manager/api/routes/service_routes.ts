@@ -13,7 +13,7 @@ import {
   ipv6AddressOf,
   Level,
   readinessIn,
-  replicasIn,
+  replicasOf,
 } from "../../../protocol/mod.ts";
 import type {
   Page,
@@ -263,11 +263,11 @@ function pageOfServices(view: View, query: PageQuery, only?: Id): Page<ServiceVi
   });
 }
 
-/** Looks at the network's endpoints once, for all its services. */
+/** Looks at the network's hosts once, for all its services. */
 function viewerOf(view: View, networkId: Id): (service: NetworkService) => ServiceView {
   const { state } = view;
   const network = present(state.networks.get(networkId), "The network of a service");
-  const replicasOf = replicasIn(state.endpointsOf(networkId));
+  const endpoints = state.endpointsOf(networkId);
   const readinessOf = readinessIn({ absent: view.unready(networkId) });
   const nodesBelow = (level: number): Id[] =>
     state.nodesOfNetwork(networkId)
@@ -287,9 +287,9 @@ function viewerOf(view: View, networkId: Id): (service: NetworkService) => Servi
       addresses = [],
     } = service;
     // The replicas of a spoke serve only there, and replace none of the hubs.
-    const sides = Map.groupBy(replicasOf(service), ({ spoke }) => spoke).values();
+    const sides = Map.groupBy(replicasOf(service, endpoints), ({ spoke }) => spoke).values();
     const backends = new Set(sides.flatMap((some) => chooseBackends(some, readinessOf, service)));
-    const replicas = replicasOf(service).map((one) => ({
+    const replicas = replicasOf(service, endpoints).map((one) => ({
       endpointId: one.id,
       name: one.name,
       nodeId: one.nodeId,

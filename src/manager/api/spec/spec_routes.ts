@@ -1,3 +1,4 @@
+import { walk } from "../../../base/mod.ts";
 import type { NetworkPut, TagCondition } from "../../../model/mod.ts";
 import { ApiProblem, MAX_RULES_BODY_BYTES, type Route } from "../../../protocol/http/mod.ts";
 import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
@@ -161,7 +162,7 @@ function closingBy(
     };
   }
   const hosts = new Set(
-    state.endpointsOf(network.id).filter(({ isHost }) => isHost).map(({ nodeId }) => nodeId),
+    walk(state.endpointsOf(network.id)).filter(({ isHost }) => isHost).map(({ nodeId }) => nodeId),
   );
   const present = new Map(state.routes(network.id).map((route) => [route.prefix, route]));
   const closed = routes.filter((route) => {

@@ -1,3 +1,4 @@
+import { walk } from "../../../base/mod.ts";
 import type { Network, NetworkPut, RuleEnd } from "../../../model/mod.ts";
 import { directionOf, formatIdleRules, idleDirections } from "../../../protocol/mod.ts";
 import type { SpecChange } from "../../../protocol/schema/spec.ts";
@@ -17,7 +18,7 @@ export function warningsOf(
   const routes = put.routes && [...put.routes, ...ofPods];
   const subjects = new RuleSubjects(state, network.id, rules, routes, network);
   // A file comes before the workloads. Until the first is there, each name would be warned of.
-  const isInUse = state.endpointsOf(network.id).some(({ isSpare }) => !isSpare);
+  const isInUse = walk(state.endpointsOf(network.id)).some(({ isSpare }) => !isSpare);
   const isJudged = ({ kind }: RuleEnd) => isInUse || (kind !== "name" && kind !== "host");
   return [
     ...idleDirections(rules.map(directionOf), network).map((direction) => ({

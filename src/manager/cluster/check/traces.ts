@@ -1,4 +1,4 @@
-import { type Id, newId, type Random } from "../../../base/mod.ts";
+import { type Id, newId, type Random, walk } from "../../../base/mod.ts";
 import type {
   AbsentEndpoint,
   Fault,
@@ -92,7 +92,7 @@ function networkOf(
     ...borderActionsOf(network),
     ...(subnet6 !== undefined && { subnet6 }),
     ...(kubernetes !== undefined && { kubernetes }),
-    endpoints: state.endpointsOf(id).map((one) => one.kept ? { ...one, isKept: true } : one),
+    endpoints: walk(state.endpointsOf(id)).map((one) => one.kept ? { ...one, isKept: true } : one),
     services: state.services(id),
     routes: state.routes(id).map((route) => {
       const standby = route.standbys?.find(({ nodeId }) =>

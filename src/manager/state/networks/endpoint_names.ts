@@ -10,7 +10,7 @@
  */
 import { type Id, present, quote } from "../../../base/mod.ts";
 import type { Endpoint, EndpointNames, Network } from "../../../model/mod.ts";
-import { Level, sharesName, type Spoke } from "../../../protocol/mod.ts";
+import { BY_NAME, Level, sharesName, type Spoke } from "../../../protocol/mod.ts";
 import { reject } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 
@@ -109,7 +109,7 @@ function rivalsOf(tables: Tables, claim: NameClaim, spoke: Spoke): Rivals[] {
     const holders = called(name, (node) => isShared && node !== nodeId);
     rivals.push({ wanted: name, at: "/name", as: "name", holders });
     if (!isShared) {
-      const all = names.isAlias(name, spoke) ? others(endpoints.ordered()) : [];
+      const all = names.isAlias(name, spoke) ? others(BY_NAME.of(endpoints.table(), name)) : [];
       const holders = all.filter((one) => one.spoke === spoke && one.aliases.includes(name));
       rivals.push({ wanted: name, at: "/name", as: "alias", holders });
     }

@@ -1,10 +1,14 @@
-import type { Id } from "../../../base/mod.ts";
+import { continueTable, type Id, mergeOrdered, type Table, tableOf } from "../../../base/mod.ts";
 import type { Endpoint } from "../../../model/mod.ts";
+import { byId } from "../../../protocol/mod.ts";
 
 /** A set of endpoints. It changes one endpoint at a time, and is often read in the order of ids. */
 export class EndpointSet {
   readonly #byId = new Map<Id, Endpoint>();
-  #ordered: readonly Endpoint[] | null = [];
+  #ordered: readonly Endpoint[] = [];
+  /** What `#ordered` lacks, and what it has too much. Null: nothing. */
+  #changes: { readonly added: Set<Endpoint>; readonly removed: Set<Endpoint> } | null = null;
+  #table: Table<Endpoint> | null = null;
   #byNetwork: ReadonlyMap<Id, readonly Endpoint[]> | null = null;
 
   get size(): number {
@@ -12,24 +16,45 @@ export class EndpointSet {
   }
 
   add(endpoint: Endpoint): void {
+    this.delete(endpoint);
     this.#byId.set(endpoint.id, endpoint);
-    this.#ordered = this.#byNetwork = null;
+    this.#change().added.add(endpoint);
   }
 
-  delete(endpoint: Endpoint): void {
-    this.#byId.delete(endpoint.id);
-    this.#ordered = this.#byNetwork = null;
+  delete({ id }: Endpoint): void {
+    const had = this.#byId.get(id);
+    if (had === undefined) return;
+    this.#byId.delete(id);
+    const { added, removed } = this.#change();
+    if (!added.delete(had)) removed.add(had);
   }
 
   /** A separate list, which does not change with the set. */
   ordered(): readonly Endpoint[] {
-    this.#ordered ??= [...this.#byId.values()].sort((left, right) => left.id < right.id ? -1 : 1);
-    return this.#ordered;
+    if (this.#changes === null) return this.#ordered;
+    const { added, removed } = this.#changes;
+    this.#changes = null;
+    const left = removed.size > 0
+      ? this.#ordered.filter((one) => !removed.has(one))
+      : this.#ordered;
+    return this.#ordered = mergeOrdered(left, [...added].sort(byId), ({ id }) => id);
+  }
+
+  /** The same as a table, which continues the one before. */
+  table(): Table<Endpoint> {
+    const table = tableOf(this.ordered());
+    if (this.#table !== null && this.#table !== table) continueTable(table, this.#table);
+    return this.#table = table;
   }
 
   /** Those of one network, in no order. */
   on(networkId: Id): readonly Endpoint[] {
     this.#byNetwork ??= Map.groupBy(this.#byId.values(), (endpoint) => endpoint.networkId);
     return this.#byNetwork.get(networkId) ?? [];
+  }
+
+  #change(): { readonly added: Set<Endpoint>; readonly removed: Set<Endpoint> } {
+    this.#byNetwork = null;
+    return this.#changes ??= { added: new Set(), removed: new Set() };
   }
 }

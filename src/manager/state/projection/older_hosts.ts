@@ -5,6 +5,7 @@
  * Ask of a new field: would a host that drops it pass a packet that it must not, or send one to the wrong place? Then it is
  * `withheld`, and needs a row in `../restrictions.ts`.
  */
+import type { Table } from "../../../base/mod.ts";
 import type {
   EpochStance,
   ProjectedEncryption,
@@ -32,7 +33,7 @@ export type Stance =
   | { readonly is: "ignored"; readonly level: number; readonly loses: string }
   | { readonly is: "withheld" | "hidden"; readonly level: number };
 
-type Item<Value> = Value extends readonly (infer One)[] ? One : Value;
+type Item<Value> = Value extends readonly (infer One)[] | Table<infer One> ? One : Value;
 type Keys<Union> = Union extends unknown ? keyof Union : never;
 type At<Union, Key> = Union extends unknown ? Key extends keyof Union ? Union[Key] : never : never;
 

@@ -88,7 +88,7 @@ export function project(
     ...(routed.length > 0 && { routedNetworks: namePieces(routed) }),
     ...(extended.length > 0 && { extendedNetworks: namePieces(extended) }),
     ...(levelled.length > 0 && { levelledNetworks: namePieces(levelled) }),
-    ...projectPublished(tables.nodeIndex(nodeId).endpoints.ordered()),
+    ...projectPublished(tables.nodeIndex(nodeId).endpoints.table()),
     ingress: namePieces([ingress.ports]),
     ...(ingress.ports6.length > 0 && { ingress6: namePieces(ingress.ports6) }),
     ingressHosts: namePieces(ingress.hosts),

@@ -1,4 +1,4 @@
-import { cutList, type Id, makePiece, present } from "../../../base/mod.ts";
+import { cutList, type Id, makePiece, present, type Table, view, walk } from "../../../base/mod.ts";
 import type {
   Endpoint,
   IngressHost,
@@ -28,14 +28,16 @@ export function servedPorts(state: ClusterState): readonly ServedPort[] {
   return ingressPortsOf(internalsOf(state).tables);
 }
 
+const withPorts = view<Endpoint, Endpoint>({ show: (one) => one.ports.length > 0 ? [one] : [] });
+
 /** The ports that lead to a node's own endpoints. */
 export function projectPublished(
-  endpoints: readonly Endpoint[],
+  endpoints: Table<Endpoint>,
 ): {
   readonly published: readonly PublishedPorts[];
   readonly published6?: readonly PublishedPorts[];
 } {
-  const publishing = endpoints.filter(({ ports }) => ports.length > 0);
+  const publishing = walk(withPorts(endpoints));
   const list = (isListed: (port: PublishedPort) => boolean) =>
     publishing.map(({ id, ports }) => ({ endpointId: id, ports: ports.filter(isListed) }))
       .filter(({ ports }) => ports.length > 0);

@@ -1,5 +1,5 @@
 import type { Endpoint, NetworkService, PublishedPort } from "../../../model/mod.ts";
-import { isReplicaOf, isSamePort, Level } from "../../../protocol/mod.ts";
+import { isSamePort, Level, replicasOf } from "../../../protocol/mod.ts";
 import type { Tables } from "../tables.ts";
 
 /** An ingress port with the endpoints behind it, and the service that has published it. */
@@ -13,10 +13,11 @@ export type ServedPort = readonly [
 export function ingressPortsOf(tables: Tables): readonly ServedPort[] {
   const ofServices = tables.services.published().flatMap((service): ServedPort[] => {
     // An older host would drop the connections for its replicas.
-    const replicas = tables.networkIndex(service.networkId).endpoints.ordered().filter((one) =>
-      one.spoke === undefined && isReplicaOf(service, one) &&
-      (tables.nodes.get(one.nodeId)?.facts.featureLevel ?? 0) >= Level.services
-    );
+    const replicas = replicasOf(service, tables.networkIndex(service.networkId).endpoints.table())
+      .filter((one) =>
+        one.spoke === undefined &&
+        (tables.nodes.get(one.nodeId)?.facts.featureLevel ?? 0) >= Level.services
+      );
     const { published = [] } = service;
     // A port for both families is there twice.
     return replicas.length === 0

@@ -16,8 +16,6 @@ import type {
 } from "../../../../model/mod.ts";
 import {
   absenceOf,
-  balancedAmong,
-  checkKeysIn,
   checkTroublesOf,
   generalReasonOf,
   readinessIn,
@@ -26,6 +24,7 @@ import {
 } from "../../../../protocol/mod.ts";
 import { type ClusterState, hasAliases, servedPorts } from "../../../state/mod.ts";
 import type { Presence } from "../presence.ts";
+import { type AbsenceList, Absences, type EndpointStanding, NO_ABSENCES } from "./absences.ts";
 import { findServing } from "./serving_endpoints.ts";
 import { Verdicts } from "./verdicts.ts";
 
@@ -44,15 +43,6 @@ export interface ReadinessOptions {
   readonly onChange: (nodeIds: Iterable<Id>) => void;
 }
 
-/** The list of one network, as of a revision of the state. */
-interface Listed {
-  readonly revision: number;
-  readonly items: readonly AbsentEndpoint[];
-  readonly pieces: readonly Piece[];
-  /** The same items by the spokes of their endpoints. */
-  readonly bySpoke: ReadonlyMap<Spoke, readonly AbsentEndpoint[]>;
-}
-
 /**
  * The one place where the leader judges endpoints: which are not ready, and which serve ingress ports. It belongs to one leadership.
  *
@@ -61,7 +51,7 @@ interface Listed {
  */
 export class Readiness {
   readonly #options: ReadinessOptions;
-  readonly #byNetwork = new Map<Id, Listed>();
+  readonly #byNetwork = new Map<Id, Absences>();
   /** What each node has last said of its workloads. */
   readonly #said = new Map<Id, unknown>();
   readonly #verdicts: Verdicts;
@@ -71,7 +61,16 @@ export class Readiness {
 
   constructor(options: ReadinessOptions) {
     this.#options = options;
-    this.#verdicts = new Verdicts(options.state, options.store);
+    this.#verdicts = new Verdicts(options.state, async (verdicts) => {
+      await options.store(verdicts);
+      // Their hosts may have said something else meanwhile.
+      for (const { id } of verdicts) {
+        this.#byNetwork.get(options.state().endpoints.get(id)?.networkId ?? "")?.touch(
+          "endpoint",
+          id,
+        );
+      }
+    });
     this.#serving = this.#findServing(null);
     this.begin();
   }
@@ -83,12 +82,10 @@ export class Readiness {
     this.#cancel = clock.schedule(untilBeatMs(clock, LOOK_MS), () => this.#look());
   }
 
-  /** Those of one network, ordered by id, and as a list for the projections of the hubs. */
-  on(networkId: Id): Omit<Listed, "revision"> {
+  /** The endpoints of one network that are not ready. */
+  on(networkId: Id): AbsenceList {
     const state = this.#options.state();
-    if (!hasAliases(state)) return { items: [], pieces: [], bySpoke: new Map() };
-    const known = this.#byNetwork.get(networkId);
-    return known?.revision === state.revision ? known : this.#list(networkId);
+    return this.#hasLists(state) ? this.#absencesOn(networkId).update(state) : NO_ABSENCES;
   }
 
   /** Those that the hubs or a spoke know, for a projection. */
@@ -156,11 +153,19 @@ export class Readiness {
   /** @returns whether a list has changed */
   #listAgain(nodeIds: readonly Id[]): boolean {
     const state = this.#options.state();
-    if (!hasAliases(state)) return false;
+    if (!this.#hasLists(state)) return false;
+    const networkIds = new Set<Id>();
+    for (const nodeId of nodeIds) {
+      for (const networkId of state.networksOfNode(nodeId)) {
+        networkIds.add(networkId);
+        this.#absencesOn(networkId).touch("node", nodeId);
+      }
+    }
     let hasChanged = false;
-    for (const networkId of new Set(nodeIds.flatMap((id) => state.networksOfNode(id)))) {
-      const before: Listed["bySpoke"] = this.#byNetwork.get(networkId)?.bySpoke ?? new Map();
-      const after = this.#list(networkId).bySpoke;
+    for (const networkId of networkIds) {
+      const absences = this.#absencesOn(networkId);
+      const [before, after] = [absences.list.bySpoke, absences.update(state).bySpoke];
+      if (before === after) continue;
       const changed = new Set(
         [...before.keys(), ...after.keys()].filter((one) =>
           !isSameJson(before.get(one), after.get(one))
@@ -177,40 +182,35 @@ export class Readiness {
     return hasChanged;
   }
 
-  #list(networkId: Id): Listed {
-    const { presence } = this.#options;
-    const state = this.#options.state();
-    const endpoints = state.endpointsOf(networkId);
-    const services = state.services(networkId);
-    const [balanced, keysOf] = [balancedAmong(endpoints, services), checkKeysIn(services)];
-    const before = new Map(this.#byNetwork.get(networkId)?.items.map((one) => [one.id, one]));
-    const reasonOf = (endpoint: Endpoint): UnreadyReason | undefined => {
-      const { id, nodeId, aliases } = endpoint;
-      if (aliases.length === 0 && !balanced.has(endpoint)) return undefined;
-      if (state.isDrained(id)) return "drained";
-      const trouble = balanced.has(endpoint) ? this.#verdicts.of(endpoint)?.reason : undefined;
-      if (trouble !== undefined) return trouble;
+  /** Without any, no list follows what hosts say. */
+  #hasLists(state: ClusterState): boolean {
+    if (!hasAliases(state)) this.#byNetwork.clear();
+    return hasAliases(state);
+  }
+
+  #absencesOn(networkId: Id): Absences {
+    return this.#byNetwork.getOrInsertComputed(
+      networkId,
+      () => new Absences(networkId, (endpoint, standing) => this.#judge(endpoint, standing)),
+    );
+  }
+
+  #judge(
+    endpoint: Endpoint,
+    { isBalanced, checkKeys, before }: EndpointStanding,
+  ): AbsentEndpoint | undefined {
+    const { id, nodeId, aliases } = endpoint;
+    this.#verdicts.keep(endpoint, { isBalanced });
+    if (aliases.length === 0 && !isBalanced) return undefined;
+    const verdict = isBalanced ? this.#verdicts.of(endpoint) : undefined;
+    const serves = this.#options.presence.serves(endpoint);
+    const reasonOf = (): UnreadyReason | undefined => {
+      if (this.#options.state().isDrained(id)) return "drained";
+      if (verdict?.reason !== undefined) return verdict.reason;
       if (this.#silent.has(nodeId)) return "silent";
-      if (generalReasonOf(before.get(id)) === "silent" && presence.serves(endpoint) !== true) {
-        return "silent";
-      }
-      return balanced.has(endpoint) && presence.serves(endpoint) === false ? "starting" : undefined;
+      if (generalReasonOf(before) === "silent" && serves !== true) return "silent";
+      return isBalanced && serves === false ? "starting" : undefined;
     };
-    const items = endpoints.flatMap((endpoint) => {
-      const isBalanced = balanced.has(endpoint);
-      this.#verdicts.keep(endpoint, { isBalanced });
-      const checks = isBalanced
-        ? checkTroublesOf(keysOf(endpoint), this.#verdicts.of(endpoint))
-        : [];
-      return absenceOf(endpoint.id, reasonOf(endpoint), checks) ?? [];
-    });
-    const listed = {
-      revision: state.revision,
-      items,
-      pieces: cutList(items, ({ id }) => id),
-      bySpoke: Map.groupBy(items, ({ id }) => state.endpoints.get(id)?.spoke),
-    };
-    this.#byNetwork.set(networkId, listed);
-    return listed;
+    return absenceOf(id, reasonOf(), isBalanced ? checkTroublesOf(checkKeys, verdict) : []);
   }
 }
