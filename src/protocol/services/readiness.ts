@@ -55,21 +55,55 @@ export function rankOf(reason: UnreadyReason | undefined): number {
 }
 
 /** The reason of an entry that counts for all services and names. */
-export function generalReasonOf(entry: AbsentEndpoint | undefined): UnreadyReason | undefined {
+function generalReasonOf(entry: AbsentEndpoint | undefined): UnreadyReason | undefined {
   if (entry === undefined) return undefined;
   return entry.checks === undefined ? entry.reason ?? "silent" : entry.general;
+}
+
+/** What is known of one endpoint, with one field for each source. Only {@linkcode judgeReadiness} weighs them. */
+export interface ReadinessRecord {
+  /** A person has drained it. */
+  readonly isDrained?: boolean;
+  /** What its host says of its workload. */
+  readonly verdict?: UnreadyReason | undefined;
+  /** Its host does not report to the leader, or has not named the workload since it came back. */
+  readonly isSilent?: boolean;
+  /** Its host reports, and names no workload for it. */
+  readonly lacksWorkload?: boolean;
+  /** What this host's echoes say of its host. `unheard`: that has never answered. */
+  readonly echoes?: "unheard" | "unreachable" | "lost";
+  /** The checks that it has not passed. Each counts only for its own services. */
+  readonly checks?: readonly CheckResult<CheckTrouble>[] | undefined;
+}
+
+/** The reason that counts for all services and names; undefined: there is none. */
+export function judgeReadiness(record: ReadinessRecord): UnreadyReason | undefined {
+  const { isDrained, verdict, isSilent, lacksWorkload, echoes } = record;
+  if (isDrained) return "drained";
+  if (echoes === "unreachable" || echoes === "lost") return echoes;
+  if (verdict !== undefined) return verdict;
+  if (isSilent || echoes === "unheard") return "silent";
+  return lacksWorkload ? "starting" : undefined;
+}
+
+/** What an entry of a list still tells of its sources. */
+export function readinessRecordOf(entry: AbsentEndpoint | undefined): ReadinessRecord {
+  const [reason, checks] = [generalReasonOf(entry), entry?.checks];
+  if (reason === "drained") return { isDrained: true, checks };
+  return reason === "silent" ? { isSilent: true, checks } : { verdict: reason, checks };
 }
 
 /** The entry of an endpoint; undefined: it is ready for all. */
 export function absenceOf(
   id: Id,
-  general: UnreadyReason | undefined,
-  checks: readonly CheckResult<CheckTrouble>[] = [],
+  record: ReadinessRecord,
 ): AbsentEndpoint | undefined {
+  const [general, { checks = [], echoes }] = [judgeReadiness(record), record];
   const reason = worstOf([general, ...checks.map(({ state }) => state)]);
   return reason && {
     id,
-    ...(reason !== "silent" && { reason }),
+    // An entry without a reason is the leader's word, which a host does not believe of its own workloads.
+    ...((reason !== "silent" || echoes !== undefined) && { reason }),
     ...(checks.length > 0 && { checks, ...(general && { general }) }),
   };
 }

@@ -6,7 +6,7 @@ import type {
   Projection,
   SiteHost,
 } from "../../../model/mod.ts";
-import { absenceOf, generalReasonOf } from "../../../protocol/mod.ts";
+import { absenceOf, readinessRecordOf } from "../../../protocol/mod.ts";
 import { exchangedKeysOf } from "../keys/peers.ts";
 
 /** No leader has sent this digest, so a report of it confirms nothing. */
@@ -23,10 +23,9 @@ const keylessHosts = new WeakMap<SiteHost, SiteHost>();
 export function afterBoot(projection: Projection): Projection {
   const { node, networks, transit, sites } = projection;
   const { absent: all = [], ...rest } = projection;
-  const absent = all.flatMap((one) => {
-    const general = generalReasonOf(one);
-    return absenceOf(one.id, general === "silent" ? undefined : general, one.checks) ?? [];
-  });
+  const absent = all.flatMap((one) =>
+    absenceOf(one.id, { ...readinessRecordOf(one), isSilent: false }) ?? []
+  );
   const exchanged = new Set(exchangedKeysOf(projection).map(({ id }) => id));
   // The holders stay: a network is blocked on the far side only if it has peers there.
   const kept = (id: Id, { slot, epochs, holders }: ProjectedEncryption): ProjectedEncryption => ({

@@ -4,9 +4,9 @@ import {
   absenceOf,
   activeRouterOf,
   endpointsOfNodes,
-  generalReasonOf,
   hostsOf,
   livenessKey,
+  readinessRecordOf,
   workingRoutersOf,
 } from "../../../protocol/mod.ts";
 
@@ -23,12 +23,9 @@ export function withLiveness(projection: Projection, liveness: PeerLiveness): Pr
     );
     for (const { id, nodeId } of endpointsOfNodes(network.endpoints, failed)) {
       const key = livenessKey(network.id, nodeId);
-      const told = absent.get(id);
-      const before = generalReasonOf(told);
-      const general = unreachable.has(key) && before !== "drained"
-        ? lost?.has(key) ? "lost" : "unreachable"
-        : before ?? "silent";
-      absent.set(id, { id, reason: general, ...absenceOf(id, general, told?.checks) });
+      const echoes = !unreachable.has(key) ? "unheard" : lost?.has(key) ? "lost" : "unreachable";
+      const entry = absenceOf(id, { ...readinessRecordOf(absent.get(id)), echoes });
+      if (entry !== undefined) absent.set(id, entry);
     }
   }
   return {

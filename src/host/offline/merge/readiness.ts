@@ -6,7 +6,7 @@ import {
   checkKeysIn,
   checkTroublesOf,
   endpointsOfNodes,
-  generalReasonOf,
+  readinessRecordOf,
 } from "../../../protocol/mod.ts";
 import type { HostStatements, StatedPlaces } from "../statement/statement.ts";
 
@@ -40,12 +40,13 @@ export function withReadiness(
         if (word.verdicts && !(known && keysOf(known).includes(key))) return "unchecked";
         return told?.checks?.find(({ check }) => check === key)?.state ?? "ready";
       });
-      const general = word.unready === null || generalReasonOf(told) === "drained"
-        ? generalReasonOf(told)
-        : word.verdicts
-        ? verdict?.reason
-        : generalReasonOf(word.unready.find(isAbout));
-      const entry = absenceOf(id, general, checks);
+      const ofLeader = readinessRecordOf(told);
+      const ofHost = word.verdicts
+        ? { verdict: verdict?.reason }
+        : readinessRecordOf(word.unready?.find(isAbout));
+      const { isDrained = false } = ofLeader;
+      const record = word.unready === null ? ofLeader : { isDrained, ...ofHost };
+      const entry = absenceOf(id, { ...record, checks });
       if (entry === undefined) byId.delete(id);
       else byId.set(id, entry);
     }

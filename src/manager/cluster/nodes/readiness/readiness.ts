@@ -11,14 +11,13 @@ import type {
   AbsentEndpoint,
   Endpoint,
   NodeReport,
-  UnreadyReason,
   WorkloadVerdict,
 } from "../../../../model/mod.ts";
 import {
   absenceOf,
   checkTroublesOf,
-  generalReasonOf,
   readinessIn,
+  readinessRecordOf,
   type Spoke,
   spokeOf,
 } from "../../../../protocol/mod.ts";
@@ -204,13 +203,13 @@ export class Readiness {
     if (aliases.length === 0 && !isBalanced) return undefined;
     const verdict = isBalanced ? this.#verdicts.of(endpoint) : undefined;
     const serves = this.#options.presence.serves(endpoint);
-    const reasonOf = (): UnreadyReason | undefined => {
-      if (this.#options.state().isDrained(id)) return "drained";
-      if (verdict?.reason !== undefined) return verdict.reason;
-      if (this.#silent.has(nodeId)) return "silent";
-      if (generalReasonOf(before) === "silent" && serves !== true) return "silent";
-      return isBalanced && serves === false ? "starting" : undefined;
-    };
-    return absenceOf(id, reasonOf(), isBalanced ? checkTroublesOf(checkKeys, verdict) : []);
+    return absenceOf(id, {
+      isDrained: this.#options.state().isDrained(id),
+      verdict: verdict?.reason,
+      isSilent: this.#silent.has(nodeId) ||
+        (readinessRecordOf(before).isSilent === true && serves !== true),
+      lacksWorkload: isBalanced && serves === false,
+      checks: isBalanced ? checkTroublesOf(checkKeys, verdict) : [],
+    });
   }
 }
