@@ -9,38 +9,14 @@
  */
 import { parseArgs } from "node:util";
 import { type ClusterHost, withCluster } from "../lab/cluster/cluster.ts";
+import { pause } from "../lab/cluster/wait.ts";
+import { cpuMs, fill, measureIdle } from "./changes/hosts.ts";
 import { median } from "./statistics.ts";
 
 const NETWORK = "full";
-const AT_ONCE = 25;
 /** How long after a change its work is still counted: the reports, and the second look at the gateway. */
 const AFTERMATH_MS = 400;
 
-const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
-
-/** CPU time of all threads of a host's agent. It includes the kernel's work for their system calls. */
-function cpuMs(host: ClusterHost): number {
-  const tasks = host.lab.path(`/proc/${host.agentPid()}/task`);
-  return [...Deno.readDirSync(tasks)].reduce(
-    (sum, { name }) =>
-      sum + Number.parseInt(Deno.readTextFileSync(`${tasks}/${name}/schedstat`)) / 1e6,
-    0,
-  );
-}
-
-async function fill(host: ClusterHost, from: number, to: number): Promise<void> {
-  await host.sh(`seq -f 'netns add w%g' ${from} ${to - 1} | ip -batch -`);
-  let next = from;
-  await Promise.all(Array.from({ length: AT_ONCE }, async () => {
-    while (next < to) {
-      const name = `w${next++}`;
-      await host.attachWorkload(name, [NETWORK], { name });
-    }
-  }));
-  await host.ready();
-}
-
-/** The medians leave out a full check that falls into one of the tries. */
 async function measureChange(host: ClusterHost, tries: number) {
   const attaches: number[] = [];
   const detaches: number[] = [];
@@ -55,12 +31,6 @@ async function measureChange(host: ClusterHost, tries: number) {
     detaches.push(cpuMs(host) - between);
   }
   return { attachMs: median(attaches), detachMs: median(detaches) };
-}
-
-async function measureIdle(host: ClusterHost, seconds: number): Promise<number> {
-  const before = cpuMs(host);
-  await pause(seconds * 1000);
-  return (cpuMs(host) - before) / seconds;
 }
 
 const { values } = parseArgs({
@@ -80,7 +50,7 @@ await withCluster(2, async (cluster) => {
   const rows = [];
   let have = 0;
   for (const workloads of values.workloads.split(",").map(Number)) {
-    await fill(host, have, workloads);
+    await fill(host, NETWORK, have, workloads);
     // Otherwise the first size would pay for compiling the code.
     if (have === 0) await measureChange(host, tries);
     have = workloads;
