@@ -46,8 +46,11 @@ import {
   TrackingPart,
 } from "./parts/mod.ts";
 import {
+  ALL_WORKLOADS,
+  type AuditTurn,
   type Desired,
   type KernelPart,
+  portName,
   type Problem,
   Problems,
   type ReconcileResult,
@@ -106,7 +109,7 @@ export class HostKernel {
     const sandboxes = new Sandboxes(host, slicer, farSide, {
       onChange,
       onPeerChange: (name, port) => {
-        endpoints.readAgain(port);
+        endpoints.readAgain((id) => portName(id) === port);
         expect(name);
         onWork();
       },
@@ -228,9 +231,9 @@ export class HostKernel {
   }
 
   /** Has the next round read everything again. */
-  readAllAgain(): void {
+  readAllAgain(turn: AuditTurn = ALL_WORKLOADS): void {
     this.#full = true;
-    for (const part of this.#parts) part.readAgain?.();
+    for (const part of this.#parts) part.readAgain?.(turn);
     this.expectAll();
   }
 

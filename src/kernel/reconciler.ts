@@ -13,12 +13,13 @@ import type { BorderFile, NameGate } from "./border/mod.ts";
 import { HostKernel } from "./host_kernel.ts";
 import { type KeyRing, NO_KEYS } from "./ipsec/mod.ts";
 import type { NameService } from "./parts/mod.ts";
-import type {
-  Desired,
-  Problem,
-  ReconcileResult,
-  ReconcilerStats,
-  RefusedFrames,
+import {
+  auditTurnOf,
+  type Desired,
+  type Problem,
+  type ReconcileResult,
+  type ReconcilerStats,
+  type RefusedFrames,
 } from "./round/mod.ts";
 
 /** What a {@linkcode Reconciler} works with. */
@@ -42,7 +43,7 @@ export interface ReconcilerOptions {
 /** How often names of sandboxes and paths of workloads are checked: no notification tells of them. */
 const TICK_MS = 1_000;
 
-/** How often everything is read again, in case a notification was lost. */
+/** How often the audit reads everything again, in case a notification was lost. Many workloads take turns. */
 const FULL_CHECK_TICKS = 30;
 
 /** Maximum number of rounds in a tick. If more are needed, a different program keeps undoing our changes. */
@@ -321,8 +322,10 @@ export class Reconciler {
     this.#ticks++;
     this.#allowance = ROUNDS_PER_TICK;
     if (this.#running !== null || this.#desired === null) return;
-    if (this.#ticks % FULL_CHECK_TICKS === 0) this.#kernel.readAllAgain();
-    else if (this.#ticks === this.#retryAtTick) this.#kernel.expectAll();
+    if (this.#ticks % FULL_CHECK_TICKS === 0) {
+      const audits = this.#ticks / FULL_CHECK_TICKS;
+      this.#kernel.readAllAgain(auditTurnOf(audits, this.#desired.endpoints.length));
+    } else if (this.#ticks === this.#retryAtTick) this.#kernel.expectAll();
     else this.#kernel.poll(this.#desired);
     this.#wake();
   }

@@ -1,4 +1,4 @@
-import { type Cancel, type Clock, isSameJson, type Slicer } from "../../base/mod.ts";
+import { type Cancel, type Clock, type Id, isSameJson, type Slicer } from "../../base/mod.ts";
 import { type Connection, findLinkAt } from "../../lib/netlink/mod.ts";
 import {
   Ability,
@@ -154,9 +154,12 @@ export class HostGateway {
     return this.#stale;
   }
 
-  /** Has the next round read everything again. */
-  readAgain(): void {
-    for (const { settled } of this.#passes.all) settled.readAllAgain();
+  /** Has the next round read everything again. @param isMeant leaves the other workloads out */
+  readAgain(isMeant?: (workload: Id) => boolean): void {
+    for (const { settled } of this.#passes.all) {
+      if (isMeant === undefined) settled.readAllAgain();
+      else settled.readAgain(isMeant);
+    }
     this.#namespaces.readRulesAgain();
     this.#support.readAgain();
     this.#stale = true;

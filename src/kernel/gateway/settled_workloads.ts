@@ -18,6 +18,8 @@ interface Kept extends SettledWorkload {
 /** What may have changed since the last reading began. */
 class Changes {
   isAll = false;
+  /** Whether the gateway may have links that no notification has named. */
+  hasOtherLinks = false;
   readonly namespaceIds = new Set<number>();
   /** Of the gateway's links. */
   readonly indexes = new Set<number>();
@@ -64,7 +66,7 @@ export class SettledWorkloads {
       this.#kept.delete(id);
       indexes.add(index);
     }
-    const isFew = !isAll && indexes.size <= MAX_SINGLE_LINKS;
+    const isFew = !isAll && !changes.hasOtherLinks && indexes.size <= MAX_SINGLE_LINKS;
     return { workloads, otherLinks: isFew ? [...indexes] : null };
   }
 
@@ -115,6 +117,12 @@ export class SettledWorkloads {
       // A notification that cannot be decoded may be about anything.
       this.readAllAgain();
     }
+  }
+
+  /** Has these workloads read again, and the gateway's links that lead to none. */
+  readAgain(isMeant: (workload: Id) => boolean): void {
+    this.#changes.hasOtherLinks = true;
+    for (const [id, { index }] of this.#kept) if (isMeant(id)) this.#changes.indexes.add(index);
   }
 
   /** Has everything read again. */

@@ -62,11 +62,11 @@ export class Endpoints {
     return (this.#states.get(id) ?? UNKNOWN).kind;
   }
 
-  /** Has the next round read the workloads again: all of them, or that of one port. */
-  readAgain(port: string | null): void {
+  /** Has the next round read the workloads of these endpoints again. */
+  readAgain(isMeant: (id: Id) => boolean): void {
     this.#looks.close();
     for (const [id, state] of this.#states) {
-      if (port === null || portName(id) === port) {
+      if (isMeant(id)) {
         this.#states.set(id, { ...state, verified: null, rereads: state.rereads + 1 });
       }
     }

@@ -2,6 +2,7 @@ import { messageOf, type Slicer } from "../../base/mod.ts";
 import type { Host } from "../access/mod.ts";
 import type { HostTable } from "../filters/mod.ts";
 import {
+  type AuditTurn,
   BRIDGE,
   bySandbox,
   type Desired,
@@ -43,8 +44,8 @@ export class EndpointPart implements KernelPart {
     this.#options = options;
   }
 
-  readAgain(): void {
-    this.#options.endpoints.readAgain(null);
+  readAgain(turn: AuditTurn): void {
+    this.#options.endpoints.readAgain(turn);
   }
 
   /** Finds paths of workloads that have appeared. */

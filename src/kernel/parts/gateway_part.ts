@@ -3,7 +3,13 @@ import type { KnownFault } from "../../model/mod.ts";
 import { faultIf } from "../../protocol/mod.ts";
 import type { BorderPart } from "../border/mod.ts";
 import type { HostGateway } from "../gateway/mod.ts";
-import type { KernelPart, ReconcileResult, Round } from "../round/mod.ts";
+import {
+  ALL_WORKLOADS,
+  type AuditTurn,
+  type KernelPart,
+  type ReconcileResult,
+  type Round,
+} from "../round/mod.ts";
 
 /** The way out of workloads, and their published ports. */
 export class GatewayPart implements KernelPart {
@@ -21,8 +27,8 @@ export class GatewayPart implements KernelPart {
     return this.#gateway.hasWork;
   }
 
-  readAgain(): void {
-    this.#gateway.readAgain();
+  readAgain(turn: AuditTurn): void {
+    this.#gateway.readAgain(turn === ALL_WORKLOADS ? undefined : turn);
   }
 
   poll(): readonly string[] {

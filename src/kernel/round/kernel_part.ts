@@ -1,4 +1,5 @@
 import type { KnownFault } from "../../model/mod.ts";
+import type { AuditTurn } from "./audit.ts";
 import { bySandbox, type Wanted } from "./wanted.ts";
 import type { Desired } from "./desired.ts";
 import type { Problems } from "./problems.ts";
@@ -13,8 +14,8 @@ export interface KernelPart {
   readonly hasWork?: boolean;
   /** How long until a sweep can remove what is left; null when it need not wait. */
   readonly sweepInMs?: number | null;
-  /** Makes the next look read everything again. */
-  readAgain?(): void;
+  /** Makes the next look read everything again. Of the workloads, it may leave out those that are not in the turn. */
+  readAgain?(turn: AuditTurn): void;
   /**
    * Looks at what the kernel does not notify of. Called every second.
    *

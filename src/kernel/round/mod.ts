@@ -71,3 +71,4 @@ export type { Problem, ReconcileResult, ReconcilerStats, RefusedFrames } from ".
 export { REMEMBERED_MS, RisingCount } from "./rising_count.ts";
 export { reachedBy, realPrefixesOf, routesOf } from "./routes.ts";
 export { bySandbox } from "./wanted.ts";
+export { ALL_WORKLOADS, type AuditTurn, auditTurnOf } from "./audit.ts";

@@ -26,6 +26,7 @@ import {
 import { type Host, isRoute } from "../access/mod.ts";
 import { inTarget } from "../networks/mod.ts";
 import {
+  type AuditTurn,
   type BalancerFamily,
   type DesiredEndpoint,
   familiesOf,
@@ -60,8 +61,8 @@ export class AnswerRoutesPart implements KernelPart {
     this.#host = host;
   }
 
-  readAgain(): void {
-    for (const one of this.#given.values()) if (one.wanted.keeper) one.text = null;
+  readAgain(turn: AuditTurn): void {
+    for (const [id, one] of this.#given) if (one.wanted.keeper && turn(id)) one.text = null;
   }
 
   poll(): readonly string[] {
