@@ -497,7 +497,7 @@ export class Leader implements LeaderControl {
       this.#keys.onApplied(applied);
       this.#schedule.begin();
       if (changed.managers === "changed" || changed.allNodes) this.#streams.refreshAll();
-      else void this.#streams.refresh(changed.nodes);
+      else void this.#streams.refresh(changed.nodes, changed.patientNodes);
       for (const nodeId of changed.removedNodes) {
         this.#streams.drop(nodeId);
         for (const part of this.#parts) part.forget?.(nodeId);

@@ -6,6 +6,8 @@ import type { Touched } from "./decision.ts";
 export interface ChangeSet {
   /** Members whose projection may have changed, and new members. */
   readonly nodes: ReadonlySet<Id>;
+  /** Those of them that may get it late: only endpoints of other hosts have come or gone, and no right was lost. Absent: none. */
+  readonly patientNodes?: ReadonlySet<Id>;
   /** Nodes that are no longer members. */
   readonly removedNodes: ReadonlySet<Id>;
   /** Members that have a new role. */
@@ -34,6 +36,7 @@ export interface Applied {
 export function changeSetOf(touched: Touched): ChangeSet {
   return {
     nodes: new Set(touched.nodes ?? []),
+    ...(touched.patientNodes && { patientNodes: touched.patientNodes }),
     removedNodes: new Set(touched.removedNodes ?? []),
     reroledNodes: new Set(touched.reroledNodes ?? []),
     settings: touched.settings ? "changed" : "same",

@@ -6,6 +6,8 @@ import type { Tables } from "./tables.ts";
 /** What a change has touched; an absent field was not touched. */
 export interface Touched {
   readonly nodes?: Iterable<Id>;
+  /** Those of `nodes` that may get the change late. */
+  readonly patientNodes?: ReadonlySet<Id>;
   readonly removedNodes?: readonly Id[];
   readonly reroledNodes?: readonly Id[];
   readonly settings?: true;

@@ -6,6 +6,7 @@ import {
   encodeMissing,
   encodeNews,
   type Id,
+  scheduleTimeout,
   untilBeatMs,
 } from "../../../base/mod.ts";
 import type {
@@ -18,9 +19,13 @@ import { type HostPace, QUESTIONS, QUICK_PACE, StreamFrame } from "../../../prot
 import { type PiecedProjection, project } from "../../state/mod.ts";
 import type { NodeStreamsOptions } from "./node_streams.ts";
 import { GROUP_MS } from "./paces.ts";
+import { StreamRest } from "./stream_rest.ts";
 
 /** Maximum size of a part: with its header it must fit into a frame. */
 const PART_BYTES = 512 * 1024;
+
+/** Whether a change may wait until the host has had its rest. */
+export type Urgency = "urgent" | "patient";
 
 /** What is sent with each projection, and is not part of its digest. */
 export type AboutManagers = Required<Pick<ProjectionHeader, "managers" | "isRootExposed">>;
@@ -49,8 +54,11 @@ export class NodeStream {
   /** The last projection that was sent. The node has its pieces, so they are not sent again. */
   #sent: PiecedProjection | null = null;
   #sentAbout: AboutManagers | null = null;
-  /** Whether the projection may have changed since the last one was made. */
-  #isDue = false;
+  /** Null: the projection has not changed since the last one was made. */
+  #due: Urgency | null = null;
+  readonly #rest = new StreamRest();
+  #cancelRest: Cancel | null = null;
+  #sentAtMs = 0;
   #acknowledged = true;
   #closed = false;
   #cancelHeartbeat: Cancel;
@@ -88,15 +96,30 @@ export class NodeStream {
     this.#cancelDeadline = this.#scheduleDeadline();
   }
 
-  /** The node's projection may have changed. If it has, it is sent as soon as the window is open. */
-  refresh(): void {
-    this.#isDue = true;
+  /** Whether a change waits for the end of the host's rest. */
+  get isResting(): boolean {
+    return this.#cancelRest !== null;
+  }
+
+  /** The node's projection may have changed. If it has, it is sent when the window is open. */
+  refresh(urgency: Urgency = "urgent"): void {
+    if (this.#due !== "urgent") this.#due = urgency;
     this.#sendIfDue();
   }
 
   #sendIfDue(): void {
-    if (!this.#isDue || this.#closed || !this.#acknowledged || this.#isBehind()) return;
-    this.#isDue = false;
+    if (this.#due === null || this.#closed || !this.#acknowledged || this.#isBehind()) return;
+    const { clock } = this.#options;
+    const waitMs = this.#due === "urgent" ? 0 : this.#rest.waitMs(clock.monotonicMs());
+    if (waitMs > 0) {
+      this.#cancelRest ??= clock.schedule(waitMs, () => {
+        this.#cancelRest = null;
+        this.refresh();
+      });
+      return;
+    }
+    this.#endRest();
+    this.#due = null;
     const state = this.#options.state();
     const { installed, serving, absent } = this.#options;
     const reports = installed(this.#readsEdits ? "packed" : "listed");
@@ -110,6 +133,8 @@ export class NodeStream {
     this.#sent = projection;
     this.#sentAbout = about;
     this.#acknowledged = false;
+    // The first one has everything, and says nothing of the next.
+    this.#sentAtMs = before === null ? Infinity : clock.monotonicMs();
     this.#onSent(projection);
     const committed = state.nodes.get(this.#nodeId)?.role === "manager" &&
       this.#options.committed?.();
@@ -125,6 +150,11 @@ export class NodeStream {
     }
   }
 
+  #endRest(): void {
+    this.#cancelRest?.();
+    this.#cancelRest = null;
+  }
+
   #encode(projection: PiecedProjection, before: PiecedProjection | null): Bytes {
     if (before !== null) return (this.#readsEdits ? encodeEdits : encodeNews)(projection, before);
     const names = this.#pieces;
@@ -135,14 +165,16 @@ export class NodeStream {
   /** The node has reported, and has the projection that was sent here, or a later one. */
   heard(): void {
     if (this.#closed) return;
+    if (!this.#acknowledged) this.#rest.charge(this.#sentAtMs, this.#options.clock.monotonicMs());
     this.#acknowledged = true;
     this.#cancelDeadline();
     this.#cancelDeadline = this.#scheduleDeadline();
     this.#sendIfDue();
   }
 
-  /** Sends an order at most once. */
+  /** Sends an order at most once. It is about the newest projection, which therefore waits no longer. */
   order<Kind extends QuestionKind>(kind: Kind, order: OrderOf<Kind>): void {
+    if (this.#due !== null) this.refresh();
     const { frame, whileBehind } = QUESTIONS[kind];
     if (typeof whileBehind === "object") {
       this.#orders.set(`${kind} ${whileBehind.subjectOf(order)}`, [frame, order]);
@@ -175,6 +207,7 @@ export class NodeStream {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
+    this.#endRest();
     this.#cancelHeartbeat();
     this.#cancelDeadline();
     try {
@@ -196,7 +229,7 @@ export class NodeStream {
 
   /** A node that does not report that it has its projection loses its stream. Until it opens a new one, nothing piles up for it. */
   #scheduleDeadline(): Cancel {
-    return this.#options.clock.schedule(this.#pace().patienceMs, () => this.close());
+    return scheduleTimeout(this.#options.clock, this.#pace().patienceMs, () => this.close(), 1);
   }
 
   /** Each heartbeat says when the next one comes. The node expects the first at the quick pace. */

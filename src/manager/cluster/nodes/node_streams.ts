@@ -8,7 +8,7 @@ import type {
   PiecedProjection,
 } from "../../state/mod.ts";
 import { isRootExposed, managerAddresses } from "./lookup.ts";
-import { type AboutManagers, NodeStream } from "./node_stream.ts";
+import { type AboutManagers, NodeStream, type Urgency } from "./node_stream.ts";
 
 /** Maximum number of streams to a node: an old one, and the new one that replaces it. */
 const MAX_STREAMS_PER_NODE = 2;
@@ -51,7 +51,7 @@ export class NodeStreams {
   /** Unacknowledged projections of each node, oldest first, also from streams that have ended. */
   readonly #sends = new Map<Id, Send[]>();
   /** Nodes for which the state has changed, and whose streams have not been refreshed yet. */
-  readonly #due = new Set<Id>();
+  readonly #due = new Map<Id, Urgency>();
   /** As of a revision: finding the managers takes a walk over all nodes. */
   #about: { readonly revision: number; readonly value: AboutManagers } | null = null;
   #isRefreshing = false;
@@ -88,9 +88,10 @@ export class NodeStreams {
     return this.#streams.has(nodeId);
   }
 
-  /** Whether the node has yet to acknowledge a projection. */
+  /** Whether the node has yet to get or to acknowledge a projection. */
   isWaiting(nodeId: Id): boolean {
-    return (this.#sends.get(nodeId)?.length ?? 0) > 0;
+    return (this.#sends.get(nodeId)?.length ?? 0) > 0 ||
+      (this.#streams.get(nodeId)?.values().some(({ isResting }) => isResting) ?? false);
   }
 
   /**
@@ -98,11 +99,19 @@ export class NodeStreams {
    * network each projection takes 0.1 ms or more to make. So other work has its turn in between, above all
    * Raft's heartbeats. A node that waits meanwhile gets several changes at once.
    *
+   * @param patient those of them that may rest first: see `stream_rest.ts`
    * @returns resolves when all projections that can be sent now have been sent
    */
-  refresh(nodeIds: Iterable<Id>): Promise<void> {
-    for (const nodeId of nodeIds) this.#due.add(nodeId);
+  refresh(nodeIds: Iterable<Id>, patient?: ReadonlySet<Id>): Promise<void> {
+    for (const nodeId of nodeIds) {
+      if (patient?.has(nodeId) !== true) this.#due.set(nodeId, "urgent");
+      else if (!this.#due.has(nodeId)) this.#due.set(nodeId, "patient");
+    }
     this.#aboutManagers();
+    // A host that waits for its own start does not queue behind its peers.
+    for (const nodeId of patient === undefined ? [] : nodeIds) {
+      if (patient?.has(nodeId) === false) this.#refreshNow(nodeId);
+    }
     if (!this.#isRefreshing) this.#refreshed = this.#refreshDue();
     return this.#refreshed;
   }
@@ -149,7 +158,9 @@ export class NodeStreams {
     const isSame = before !== null && JSON.stringify(before.value) === JSON.stringify(now);
     const value = isSame ? before.value : now;
     this.#about = { revision: state.revision, value };
-    if (before !== null && !isSame) { for (const id of this.#streams.keys()) this.#due.add(id); }
+    if (before !== null && !isSame) {
+      for (const id of this.#streams.keys()) this.#due.set(id, "urgent");
+    }
     return value;
   }
 
@@ -157,12 +168,17 @@ export class NodeStreams {
     this.#isRefreshing = true;
     const slicer = new Slicer(this.#options.clock);
     // The loop also reaches nodes that are added meanwhile.
-    for (const nodeId of this.#due) {
-      this.#due.delete(nodeId);
-      for (const stream of [...this.#streams.get(nodeId) ?? []]) stream.refresh();
+    for (const nodeId of this.#due.keys()) {
+      this.#refreshNow(nodeId);
       await slicer.pause();
     }
     this.#isRefreshing = false;
+  }
+
+  #refreshNow(nodeId: Id): void {
+    const urgency = this.#due.get(nodeId);
+    this.#due.delete(nodeId);
+    for (const stream of [...this.#streams.get(nodeId) ?? []]) stream.refresh(urgency);
   }
 
   #noteSend(nodeId: Id, stream: NodeStream, projection: PiecedProjection): void {

@@ -16,6 +16,7 @@ import { chooseAddresses, type Draft, macOf, type Planned } from "./choose_addre
 import { changesIngress, NameDraft } from "./endpoint_names.ts";
 import { formatIpv4 } from "./ipam.ts";
 import { asKept, isNotKept, keepsPlaces, requireResumable } from "./kept_places.ts";
+import { touchedByEnd, touchedPatiently } from "./patience.ts";
 import { nodesWithPortsOf, requireFreePorts } from "./published_ports.ts";
 import { requireRoomForSpares } from "./spares.ts";
 
@@ -74,13 +75,18 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
         nodes.add(place.nodeId);
       }
       hosts.commit();
+      // An address that changes its owner takes a right away.
+      let mayWait = yielding.size === 0;
       for (const nodeId of nodesWithPortsOf(tables, endpoints)) nodes.add(nodeId);
       for (const [{ index, network }, own] of Map.groupBy(made, ({ draft }) => draft)) {
         for (const nodeId of index.nodes.keys()) nodes.add(nodeId);
         const hostIds = own.map(({ node }) => node.id);
         for (const nodeId of attachNodes(tables, network, hostIds, revision)) nodes.add(nodeId);
+        // A new holder needs keys.
+        mayWait &&= tables.networks.get(network.id)?.keys === network.keys;
       }
-      return { value: { endpoints }, touched: { nodes } };
+      const touched = mayWait ? touchedPatiently(nodes, endpoints) : { nodes };
+      return { value: { endpoints }, touched };
     },
   };
 };
@@ -147,7 +153,12 @@ export const deleteEndpoints: Decide<"endpoints.delete"> = (tables, body) => {
   if (ids.length === 0) return { value: { ids } };
   const unaware = found.filter(({ nodeId }) => body.silentNodes?.includes(nodeId));
   return {
-    commit: () => ({ value: { ids }, touched: { nodes: dropEndpoints(tables, found, unaware) } }),
+    commit: () => {
+      const nodes = dropEndpoints(tables, found, unaware);
+      // A host that does not know of the end may go on sending.
+      const mayWait = unaware.length === 0;
+      return { value: { ids }, touched: mayWait ? touchedByEnd(tables, nodes, found) : { nodes } };
+    },
   };
 };
 
@@ -169,7 +180,7 @@ export const reportPlaces: Decide<"places.report"> = (tables, body) => {
       }
       dropEndpoints(tables, stopped.slice(room));
       tables.revoked.forget(released);
-      return { value: { ids }, touched: { nodes } };
+      return { value: { ids }, touched: touchedByEnd(tables, nodes, stopped) };
     },
   };
 };

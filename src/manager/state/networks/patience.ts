@@ -1,0 +1,36 @@
+/** Which hosts may hear late that endpoints have come or gone. All other changes are sent at once. */
+import type { Id } from "../../../base/mod.ts";
+import type { Endpoint } from "../../../model/mod.ts";
+import { hasBorder, namesOf } from "../../../protocol/mod.ts";
+import type { Touched } from "../decision.ts";
+import type { Tables } from "../tables.ts";
+import { countNotKept } from "./kept_places.ts";
+
+/** What a change of some endpoints has touched, if the hosts of other endpoints may wait for it. */
+export function touchedPatiently(nodes: ReadonlySet<Id>, endpoints: readonly Endpoint[]): Touched {
+  const patientNodes = nodes.difference(new Set(endpoints.map(({ nodeId }) => nodeId)));
+  return { nodes, patientNodes };
+}
+
+/** What the end of some workloads has touched. Call it after the change. */
+export function touchedByEnd(
+  tables: Tables,
+  nodes: ReadonlySet<Id>,
+  ended: readonly Endpoint[],
+): Touched {
+  const mayWait = ended.length > 0 && ended.every((one) => isMissedByNone(tables, one));
+  return mayWait ? touchedPatiently(nodes, ended) : { nodes };
+}
+
+/** Whether a peer that still knows the endpoint gives nobody a right by it, and sends it nothing that a different one could serve. */
+function isMissedByNone(tables: Tables, endpoint: Endpoint): boolean {
+  const { networkId, nodeId, spoke, ports, isHost } = endpoint;
+  const [network, index] = [tables.networks.get(networkId), tables.networkIndex(networkId)];
+  return network !== undefined && network.defaultAction !== "deny" && !hasBorder(network) &&
+    ports.length === 0 && isHost !== true &&
+    // With its last endpoint, a host loses the right to send on the network.
+    countNotKept(index, nodeId) > 0 &&
+    tables.services.servedBy(endpoint).length === 0 &&
+    !namesOf(endpoint).some((name) => index.names.isAlias(name, spoke)) &&
+    !tables.routes.ofNetwork(networkId).some((route) => route.nodeId === nodeId);
+}
