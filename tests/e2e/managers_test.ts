@@ -1,4 +1,4 @@
-// needs: root vxlan all-cpus
+// needs: root vxlan
 import assert from "node:assert/strict";
 import { Cluster, type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";
 import { assertNothingLost, leaderOf, managerOf, voters, Writer } from "../lab/cluster/managers.ts";

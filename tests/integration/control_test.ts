@@ -32,9 +32,9 @@ Deno.test(
     await using manager = await JoinableManager.start();
     const names = ["red", "blue"];
     for (const name of names) await manager.cluster.network(name);
-    // In turn: these hosts call from an address that is not theirs, so a probe has one second, and all share this thread.
-    const hosts: TestHost[] = [];
-    for (let index = 0; index < HOSTS; index++) hosts.push(await manager.join(`host-${index}`));
+    const hosts = await Promise.all(
+      Array.from({ length: HOSTS }, (_, index) => manager.join(`host-${index}`)),
+    );
     for (const host of hosts) await host.agent.ready;
     const sleepers = await Promise.all(
       hosts.flatMap(() => Array.from({ length: WORKLOADS_PER_HOST }, () => Sleeper.start())),

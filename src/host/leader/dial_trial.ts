@@ -7,6 +7,7 @@ import {
   type Logger,
   messageOf,
   parseSocketAddress,
+  scheduleTimeout,
 } from "../../base/mod.ts";
 import { showMark, type ShownMark, whither } from "../../lib/probe/mod.ts";
 import { type Dialer, resolveAddress, TlsDialError } from "../../lib/tls/mod.ts";
@@ -135,7 +136,7 @@ function dialMarked(
   const { promise, resolve } = Promise.withResolvers<Finding>();
   const reasons = new Map(addresses.map((one) => [one, `Nothing answers at ${one}`]));
   const fail = () => resolve({ outcome: "silent", reason: [...reasons.values()].join(". ") });
-  const cancel = clock.schedule(DIAL_MS, fail);
+  const cancel = scheduleTimeout(clock, DIAL_MS, fail);
   const dial = async (given: string) => {
     await Promise.all((await resolveAddress(given)).map(async (address) => {
       const found = await whither(parseSocketAddress(address), mark, clock);

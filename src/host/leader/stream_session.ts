@@ -5,6 +5,7 @@ import {
   FrameDecoder,
   messageOf,
   plainDuration,
+  scheduleTimeout,
 } from "../../base/mod.ts";
 import type { DialStream } from "../../lib/tls/mod.ts";
 import { namedTimeMs, QUICK_PACE, StreamFrame, streamTimes } from "../../protocol/mod.ts";
@@ -69,8 +70,8 @@ export class StreamSession {
   #watch(): void {
     const deadAfterMs = streamTimes(this.#heartbeatMs).deadAfterMs + this.#slackMs;
     this.#cancelWatchdog();
-    this.#cancelWatchdog = this.#clock.schedule(deadAfterMs, () => {
+    this.#cancelWatchdog = scheduleTimeout(this.#clock, deadAfterMs, () => {
       this.close(`Nothing came from the leader for ${plainDuration(deadAfterMs)}`);
-    });
+    }, 1);
   }
 }

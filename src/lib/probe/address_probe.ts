@@ -6,6 +6,7 @@ import {
   encodeUtf8,
   equalBytes,
   IpAddress,
+  scheduleTimeout,
 } from "../../base/mod.ts";
 import type { ProbeResult } from "../../model/mod.ts";
 
@@ -55,7 +56,7 @@ export async function probeAddress(
       socket.bind({ address: String(source), port: 0 }, () => {
         for (const delayMs of SEND_AFTER_MS) cancels.push(clock.schedule(delayMs, send));
       });
-      cancels.push(clock.schedule(patienceMs, () => resolve("silent")));
+      cancels.push(scheduleTimeout(clock, patienceMs, () => resolve("silent")));
     });
   } finally {
     for (const cancel of cancels) cancel();

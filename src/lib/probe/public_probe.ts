@@ -1,5 +1,5 @@
 import { connect, createServer, isIP, type Socket } from "node:net";
-import type { Clock, SocketAddress } from "../../base/mod.ts";
+import { type Clock, scheduleTimeout, type SocketAddress } from "../../base/mod.ts";
 
 /** How long to wait for a connection, and for what is sent over it. A lost SYN is repeated after a second. */
 const PATIENCE_MS = 2_000;
@@ -85,7 +85,7 @@ function open({ host, port }: SocketAddress, clock: Clock): Promise<Socket | nul
       socket.destroy();
       resolve(null);
     };
-    const cancel = clock.schedule(PATIENCE_MS, fail);
+    const cancel = scheduleTimeout(clock, PATIENCE_MS, fail);
     socket.on("error", fail).on("connect", () => {
       cancel();
       resolve(socket);
@@ -97,7 +97,7 @@ function open({ host, port }: SocketAddress, clock: Clock): Promise<Socket | nul
 function greetingOf(socket: Socket, length: number, clock: Clock): Promise<string> {
   return new Promise((resolve) => {
     let text = "";
-    const cancel = clock.schedule(PATIENCE_MS, () => socket.destroy());
+    const cancel = scheduleTimeout(clock, PATIENCE_MS, () => socket.destroy());
     socket.on("data", (bytes: Uint8Array) => {
       text += new TextDecoder().decode(bytes);
       if (text.length >= length) socket.destroy();

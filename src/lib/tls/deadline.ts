@@ -1,4 +1,4 @@
-import type { Cancel, Clock } from "../../base/mod.ts";
+import { type Cancel, type Clock, scheduleTimeout } from "../../base/mod.ts";
 import { lateAnswerError, timeoutError, TlsDialError } from "./dialing/dial_error.ts";
 import { proxySilence } from "./dialing/proxy.ts";
 
@@ -23,7 +23,8 @@ export class Deadline {
   #listeners: ((error: Error) => void)[] = [];
 
   constructor({ clock, address, timeoutMs, signal, isConnected }: DeadlineOptions) {
-    this.#cancelTimer = clock.schedule(
+    this.#cancelTimer = scheduleTimeout(
+      clock,
       timeoutMs,
       () => this.#end(silenceError(address, timeoutMs, { isLate: isConnected?.() ?? false })),
     );

@@ -1,4 +1,10 @@
-import { type Clock, type Id, isNamedAddress, plainDuration } from "../../../base/mod.ts";
+import {
+  type Clock,
+  type Id,
+  isNamedAddress,
+  plainDuration,
+  scheduleTimeout,
+} from "../../../base/mod.ts";
 import { TlsDialError } from "./dial_error.ts";
 import type { DialRoute } from "./dial_types.ts";
 import type { LookUp } from "./look_up.ts";
@@ -45,7 +51,7 @@ export async function searchAddresses(
   const ended = new AbortController();
   const end = () => ended.abort();
   const done = new Promise((resolve) => ended.signal.addEventListener("abort", resolve));
-  const cancels = [clock.schedule(limits.timeoutMs, end)];
+  const cancels = [scheduleTimeout(clock, limits.timeoutMs, end)];
   /** Null: no answer yet. */
   const faults = new Map<string, TlsDialError | null>();
   const found: FoundAddress[] = [];

@@ -1,5 +1,5 @@
 import { connect } from "node:tls";
-import type { Bytes, Clock, SocketAddress } from "../../../base/mod.ts";
+import { type Bytes, type Clock, scheduleTimeout, type SocketAddress } from "../../../base/mod.ts";
 import type { PeerVerifier } from "../../ca/mod.ts";
 import { presentedCertificate } from "../listening/guest.ts";
 import { connectionError, protocolError, TlsDialError } from "./dial_error.ts";
@@ -53,7 +53,7 @@ function fetchCertificate(
       socket.destroy();
       resolve(certificate);
     };
-    const cancel = clock.schedule(DIAGNOSIS_TIMEOUT_MS, () => finish(null));
+    const cancel = scheduleTimeout(clock, DIAGNOSIS_TIMEOUT_MS, () => finish(null));
     socket.once("secureConnect", () => finish(presentedCertificate(socket)));
     socket.on("error", () => finish(null));
     socket.once("close", () => finish(null));

@@ -49,7 +49,8 @@ const MAX_BODY_BYTES = 192 * 1024;
 export function fetchRootUnverified(options: RootFetchOptions): Promise<UnverifiedRoot> {
   const { address } = options;
   const server = parseNamedAddress(address);
-  const deadline = new Deadline(options);
+  let isConnected = false;
+  const deadline = new Deadline({ ...options, isConnected: () => isConnected });
   return new Promise<UnverifiedRoot>((resolve, reject) => {
     const sent = httpsRequest({
       ...wayTo(server),
@@ -60,6 +61,9 @@ export function fetchRootUnverified(options: RootFetchOptions): Promise<Unverifi
       rejectUnauthorized: false,
       // No name is known yet; an IP address is not sent as one (RFC 6066 section 3).
       servername: "",
+    });
+    sent.once("socket", (socket) => {
+      if (socket.connecting) socket.once("connect", () => isConnected = true);
     });
     deadline.onEnd((error) => {
       sent.destroy(error);

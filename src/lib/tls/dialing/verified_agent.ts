@@ -12,6 +12,7 @@ import {
   type Bytes,
   type Cancel,
   type Clock,
+  scheduleTimeout,
   type SocketAddress,
   socketAddress,
 } from "../../../base/mod.ts";
@@ -153,7 +154,7 @@ export class VerifiedAgent extends Agent {
     };
     const onTimeout = () =>
       settle(silenceError(address, CONNECT_TIMEOUT_MS, { isLate: !socket.connecting }));
-    cancel = clock.schedule(CONNECT_TIMEOUT_MS, onTimeout);
+    cancel = scheduleTimeout(clock, CONNECT_TIMEOUT_MS, onTimeout);
     // Never removed: without it, an error on an idle connection would be unhandled.
     socket.on("error", settle);
     socket.once("close", () => settle(closedError(address)));

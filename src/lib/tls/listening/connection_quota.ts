@@ -17,6 +17,7 @@ import {
   type Clock,
   IpAddress,
   Pace,
+  scheduleTimeout,
   socketAddress,
 } from "../../../base/mod.ts";
 import { FairPlaces } from "./fair_places.ts";
@@ -71,7 +72,7 @@ export class ConnectionQuota {
   accept(socket: Socket, startTls: () => void): void {
     const { clock, limits: { handshakeTimeoutMs } } = this.#options;
     const source = this.#sourceOf(socket);
-    let cancel = clock.schedule(handshakeTimeoutMs, () => socket.destroy());
+    let cancel = scheduleTimeout(clock, handshakeTimeoutMs, () => socket.destroy());
     socket.on("error", () => {}).once("close", () => cancel());
     this.#waiting.take(socket, source);
     const shakeHands = () => {
@@ -83,7 +84,7 @@ export class ConnectionQuota {
     };
     const begin = () => {
       if (this.#options.isManagerAddress(source)) return void shakeHands();
-      cancel = clock.schedule(handshakeTimeoutMs, () => socket.destroy());
+      cancel = scheduleTimeout(clock, handshakeTimeoutMs, () => socket.destroy());
       socket.once("close", () => this.#turns.remove(shakeHands));
       this.#turns.add(shakeHands);
     };

@@ -7,7 +7,7 @@ import {
   FrameError,
 } from "../../../base/mod.ts";
 import type { ByteStream } from "../listening/upgrade.ts";
-import { ACK_KIND, PING_KIND, type StreamLimits } from "./stream_limits.ts";
+import { ACK_KIND, PING_KIND, type StreamLimits, withoutStall } from "./stream_limits.ts";
 
 /** Options of {@linkcode IncomingStream}. */
 export interface IncomingStreamOptions {
@@ -48,10 +48,10 @@ export class IncomingStream {
   }
 
   /** Ends the stream if the other end, which pings all the time, has been silent for too long. */
-  check(options: { readonly stoodStill: boolean }): void {
+  check(options: { readonly stalledMs: number }): void {
     const { clock, limits } = this.#options;
     const monotonicMs = clock.monotonicMs();
-    if (options.stoodStill) this.#heardAtMs = monotonicMs;
+    this.#heardAtMs = withoutStall(this.#heardAtMs, monotonicMs, options.stalledMs);
     if (monotonicMs - this.#heardAtMs >= limits.deadAfterMs) this.stream.close();
   }
 

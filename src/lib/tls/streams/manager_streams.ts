@@ -276,12 +276,12 @@ export class ManagerStreams {
 
   #check(): void {
     const passedMs = this.#options.clock.monotonicMs() - this.#checkedAtMs;
-    // After a pause, this process runs its timers before it reads the messages that arrived meanwhile.
-    const stoodStill = passedMs >= 2 * this.#limits.pingIntervalMs;
-    for (const incoming of [...this.#incoming]) incoming.check({ stoodStill });
+    // While this process stood still, it has sent no pings. Afterwards it runs its timers before it reads what has arrived.
+    const stalledMs = Math.max(0, passedMs - this.#limits.pingIntervalMs);
+    for (const incoming of [...this.#incoming]) incoming.check({ stalledMs });
     for (const [id, { log, snapshot }] of [...this.#peers]) {
-      log.check({ stoodStill });
-      snapshot.check({ stoodStill });
+      log.check({ stalledMs });
+      snapshot.check({ stalledMs });
       if (log.isIdle && snapshot.isIdle) {
         log.close();
         snapshot.close();

@@ -14,7 +14,7 @@ import {
   type Random,
 } from "../../../base/mod.ts";
 import type { ByteStream } from "../listening/upgrade.ts";
-import { ACK_KIND, PING_KIND, type StreamLimits } from "./stream_limits.ts";
+import { ACK_KIND, PING_KIND, type StreamLimits, withoutStall } from "./stream_limits.ts";
 
 /** Options of {@linkcode OutgoingStream}. */
 export interface OutgoingStreamOptions {
@@ -124,7 +124,7 @@ export class OutgoingStream {
   }
 
   /** Ends the connection if the other end is silent. Call it every `pingIntervalMs`. */
-  check(options: { readonly stoodStill: boolean }): void {
+  check(options: { readonly stalledMs: number }): void {
     const { clock, limits } = this.#options;
     const monotonicMs = clock.monotonicMs();
     for (const connection of [...this.#old]) {
@@ -136,7 +136,7 @@ export class OutgoingStream {
     }
     const current = this.#current;
     if (current === null) return;
-    if (options.stoodStill) current.heardAtMs = monotonicMs;
+    current.heardAtMs = withoutStall(current.heardAtMs, monotonicMs, options.stalledMs);
     if (monotonicMs - current.heardAtMs >= limits.deadAfterMs) {
       this.#options.logger.warn("A manager does not answer: connecting again", {
         manager: this.#options.to,

@@ -45,3 +45,11 @@ export const DEFAULT_STREAM_LIMITS: StreamLimits = {
   lastRetryMs: 1_000,
   idleMs: 30_000,
 };
+
+/** Minimum stall after which the other end gets all its time anew. A thread that is always a little late must still give up. */
+const LONG_STALL_MS = 1_000;
+
+/** From when the silence of the other end counts, if this process has just stood still for so long. */
+export function withoutStall(heardAtMs: number, nowMs: number, stalledMs: number): number {
+  return stalledMs >= LONG_STALL_MS ? nowMs : Math.min(nowMs, heardAtMs + stalledMs);
+}

@@ -1,4 +1,4 @@
-import type { Clock, Id } from "../../../base/mod.ts";
+import { type Clock, type Id, scheduleTimeout } from "../../../base/mod.ts";
 import type { OrderOf, QuestionKind, ReportOf } from "../../../model/mod.ts";
 import { QUESTIONS } from "../../../protocol/mod.ts";
 
@@ -57,7 +57,7 @@ export class HostQuestions {
       cancel();
       resolve();
     };
-    const cancel = clock.schedule(patienceMs, end);
+    const cancel = scheduleTimeout(clock, patienceMs, end);
     this.#ends.add(end);
     signal?.addEventListener("abort", end);
     for (const nodeId of nodeIds) {
