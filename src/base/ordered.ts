@@ -13,7 +13,7 @@ export function mergeOrdered<Item>(
   many: readonly Item[],
   few: readonly Item[],
   idOf: (item: Item) => string,
-): Item[] {
+): readonly Item[] {
   const parts: (readonly Item[])[] = [];
   let next = 0;
   for (const item of few) {
@@ -28,8 +28,9 @@ export function mergeOrdered<Item>(
 /** Maximum number of arguments that one call gets. */
 const MAX_ARGUMENTS = 4096;
 
-/** As `flat`, which takes ten times as long. */
-export function joinLists<Item>(lists: readonly (readonly Item[])[]): Item[] {
+/** As `flat`, which takes ten times as long. A sole list is not copied. */
+export function joinLists<Item>(lists: readonly (readonly Item[])[]): readonly Item[] {
+  if (lists.length === 1 && lists[0] !== undefined) return lists[0];
   let joined: Item[] = [];
   for (let at = 0; at < lists.length; at += MAX_ARGUMENTS) {
     joined = joined.concat(...lists.slice(at, at + MAX_ARGUMENTS));

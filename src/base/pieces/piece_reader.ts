@@ -130,7 +130,7 @@ function readPiece(
     if (isNames(value)) {
       parts.push(...value.pieces);
       const [names, runs] = [value.pieces.join(), value.pieces.map(itemsOf)];
-      const list = known.get(names) ?? joinLists(runs);
+      const list = known.get(names) ?? joinLists([[], ...runs]);
       lists.push([names, list]);
       return list;
     }

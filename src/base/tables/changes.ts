@@ -20,6 +20,45 @@ export interface TableChanges<Item> {
   readonly added: readonly Item[];
 }
 
+/** How each list was last compared or made. Most readers of a table ask for the same two versions. */
+const lastSteps = new WeakMap<
+  object,
+  { readonly before: WeakRef<object>; readonly hunks: readonly Hunk<unknown>[] }
+>();
+
+/** Minimum length of a list whose step is worth a note. */
+const NOTED_LENGTH = 256;
+
+/** The list that these hunks make. */
+export function withHunks<Item>(
+  before: readonly Item[],
+  hunks: readonly Hunk<Item>[],
+): readonly Item[] {
+  const [first] = hunks;
+  if (first === undefined) return before;
+  if (hunks.length === 1 && first.added.length < NOTED_LENGTH) {
+    return noteStep(before, before.toSpliced(first.at, first.removed, ...first.added), hunks);
+  }
+  let next = 0;
+  const parts = hunks.flatMap(({ at, removed, added }) => {
+    const kept = before.slice(next, at);
+    next = at + removed;
+    return [kept, added];
+  });
+  return noteStep(before, joinLists([...parts, before.slice(next)]), hunks);
+}
+
+function noteStep<Item>(
+  before: readonly Item[],
+  after: readonly Item[],
+  hunks: readonly Hunk<Item>[],
+): readonly Item[] {
+  if (Math.min(before.length, after.length) >= NOTED_LENGTH) {
+    lastSteps.set(after, { before: new WeakRef(before), hunks });
+  }
+  return after;
+}
+
 /** The hunks that turn `before` into `after`, in their order. They need not be the shortest. */
 export function hunksBetween<Item>(
   before: readonly Item[],
@@ -27,17 +66,22 @@ export function hunksBetween<Item>(
 ): readonly Hunk<Item>[] {
   const hunks: Hunk<Item>[] = [];
   if (before === after) return hunks;
+  const known = lastSteps.get(after);
+  if (known?.before.deref() === before) return known.hunks as readonly Hunk<Item>[];
   let [at, next] = [0, 0];
   for (;;) {
-    while (at < before.length && next < after.length && before[at] === after[next]) {
+    // `===` would load each item, to see whether it is NaN.
+    while (at < before.length && next < after.length && Object.is(before[at], after[next])) {
       at++;
       next++;
     }
-    if (at === before.length && next === after.length) return hunks;
+    if (at === before.length && next === after.length) break;
     const [end, nextEnd] = nextShared(before, at, after, next);
     hunks.push({ at, removed: end - at, added: after.slice(next, nextEnd) });
     [at, next] = [end, nextEnd];
   }
+  noteStep(before, after, hunks);
+  return hunks;
 }
 
 /** The places of the nearest item that both lists have from here on, or else their ends. */
@@ -90,6 +134,6 @@ export function joining(): <Item>(
   return (source, ...tables) => {
     const line = lineOf(source);
     const own = line.views.getOrInsertComputed(key, () => branchOf(line)) as TableLine;
-    return joinLine(joinLists(tables.map(walk)), own);
+    return joinLine(joinLists([[], ...tables.map(walk)]), own);
   };
 }

@@ -1,6 +1,6 @@
 /** A grouping is the index of a table: its items by some key. Only the groups of the items that have changed are made again. */
-import { joinLists, mergeOrdered, placeIn } from "../ordered.ts";
-import { changesBetween } from "./changes.ts";
+import { mergeOrdered, placeIn } from "../ordered.ts";
+import { changesBetween, withHunks } from "./changes.ts";
 import { itemOf, joinLine, lineOf, newLine, type Table, walk } from "./table.ts";
 
 /** The items that have one key. It stays the same object until one of them changes. */
@@ -63,17 +63,18 @@ function regroup<Item>(
   }
   if (come.size === 0) return last.groups;
   const [had, gone] = [walk(last.groups), new Set(removed)];
-  const parts: (readonly TableGroup<Item>[])[] = [];
-  let next = 0;
-  for (const id of [...come.keys()].sort()) {
+  const hunks = [...come.keys()].sort().map((id) => {
     const at = placeIn(had, idOf, id);
     const before = had[at]?.id === id ? had[at].items : NO_ITEMS;
     const left = gone.size === 0 ? before : before.filter((item) => !gone.has(item));
     const items = mergeOrdered(left, come.get(id) ?? [], idOf);
-    parts.push(had.slice(next, at), items.length > 0 ? [{ id, items }] : NO_ITEMS);
-    next = before.length > 0 ? at + 1 : at;
-  }
-  return joinLine(joinLists([...parts, had.slice(next)]), lineOf(last.groups));
+    return {
+      at,
+      removed: Math.min(1, before.length),
+      added: items.length > 0 ? [{ id, items }] : [],
+    };
+  });
+  return joinLine(withHunks(had, hunks), lineOf(last.groups));
 }
 
 function idOf(item: unknown): string {

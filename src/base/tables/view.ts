@@ -1,7 +1,7 @@
 /** A view is a table that follows from a different one, item by item. Only the items that have changed are shown again. */
 import { isSameJson } from "../json.ts";
 import { joinLists } from "../ordered.ts";
-import { hunksBetween } from "./changes.ts";
+import { type Hunk, hunksBetween, withHunks } from "./changes.ts";
 import { branchOf, joinLine, lineOf, type Table, type TableLine, walk } from "./table.ts";
 
 /** How a view follows from its source. `Context` is all that `show` reads beside its item. */
@@ -15,12 +15,15 @@ export interface ViewRule<Item, Shown, Context = void> {
   staleIn?(source: Table<Item>, before: Context, now: Context): Iterable<Item> | null;
 }
 
+/** Maximum number of counts that are put into a list in place. */
+const MAX_IN_PLACE = 256;
+
 /** The last call, and its result. */
 interface LastView<Item, Shown, Context> {
   readonly source: readonly Item[];
   readonly context: Context;
   /** How many results each item of the source has. */
-  readonly counts: readonly number[];
+  readonly counts: number[];
   readonly shown: Table<Shown>;
 }
 
@@ -49,15 +52,12 @@ export class TableView<Item, Shown, Context = void> {
       source,
     );
     const [had, hadCounts] = [last === null ? [] : walk(last.shown), last?.counts ?? []];
-    const parts: (readonly Shown[])[] = [];
-    const counts: (readonly number[])[] = [];
-    let [place, offset, isChanged] = [0, 0, last === null];
+    const changes: Hunk<Shown>[] = [];
+    const counted: Hunk<number>[] = [];
+    let [place, offset] = [0, 0];
     for (const { at, removed, added } of hunks) {
-      const start = offset;
-      counts.push(hadCounts.slice(place, at));
       while (place < at) offset += hadCounts[place++] ?? 0;
-      parts.push(had.slice(start, offset));
-      const [former, replacedAt] = [new Map<unknown, readonly Shown[]>(), offset];
+      const [former, start] = [new Map<unknown, readonly Shown[]>(), offset];
       for (; place < at + removed; place++) {
         former.set(keyOf(known[place]), had.slice(offset, offset += hadCounts[place] ?? 0));
       }
@@ -67,15 +67,15 @@ export class TableView<Item, Shown, Context = void> {
         // The item itself is preferred, so that a view which changes nothing is its source.
         return before && made[0] as unknown !== item && isSameJson(before, made) ? before : made;
       });
-      const part = joinLists(results);
-      isChanged ||= !hasSameItems(part, had.slice(replacedAt, offset));
-      parts.push(part);
-      counts.push(results.map(({ length }) => length));
+      for (const one of hunksBetween(had.slice(start, offset), joinLists([[], ...results]))) {
+        changes.push({ ...one, at: start + one.at });
+      }
+      counted.push({ at, removed, added: results.map(({ length }) => length) });
     }
-    const shown = last !== null && !isChanged
+    const shown = last !== null && changes.length === 0
       ? last.shown
-      : this.#versionOf(joinLists([...parts, had.slice(offset)]), table);
-    this.#last = { source, context, shown, counts: joinLists([...counts, hadCounts.slice(place)]) };
+      : this.#versionOf(withHunks(had, changes), table);
+    this.#last = { source, context, shown, counts: withCounts(hadCounts, counted) };
     return shown;
   }
 
@@ -87,7 +87,10 @@ export class TableView<Item, Shown, Context = void> {
   }
 
   #versionOf(items: readonly Shown[], source: Table<Item>): Table<Shown> {
-    if (hasSameItems(items, walk(source))) return source as Table<unknown> as Table<Shown>;
+    const all = walk(source);
+    const isSource = items.length === all.length &&
+      items.every((one, at) => Object.is(one, all[at]));
+    if (isSource) return source as Table<unknown> as Table<Shown>;
     const line = lineOf(source);
     if (this.#line?.views !== line.views) this.#line = branchOf(line);
     return joinLine(items, this.#line);
@@ -121,6 +124,12 @@ function keyOf(item: unknown): unknown {
   return (item as { readonly id?: string }).id ?? item;
 }
 
-function hasSameItems(one: readonly unknown[], other: readonly unknown[]): boolean {
-  return one.length === other.length && one.every((item, at) => item === other[at]);
+/** A small change is made in place. */
+function withCounts(counts: number[], hunks: readonly Hunk<number>[]): number[] {
+  const [only] = hunks;
+  if (hunks.length !== 1 || only === undefined || only.added.length > MAX_IN_PLACE) {
+    return [...withHunks(counts, hunks)];
+  }
+  counts.splice(only.at, only.removed, ...only.added);
+  return counts;
 }

@@ -1,4 +1,11 @@
-import { continueTable, type Id, mergeOrdered, type Table, tableOf } from "../../../base/mod.ts";
+import {
+  continueTable,
+  type Id,
+  placeIn,
+  type Table,
+  tableOf,
+  withHunks,
+} from "../../../base/mod.ts";
 import type { Endpoint } from "../../../model/mod.ts";
 import { byId } from "../../../protocol/mod.ts";
 
@@ -34,10 +41,15 @@ export class EndpointSet {
     if (this.#changes === null) return this.#ordered;
     const { added, removed } = this.#changes;
     this.#changes = null;
-    const left = removed.size > 0
-      ? this.#ordered.filter((one) => !removed.has(one))
-      : this.#ordered;
-    return this.#ordered = mergeOrdered(left, [...added].sort(byId), ({ id }) => id);
+    const before = this.#ordered;
+    const placeOf = ({ id }: Endpoint): number => placeIn(before, (one) => one.id, id);
+    const come = Map.groupBy([...added].sort(byId), placeOf);
+    const gone = new Set(removed.values().map(placeOf));
+    const places = [...gone.union(come)].sort((one, other) => one - other);
+    return this.#ordered = withHunks(
+      before,
+      places.map((at) => ({ at, removed: Number(gone.has(at)), added: come.get(at) ?? [] })),
+    );
   }
 
   /** The same as a table, which continues the one before. */
