@@ -15,7 +15,7 @@ import { measureSlowCore } from "./changes/slow_core.ts";
 import { measureStarts } from "./changes/starts.ts";
 
 /** How long a host is left alone before it counts as idle. Until then, it gives memory back. */
-const SETTLE_MS = 20_000;
+const SETTLE_MS = 45_000;
 
 const { values } = parseArgs({
   options: {

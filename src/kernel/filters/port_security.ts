@@ -15,7 +15,15 @@
  * All other kinds of frames are dropped too, such as VLAN tags, and forged copies of the frames with which hosts check
  * each other.
  */
-import { Cidr, formatMac, IpAddress, type MacText } from "../../base/mod.ts";
+import {
+  Cidr,
+  concatBytes,
+  encodeBase64url,
+  formatMac,
+  IpAddress,
+  type MacText,
+  sha256,
+} from "../../base/mod.ts";
 import {
   compareNftContent,
   type Connection,
@@ -34,7 +42,7 @@ import {
   selectNftChain,
 } from "../../lib/netlink/mod.ts";
 import { linkLocalOf } from "../../protocol/mod.ts";
-import { HOOKS } from "../access/mod.ts";
+import { HOOKS, Memo } from "../access/mod.ts";
 import type { DesiredEndpoint } from "../round/mod.ts";
 import { IPV6_CHAIN, ipv6Chains } from "./port_ipv6.ts";
 import { multicastChains } from "./port_multicast.ts";
@@ -156,10 +164,14 @@ export function portTable(
 export async function readSenders(
   connection: Connection,
   pause: () => Promise<void>,
+  decoded: Memo<{ readonly sender: Sender | null }> = new Memo(),
 ): Promise<Map<string, Sender | null>> {
   const senders = new Map<string, Sender | null>();
+  decoded.begin();
   for (const [port, content] of await readNftTables(connection, PORT_TABLES, pause)) {
-    senders.set(port, decodeSender(port, content));
+    // To decode a table takes ten times as long as to read it.
+    const digest = encodeBase64url(sha256(concatBytes(...[...content.values()].flat())));
+    senders.set(port, decoded.of(digest, () => ({ sender: decodeSender(port, content) })).sender);
     await pause();
   }
   return senders;

@@ -1,5 +1,5 @@
 import { type Connection, deleteNftTable, replaceNftTable } from "../../lib/netlink/mod.ts";
-import { type Host, type Namespace, WatchedTables } from "../access/mod.ts";
+import { type Host, Memo, type Namespace, WatchedTables } from "../access/mod.ts";
 import { RisingCount } from "../round/mod.ts";
 import { countOverRate } from "./port_multicast.ts";
 import { countForeign, PORT_TABLES, portTable, readSenders, type Sender } from "./port_security.ts";
@@ -11,6 +11,8 @@ export type DropReason = "foreign" | "rate";
 export class PortTables {
   readonly #tables: WatchedTables;
   #senders = new Map<string, Sender | null>();
+  /** By the digest of a table's bytes. */
+  readonly #decoded = new Memo<{ readonly sender: Sender | null }>();
   /** Dropped packets, by port. */
   readonly #drops = new Map<string, Readonly<Record<DropReason, RisingCount>>>();
 
@@ -37,7 +39,7 @@ export class PortTables {
    */
   async look(pause: () => Promise<void>): Promise<void> {
     try {
-      this.#senders = await readSenders(this.#tables.connection, pause);
+      this.#senders = await readSenders(this.#tables.connection, pause, this.#decoded);
     } catch {
       this.#senders = new Map();
     }

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { Clock } from "../../base/mod.ts";
+import type { Clock, Id } from "../../base/mod.ts";
 import type { KnownFault } from "../../model/mod.ts";
 import type { Host } from "../access/mod.ts";
 import type { PortTables } from "../filters/mod.ts";
@@ -13,7 +13,7 @@ import {
 } from "../round/mod.ts";
 
 /** Maximum number of ports whose counters one poll reads. Each costs a request, so the ports take turns. */
-const PORTS_PER_POLL = 32;
+const PORTS_PER_POLL = 8;
 
 /** What a {@linkcode DropPart} works with. */
 export interface DropPartOptions {
@@ -30,6 +30,8 @@ export class DropPart implements KernelPart {
   readonly #ndisc = new NeighbourTable("stat/ndisc_cache", "IPv6");
   /** Index of the first endpoint that the next poll reads. */
   #turn = 0;
+  /** The endpoints that had a fault at the last poll. */
+  #dropping: ReadonlySet<Id> = new Set();
   #faults: readonly KnownFault[] = [];
   #hasNews = false;
 
@@ -66,15 +68,21 @@ export class DropPart implements KernelPart {
     const names = new Map(networks.map(({ id, name }) => [id, name]));
     const first = this.#turn < endpoints.length ? this.#turn : 0;
     this.#turn = first + PORTS_PER_POLL;
+    const before = this.#dropping;
+    const dropping = this.#dropping = new Set<Id>();
     return endpoints.flatMap((endpoint, at) => {
+      const isInTurn = at >= first && at < this.#turn;
+      if (!isInTurn && !before.has(endpoint.id)) return [];
       const network = names.get(endpoint.networkId) ?? "";
       const tables = this.#options.tablesOf(sandboxName(network));
       const port = portName(endpoint.id);
-      if (at >= first && at < this.#turn) tables?.count(port, nowMs);
-      return [
+      if (isInTurn) tables?.count(port, nowMs);
+      const faults = [
         ...tables?.hasDropped(port, nowMs, "foreign") ? [foreignSource(endpoint, network)] : [],
         ...tables?.hasDropped(port, nowMs, "rate") ? overRate(endpoint, network) : [],
       ];
+      if (faults.length > 0) dropping.add(endpoint.id);
+      return faults;
     });
   }
 }

@@ -62,18 +62,18 @@ Deno.test("many ports take turns, and each that drops is named", () => {
   const tables = {
     count: (port: string) => void counted.push(port),
     hasDropped: (port: string, _nowMs: number, reason: string) =>
-      reason === "foreign" && port === portName("69") && counted.includes(port),
+      reason === "foreign" && port === portName("19") && counted.includes(port),
   };
   const host = { readHostNetFile: () => null };
   const part = new DropPart({ host, clock: new HandClock(), tablesOf: () => tables });
-  const desired = withEndpoints(70);
+  const desired = withEndpoints(20);
   const totals = [1, 2, 3, 4].map(() => {
     part.poll(desired);
     return counted.length;
   });
-  assert.deepEqual(totals, [32, 64, 70, 102]);
-  assert.equal(new Set(counted).size, 70);
-  assert.deepEqual(part.faults().map(({ subject }) => subject), ["10.64.0.69"]);
+  assert.deepEqual(totals, [8, 16, 20, 28]);
+  assert.equal(new Set(counted).size, 20);
+  assert.deepEqual(part.faults().map(({ subject }) => subject), ["10.64.0.19"]);
 });
 
 Deno.test("the table of IPv6 neighbours is watched on a host with such a network", () => {

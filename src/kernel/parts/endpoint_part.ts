@@ -4,7 +4,6 @@ import type { HostTable } from "../filters/mod.ts";
 import {
   type AuditTurn,
   BRIDGE,
-  bySandbox,
   type Desired,
   type DesiredEndpoint,
   type KernelPart,
@@ -51,17 +50,16 @@ export class EndpointPart implements KernelPart {
   /** Finds paths of workloads that have appeared. */
   poll(desired: Desired): readonly string[] {
     const { host, endpoints } = this.#options;
-    const found: string[] = [];
-    for (const [name, ofSandbox] of bySandbox(desired).endpoints) {
-      for (const { id, target } of ofSandbox) {
-        const kind = endpoints.kindOf(id);
-        if (target.kind !== "path" || (kind !== "waiting" && kind !== "gone")) continue;
-        const namespace = host.openTarget(target);
-        namespace?.close();
-        if (namespace !== null) found.push(name);
-      }
-    }
-    return found;
+    const absent = desired.endpoints.filter(({ id, target }) => {
+      const kind = target.kind === "path" ? endpoints.kindOf(id) : null;
+      return kind === "waiting" || kind === "gone";
+    });
+    return absent.flatMap(({ target, networkId }) => {
+      const namespace = target.kind === "path" ? host.openTarget(target) : null;
+      namespace?.close();
+      const network = namespace && desired.networks.find(({ id }) => id === networkId);
+      return network ? sandboxName(network.name) : [];
+    });
   }
 
   /** In the order in which they were requested, across all networks: the first becomes `eth0`. */

@@ -70,5 +70,4 @@ export { Problems } from "./problems.ts";
 export type { Problem, ReconcileResult, ReconcilerStats, RefusedFrames } from "./result.ts";
 export { REMEMBERED_MS, RisingCount } from "./rising_count.ts";
 export { reachedBy, realPrefixesOf, routesOf } from "./routes.ts";
-export { bySandbox } from "./wanted.ts";
 export { ALL_WORKLOADS, type AuditTurn, auditTurnOf } from "./audit.ts";
