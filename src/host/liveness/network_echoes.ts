@@ -61,10 +61,13 @@ export class NetworkEchoes {
     show: ({ items }, here) => [items.filter(({ nodeId }) => nodeId !== here)],
   });
   #groups: readonly RemoteGroup[] = [];
-  /** In how many places the groups have each MAC address, and each host. */
-  readonly #counts = new Map<MacText | Id, number>();
+  readonly #groupsOfMac = new Map<MacText, readonly RemoteGroup[]>();
+  /** In how many places the groups have each host. */
+  readonly #counts = new Map<Id, number>();
   readonly #peers = new Map<Id, WatchedPeer>();
-  /** Until when each endpoint of a group counts as used. The one that was looked at last comes last. */
+  /** The endpoints of all groups. The one that was looked at last comes last. */
+  readonly #turns = new Set<MacText>();
+  /** Until when some of them count as used. */
   readonly #usedUntilMs = new Map<MacText, number>();
   #partners: ReadonlySet<Id> = new Set();
   /** Made when it is needed. */
@@ -192,13 +195,20 @@ export class NetworkEchoes {
       else this.#counts.set(key, now);
       return now;
     };
-    for (const { mac, nodeId } of added.flat()) {
-      if (count(mac, 1) === 1) this.#usedUntilMs.set(mac, -Infinity);
-      if (count(nodeId, 1) === 1) this.#peers.set(nodeId, newPeer(recall(nodeId)));
+    for (const group of added) {
+      for (const { mac, nodeId } of group) {
+        this.#groupsOfMac.set(mac, [...this.#groupsOfMac.get(mac) ?? [], group]);
+        this.#turns.add(mac);
+        if (count(nodeId, 1) === 1) this.#peers.set(nodeId, newPeer(recall(nodeId)));
+      }
     }
-    for (const { mac, nodeId } of removed.flat()) {
-      if (count(mac, -1) === 0) this.#usedUntilMs.delete(mac);
-      if (count(nodeId, -1) === 0) this.#peers.delete(nodeId);
+    for (const group of removed) {
+      for (const { mac, nodeId } of group) {
+        const left = this.#groupsOfMac.get(mac)?.filter((one) => one !== group) ?? [];
+        if (left.length > 0) this.#groupsOfMac.set(mac, left);
+        else for (const all of [this.#groupsOfMac, this.#turns, this.#usedUntilMs]) all.delete(mac);
+        if (count(nodeId, -1) === 0) this.#peers.delete(nodeId);
+      }
     }
   }
 
@@ -220,23 +230,23 @@ export class NetworkEchoes {
   }
 
   #findUsed(nowMs: number): ReadonlySet<Id> {
-    const isUsed = (group: readonly ProjectedEndpoint[]): boolean =>
-      group.some(({ mac }) => nowMs < (this.#usedUntilMs.get(mac) ?? -Infinity));
-    const idle = new Set(
-      this.#groups.filter((group) => !isUsed(group)).flat().map(({ mac }) => mac),
-    );
-    for (
-      const mac of [...this.#usedUntilMs.keys()].filter((one) => idle.has(one)).slice(
-        0,
-        MAX_PER_BEAT,
-      )
-    ) {
-      this.#usedUntilMs.delete(mac);
-      this.#usedUntilMs.set(mac, nowMs - this.#sockets.idleMs(mac) + IN_USE_MS);
+    const groupsOf = (mac: MacText): readonly RemoteGroup[] => this.#groupsOfMac.get(mac) ?? [];
+    for (const [mac, untilMs] of this.#usedUntilMs) {
+      if (untilMs <= nowMs) this.#usedUntilMs.delete(mac);
+    }
+    const used = new Set(this.#usedUntilMs.keys().flatMap(groupsOf));
+    const idle = this.#turns.values().filter((mac) => groupsOf(mac).some((one) => !used.has(one)));
+    for (const mac of idle.take(MAX_PER_BEAT).toArray()) {
+      this.#turns.delete(mac);
+      this.#turns.add(mac);
+      const untilMs = nowMs - this.#sockets.idleMs(mac) + IN_USE_MS;
+      if (untilMs <= nowMs) continue;
+      this.#usedUntilMs.set(mac, untilMs);
+      for (const group of groupsOf(mac)) used.add(group);
     }
     return new Set([
       ...this.#partners,
-      ...this.#groups.filter(isUsed).flat().map(({ nodeId }) => nodeId),
+      ...used.values().flatMap((group) => group).map(({ nodeId }) => nodeId),
     ]);
   }
 }
