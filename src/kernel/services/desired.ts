@@ -1,7 +1,6 @@
 /** What a network's balancer should be, from a projection. Pure. */
 import { Cidr, type Id, IpAddress, isSameJson, itemOf, type MacText } from "../../base/mod.ts";
 import type {
-  AbsentEndpoint,
   ProjectedEndpoint,
   ProjectedNetwork,
   ProjectedService,
@@ -16,7 +15,6 @@ import {
   hostsOf,
   isReplicaOf,
   nameServerIn,
-  namesOf,
   reachIn,
   readinessIn,
   reasonsIn,
@@ -38,8 +36,17 @@ const STICKY_SHARES = 256;
 
 type Replica = Pick<ProjectedEndpoint, "id" | "ip" | "mac" | "nodeId" | "vtepAddress">;
 
-/** What each service was last balanced from, and the result. A service whose replicas stay as they are costs nothing. */
-const balanced = new WeakMap<ProjectedService, readonly [inputs: unknown, BalancedService]>();
+/** What a service was last balanced from, and the result. */
+interface LastBalance {
+  /** All but the readiness of its replicas. */
+  readonly inputs: readonly unknown[];
+  readonly absent: Projection["absent"];
+  readonly reasons: readonly unknown[];
+  readonly result: BalancedService;
+}
+
+/** A service whose replicas stay as they are is not balanced again. */
+const balanced = new WeakMap<ProjectedService, LastBalance>();
 
 /** The balancer of a network with services. */
 export function buildBalancer(
@@ -90,24 +97,20 @@ export function buildBalancer(
       isIpv4Only: addresses !== undefined,
     };
   };
-  const absent = absentByName(projection, network);
   const notNear = hostsOf(endpoints).flatMap((host) => {
     const side = reachOf(host)?.side;
     return side === "near" ? [] : `${host.nodeId} ${side}`;
   }).join();
   const balanceOnce = (service: ProjectedService): BalancedService => {
     if (service.addresses !== undefined) return balance(service);
-    const { name } = service;
-    const inputs = [
-      projection.node.id,
-      vni,
-      notNear,
-      BY_NAME.of(endpoints, name),
-      absent.get(name),
-    ];
-    const [before, known] = balanced.get(service) ?? [];
-    const result = known !== undefined && isSameJson(before, inputs) ? known : balance(service);
-    balanced.set(service, [inputs, result]);
+    const [holders, { absent }] = [BY_NAME.of(endpoints, service.name), projection];
+    const inputs = [projection.node.id, vni, notNear, holders];
+    const known = balanced.get(service);
+    const last = isSameJson(known?.inputs, inputs) ? known : undefined;
+    if (last !== undefined && last.absent === absent) return last.result;
+    const reasons = holders.map(({ id }) => reasonsOf(id, service));
+    const result = last && isSameJson(last.reasons, reasons) ? last.result : balance(service);
+    balanced.set(service, { inputs, absent, reasons, result });
     return result;
   };
   const local = BY_NODE.of(endpoints, projection.node.id);
@@ -127,21 +130,6 @@ export function buildBalancer(
     ...(keepers.length > 0 && { keepers }),
     routes,
   };
-}
-
-/** The endpoints of a network that are not ready, by each of their names. */
-function absentByName(
-  { absent = [] }: Projection,
-  { endpoints }: ProjectedNetwork,
-): ReadonlyMap<string, readonly AbsentEndpoint[]> {
-  const byName = new Map<string, AbsentEndpoint[]>();
-  for (const entry of absent) {
-    const endpoint = itemOf(endpoints, entry.id);
-    for (const name of endpoint === null ? [] : namesOf(endpoint)) {
-      byName.getOrInsertComputed(name, () => []).push(entry);
-    }
-  }
-  return byName;
 }
 
 /** A port that the workload has published itself is left out: those answers have to go to the gateway. */

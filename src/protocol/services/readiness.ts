@@ -108,11 +108,17 @@ export function absenceOf(
   };
 }
 
+/** Most changes leave the list as it is. */
+const entriesById = new WeakMap<readonly AbsentEndpoint[], ReadonlyMap<Id, AbsentEndpoint>>();
+
 /** Makes a function that lists all reasons against an endpoint of a projection. */
 export function reasonsIn(
   { absent = [] }: Pick<Projection, "absent">,
 ): (endpointId: Id, service?: JudgingService) => readonly UnreadyReason[] {
-  const entries = new Map(absent.map((one) => [one.id, one]));
+  const entries = entriesById.getOrInsertComputed(
+    absent,
+    () => new Map(absent.map((one) => [one.id, one])),
+  );
   return (endpointId, service) => {
     const entry = entries.get(endpointId);
     const key = entry?.checks && service?.check && checkKey(service.check);

@@ -2,7 +2,7 @@
  * A kept place is the endpoint of a workload that has stopped. Its host may start the workload there again without a leader.
  * It has no names and no ports, so it is in the way of nothing but its addresses.
  */
-import type { Id } from "../../../base/mod.ts";
+import { grouping, type Id } from "../../../base/mod.ts";
 import type { Endpoint, NewEndpoint, ProjectedEndpoint } from "../../../model/mod.ts";
 import { Level, routersOf, sharesName, type Spoke } from "../../../protocol/mod.ts";
 import { reject, rejectValue } from "../rejected.ts";
@@ -54,13 +54,15 @@ export function requireResumable(tables: Tables, asked: NewEndpoint, field: stri
   return place;
 }
 
+const BY_KEPT_NAME = grouping<Endpoint>(({ kept }) => kept?.name ? [kept.name] : []);
+
 /** The kept places whose address follows this name, best first. A shared name has an address on each host. */
 export function placesCalled(
   index: NetworkIndex,
   { name, nodeId }: NewEndpoint,
   spoke: Spoke,
 ): Endpoint[] {
-  return index.kept.ordered()
+  return BY_KEPT_NAME.of(index.kept.table(), name ?? "")
     .filter(({ kept, ...place }) =>
       kept !== undefined && kept.name === name && place.spoke === spoke &&
       (place.nodeId === nodeId || !sharesName(kept))
