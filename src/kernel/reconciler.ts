@@ -174,12 +174,18 @@ export class Reconciler {
     return this.#kernel.services.readUse(networkId, ip);
   }
 
-  /** Reads everything again and returns what would be done now, one operation a line. Changes nothing. */
-  async plan(): Promise<readonly string[]> {
+  /**
+   * Reads everything again and returns what would be done now, one operation a line. Changes nothing.
+   *
+   * @param anew makes the desired state again from its sources, so that no mistake of an earlier change can hide
+   */
+  async plan(
+    anew: (desired: Desired) => Desired = (desired) => desired,
+  ): Promise<readonly string[]> {
     await this.#idle();
     const desired = this.#desired;
     if (desired === null || this.#state !== "open") return [];
-    return await this.#exclusively(() => this.#kernel.preview(desired));
+    return await this.#exclusively(() => this.#kernel.preview(anew(desired)));
   }
 
   /**

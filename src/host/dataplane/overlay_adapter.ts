@@ -35,6 +35,8 @@ const NOTHING: OverlayStatus = {
 /** Origin of a desired state. */
 interface Origin {
   readonly projection: Projection;
+  /** Makes it again, from a copy that shares no table. */
+  readonly anew: () => Desired;
   /** The boot key at that time. */
   readonly bootKey: KeyRing["pair"];
   /** What the desired state lacks of the projection. */
@@ -95,9 +97,11 @@ export class ReconciledOverlay implements Overlay {
     const { possible, faults } = this.#lacksIpv6
       ? reduceToIpv4(projection)
       : { possible: projection, faults: [] };
-    const desired = buildDesired(possible, local, this.#managers?.());
+    const managers = this.#managers?.();
+    const desired = buildDesired(possible, local, managers);
+    const anew = (): Desired => buildDesired(structuredClone(possible), local, managers);
     this.#subnets?.update(desired.subnets);
-    this.#origins.set(desired, { projection, bootKey: this.#keys.pair, faults });
+    this.#origins.set(desired, { projection, anew, bootKey: this.#keys.pair, faults });
     this.#reconciler.setDesired(desired);
     // A desired state that changes nothing in the kernel must be reported as applied, too.
     this.#reconciler.settled().then((result) => this.#take(result));
@@ -111,7 +115,7 @@ export class ReconciledOverlay implements Overlay {
 
   /** The operations that are due now, one line each. */
   plan(): Promise<readonly string[]> {
-    return this.#reconciler.plan();
+    return this.#reconciler.plan((desired) => this.#origins.get(desired)?.anew() ?? desired);
   }
 
   /** What the rules of a network have counted here. */
