@@ -1,11 +1,12 @@
 /**
- * Checks main.ts, src and tests against the rules in `layers.ts`, `tree.ts` and `type_names.ts`. Prints each violation, and
+ * Checks main.ts, src and tests against the rules in `layers.ts`, `tree.ts`, `type_names.ts` and `table_walkers.ts`. Prints each violation, and
  * exits with status 1 if there is any.
  *
  * @module
  */
 import { fileURLToPath } from "node:url";
 import { checkLayers, type Import, type SourceFile } from "./layers.ts";
+import { checkTableWalkers } from "./table_walkers.ts";
 import { checkTree } from "./tree.ts";
 import { checkTypeNames } from "./type_names.ts";
 
@@ -82,7 +83,12 @@ const entries = [
   ...([...Deno.readDirSync(root)].some(({ name }) => name === "main.ts") ? [main.href] : []),
 ];
 const files = sourceFiles(await readGraph(entries));
-const violations = [...checkLayers(files), ...checkTree(files), ...checkTypeNames(files)];
+const violations = [
+  ...checkLayers(files),
+  ...checkTree(files),
+  ...checkTypeNames(files),
+  ...checkTableWalkers(files),
+];
 for (const violation of violations) console.error(violation);
 const count = violations.length + unreadable;
 console.log(`layers: ${files.length} files, ${count} violations`);
