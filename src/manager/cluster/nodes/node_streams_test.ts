@@ -344,3 +344,39 @@ Deno.test(
     await Promise.all(read);
   },
 );
+
+Deno.test("a host that is slow to acknowledge rests from other hosts' endpoints, and from nothing else", async () => {
+  const { cluster, clock, member, network, acknowledge } = await setUp();
+  await using _ = cluster;
+  const other = await cluster.member("other");
+  await cluster.endpoint(network.id, member.id);
+  const last = await cluster.endpoint(network.id, other.id);
+  const stream = await TestReader.open(cluster, member.id);
+  await acknowledge((await stream.projection()).digest);
+  const takeWithin = async (ms: number) => {
+    const projection = await stream.projection();
+    clock.pass(ms);
+    await acknowledge(projection.digest);
+    return addresses(projection);
+  };
+  const drop = (...ids: Id[]) =>
+    commit(cluster.plane, cluster.manager, { kind: "endpoints.delete", body: { ids } });
+  const first = await cluster.endpoint(network.id, other.id);
+  assert.equal(await takeWithin(40), 3);
+  const second = await cluster.endpoint(network.id, other.id);
+  assert.equal(await takeWithin(300), 4, "a quick host does not rest");
+  const replicas = [];
+  while (replicas.length < 2) {
+    replicas.push(await cluster.endpoint(network.id, other.id, undefined, { aliases: ["api"] }));
+  }
+  await drop(first);
+  assert(await stream.isQuiet());
+  clock.pass(500);
+  assert.equal(await takeWithin(200), 5, "it gets all changes at once");
+  await cluster.endpoint(network.id, member.id);
+  assert.equal(await takeWithin(200), 6, "its own start");
+  await drop(replicas[0]);
+  assert.equal(await takeWithin(200), 5, "the end of a replica");
+  await drop(second, last, replicas[1]);
+  assert.equal(await takeWithin(0), 2, "the other host has left the network");
+});
