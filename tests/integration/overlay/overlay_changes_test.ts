@@ -7,7 +7,7 @@ import { buildDesired } from "../../../src/kernel/mod.ts";
 import { TestHost } from "./overlay_host.ts";
 import { overlayTest } from "./overlay_lab.ts";
 
-const SEEDS = (Deno.env.get("CHANGES_SEEDS") ?? "1,2").split(",").map(Number);
+const SEEDS = (Deno.env.get("CHANGES_SEEDS") ?? "1,2,3").split(",").map(Number);
 const STEPS = 60;
 const NAMES = ["web", "db", "cache"];
 const WORKLOADS = ["w0", "w1", "w2"];
@@ -135,7 +135,8 @@ for (const seed of SEEDS) {
         await reconciler.close();
         reconciler = lab.start(1, host);
       }
-      host.isRefusing = step > 0 && story.below(7) === 0;
+      // A refusal in the first round would look like a kernel without nftables.
+      host.isRefusing = reconciler.result.desired !== null && story.below(7) === 0;
       for (let left = 1 + story.below(3); left > 0; left--) story.change();
       const [projection, attachments] = story.inputs();
       reconciler.setDesired(buildDesired(projection, attachments));

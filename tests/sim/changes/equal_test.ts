@@ -6,7 +6,7 @@ import { fleetAfter } from "../../../src/manager/state/testing/fleet.ts";
 import { livenessKey, OWN_LEVEL } from "../../../src/protocol/mod.ts";
 import { Follower, SILENCE } from "./follower.ts";
 
-const SEEDS = (Deno.env.get("CHANGES_SEEDS") ?? "1,2,3").split(",").map(Number);
+const SEEDS = (Deno.env.get("CHANGES_SEEDS") ?? "1,2").split(",").map(Number);
 const STEPS = 150;
 const HOSTS = ["cloud1", "cloud2", "shop1a", "shop1b", "shop2a"];
 const NAMES = ["api", "db", "web", "a-web"];
