@@ -42,7 +42,7 @@ Deno.test("the schemas in the document are as strict as the checks", async () =>
   assert.equal(schema.additionalProperties, false);
   assert.deepEqual(schema.required, ["name"]);
   assert.match("shop", new RegExp(schema.properties.name.pattern));
-  assert.doesNotMatch("a".repeat(26), new RegExp(schema.properties.name.pattern));
+  assert.match("a".repeat(26), new RegExp(schema.properties.name.not.pattern));
   assert.equal(schema.properties.mtuBytes.anyOf[0].minimum, 576);
   const parameters = json.paths["/v1/networks"].get.parameters;
   const limit = parameters.find((one: { name: string }) => one.name === "limit");
