@@ -6,6 +6,7 @@ import {
   inTime,
   LastingSubnets,
   ReconciledOverlay,
+  takeDown,
 } from "../host/dataplane/mod.ts";
 import { ContainerView, DockerHealth, DockerResolvers, DockerSetting } from "../host/docker/mod.ts";
 import { pathsOf, RunDirectory } from "../host/files/mod.ts";
@@ -57,7 +58,6 @@ import { FAR_NAMESPACE } from "../kernel/far/mod.ts";
 import { probeGateway } from "../kernel/gateway/mod.ts";
 import { probeChacha, probeEncryption } from "../kernel/ipsec/mod.ts";
 import {
-  describeCutOffPorts,
   EchoPort,
   findPrefixUses,
   hostInterfaces,
@@ -259,15 +259,8 @@ export async function startHost(
       farPaths.close();
       peerWatch.close();
       kubernetes.remove();
-      overlay.removeAll().then(([problem]) => {
-        bootKeys.remove();
-        if (problem !== undefined) throw new Error(problem.message);
-        const advice = describeCutOffPorts(host);
-        if (advice !== null) logger.warn("Containers are left on this host", { advice });
-      }).then(() => stop(0), (error: unknown) => {
-        logger.error("Not all networks could be removed", { reason: String(error) });
-        stop(1);
-      });
+      takeDown(host, overlay, () => bootKeys.remove(), logger)
+        .then((isClean) => stop(isClean ? 0 : 1));
     },
   });
   subnets.resume(agent.managerAddresses);

@@ -8,3 +8,4 @@ export { EncryptionFile } from "./encryption_memory.ts";
 export { EncryptionProbe, inTime } from "./encryption_probe.ts";
 export { LastingSubnets } from "./lasting_subnets.ts";
 export { ReconciledOverlay } from "./overlay_adapter.ts";
+export { takeDown } from "./take_down.ts";
