@@ -11,7 +11,7 @@ export type JsonEdit =
   | { readonly items: readonly ListEdit[] };
 
 /** Replaces some items of a list, or edits one. The places are those of the earlier list, ascending. */
-type ListEdit =
+export type ListEdit =
   | readonly [at: number, removed: number, added: readonly unknown[]]
   | readonly [at: number, edit: JsonEdit];
 

@@ -34,7 +34,7 @@ export { cutList, makePiece, namePieces, type Piece, type PieceNames } from "./p
 export * from "./pieces/piece_reader.ts";
 export * from "./tables/changes.ts";
 export * from "./tables/grouping.ts";
-export { continueTable, itemOf, type Table, tableOf, walk } from "./tables/table.ts";
+export { continueTable, type ITEM, itemOf, type Table, tableOf, walk } from "./tables/table.ts";
 export * from "./tables/view.ts";
 export * from "./text/closest.ts";
 export * from "./text/pasted.ts";

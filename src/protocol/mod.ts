@@ -210,6 +210,7 @@ export {
   MAX_CHECKS,
   readinessIn,
   type ReadinessOf,
+  type ReadinessRecord,
   readinessRecordOf,
   reasonsIn,
   servingKey,

@@ -20,7 +20,8 @@
  */
 import { findOrdered } from "../ordered.ts";
 
-declare const ITEM: unique symbol;
+/** Only for the compiler: it keeps a table from passing for a list. */
+export declare const ITEM: unique symbol;
 
 /** A list that is ordered by id, or that follows from one. */
 export interface Table<Item> {

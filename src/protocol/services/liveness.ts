@@ -41,7 +41,7 @@ const shared = view<Group, Group, ReadonlySet<string>>({
 });
 
 /** The endpoints that stand in for each other by a name: those of an alias on several hosts, or of a service. */
-export function sharedGroupsOf(network: ProjectedNetwork): Table<Group> {
+export function sharedGroupsOf(network: ProjectedNetwork): Table<TableGroup<ProjectedEndpoint>> {
   return shared(BY_NAME.all(network.endpoints), serviceNamesOf(network));
 }
 
