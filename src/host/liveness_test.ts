@@ -15,7 +15,7 @@ function cluster(kind: "routers" | "replicas") {
   const network = {
     id: "shop",
     name: "shop",
-    endpoints: NAMES.map((id) => ({
+    endpoints: NAMES.toSorted().map((id) => ({
       id,
       nodeId: id,
       mac: macOf(id),

@@ -10,7 +10,7 @@ function warningsOf(
   const names = containerNames("app-db-1", Aliases);
   const endpoints = [
     { id: "own", nodeId: "here", ...names },
-    { id: "other", nodeId: "there", aliases: ["db"], ...other },
+    { id: "peer", nodeId: "there", aliases: ["db"], ...other },
   ];
   const container = namedContainer(names, { Config: { Labels }, Mounts }, { Aliases });
   return nameWarnings("app-db-1", container, "own", { name: "shop", endpoints, services }).join();

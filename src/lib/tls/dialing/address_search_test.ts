@@ -12,7 +12,7 @@ Deno.test("a search whose time ends as the name server answers still names a cau
       sight: () => new Promise(() => {}),
     }, { timeoutMs: 1000, signal: new AbortController().signal });
     for (let turn = 0; turn < delay; turn++) await Promise.resolve();
-    timeOut();
+    for (let step = 0; step < 4; step++) timeOut();
     await assert.rejects(search, { code: "timeout", message: /within 1 second/ });
   }
 });
