@@ -207,7 +207,7 @@ test("a request is sent only once, also on a reused connection", async () => {
   await post("answered");
   const late = failsWith("timeout", post("too late"));
   await eventually(() => received.length === 2);
-  hand.pass(10_000);
+  for (let step = 0; step < 4; step++) hand.pass(2_500);
   await late;
   await post("answered");
   const cut = failsWith("closed", post("cut off"));
