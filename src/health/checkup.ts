@@ -1,5 +1,6 @@
 import { plainBytes, plainDuration } from "../base/mod.ts";
 import type { HostStatus } from "../model/mod.ts";
+import { siteOf } from "../protocol/mod.ts";
 import type { HealthSubject, Notice, Observation } from "./notice.ts";
 import { noticesOf } from "./notices.ts";
 
@@ -23,7 +24,9 @@ const SUMMARIES: readonly [HealthSubject, (observation: Observation) => string |
     return length === 1 ? "The only manager answers" : `${mayLose} of ${length} managers may fail`;
   }],
   ["hosts", ({ nodes, host }) => {
-    if (nodes !== undefined) return `${nodes.length} of ${nodes.length} answer`;
+    if (nodes !== undefined) {
+      return `${nodes.filter(({ alive }) => alive).length} of ${nodes.length} answer`;
+    }
     return host?.ready ? "This host has all that the cluster wants here" : undefined;
   }],
   ["addresses", ({ host }) => host && `${host.controlAddress}; packets use ${host.vtepAddress}`],
@@ -60,21 +63,29 @@ const SUMMARIES: readonly [HealthSubject, (observation: Observation) => string |
         }`
         : host && `This host runs ${host.agentVersion}`,
   ],
+  ["spokes", ({ nodes = [], waitingHosts = 0 }) => {
+    const { size } = new Set(nodes.filter(({ isSpoke }) => isSpoke).map(siteOf));
+    const waiting = waitingHosts === 0 ? "" : `. Hosts that wait for an approval: ${waitingHosts}`;
+    return `${size} of ${size} answer${waiting}`;
+  }],
 ];
 
-/** A line for each subject, always in the same order. */
+/** A line for each subject, always in the same order. Only a cluster with spokes has the last one. */
 export function checkupOf(observation: Observation): readonly CheckupLine[] {
   const all = noticesOf(observation);
   // A wrong address hides the host's other notices, so their absence proves nothing.
   const seen = observation.host?.addressFault === undefined
     ? observation
     : { ...observation, host: undefined };
-  return SUMMARIES.map(([subject, summaryOf]) => {
-    const notices = all.filter((notice) => notice.subject === subject);
-    const summary = notices.length === 0 ? summaryOf(seen) ?? null : null;
-    const state = notices[0]?.tone ?? (summary === null ? "unknown" : "ok");
-    return { subject, state, summary, notices };
-  });
+  const hasSpokes = observation.nodes?.some(({ isSpoke }) => isSpoke) || !!observation.waitingHosts;
+  return SUMMARIES.filter(([subject]) => subject !== "spokes" || hasSpokes).map(
+    ([subject, summaryOf]) => {
+      const notices = all.filter((notice) => notice.subject === subject);
+      const summary = notices.length === 0 ? summaryOf(seen) ?? null : null;
+      const state = notices[0]?.tone ?? (summary === null ? "unknown" : "ok");
+      return { subject, state, summary, notices };
+    },
+  );
 }
 
 /** If a network needs a missing ability, there is a notice. So this only names the ability. */

@@ -8,7 +8,7 @@ import { contestedNotices } from "./place_notices.ts";
 import { routeNotices } from "./route_notices.ts";
 import { ruleNotices } from "./rule_notices.ts";
 import { serviceNotices } from "./service_notices.ts";
-import { quicNotices, siteNotices } from "./site_notices.ts";
+import { hubNotices, quicNotices, siteNotices } from "./site_notices.ts";
 import { upgradeNotices } from "./upgrade_notices.ts";
 import * as say from "./wording.ts";
 
@@ -31,10 +31,9 @@ const ROOT_WARNING_MS = 60 * 86_400_000;
 export function* clusterNotices(observation: Observation): Iterable<Notice> {
   const { failure, nodes = [] } = observation;
   if (failure !== undefined) yield say.clusterUnread(failure);
-  const off = nodes.filter(({ isSpoke, alive }) => isSpoke && !alive);
-  const folded = new Set(off.length > MAX_SILENT_BOXES ? off : []);
-  const rest = folded.size === 0 ? nodes : nodes.filter((node) => !folded.has(node));
+  const rest = nodes.filter((node) => !isOffBox(node));
   for (const node of rest) yield* nodeNotices(node, observation);
+  yield* hubNotices(observation);
   yield* managerNotices(observation);
   yield* siteNotices(observation);
   yield* quicNotices(observation);
@@ -47,7 +46,27 @@ export function* clusterNotices(observation: Observation): Iterable<Notice> {
   yield* keyNotices(observation);
   yield* authorityNotices(observation);
   yield* upgradeNotices(nodes);
-  if (folded.size > 0) yield say.silentSpokes(off.length, [...new Set(off.map(siteOf))].sort());
+  for (const notice of offBoxNotices(observation)) yield { ...notice, subject: "spokes" };
+}
+
+function isOffBox({ isSpoke, alive }: NodeView): boolean {
+  return isSpoke === true && !alive;
+}
+
+/** In a fleet, some shop is always off. All that follows from it has a subject of its own, so it hides no other fault. */
+function* offBoxNotices(observation: Observation): Iterable<Notice> {
+  const off = observation.nodes?.filter(isOffBox) ?? [];
+  if (off.length > MAX_SILENT_BOXES) {
+    yield say.silentSpokes(off.length, [...new Set(off.map(siteOf))].sort());
+  } else if (off.length > 0) {
+    for (const node of off) yield* nodeNotices(node, observation);
+    const routes = observation.routes?.filter(({ kind }) => kind !== "pods");
+    yield* routeNotices({ ...observation, nodes: off, routes });
+  }
+  const ids = new Set(off.map(({ id }) => id));
+  const awaited = observation.authority?.pending
+    .filter(({ id, reason }) => reason === "rotation" && ids.has(id)) ?? [];
+  if (awaited.length > 0) yield say.rotationWaits(awaited.map(({ hostname }) => hostname));
 }
 
 function* nodeNotices(node: NodeView, { nowMs, cluster, host }: Observation): Iterable<Notice> {
@@ -117,13 +136,14 @@ function* portNotices(nodes: readonly NodeView[]): Iterable<Notice> {
   }
 }
 
-function* authorityNotices({ authority, nowMs }: Observation): Iterable<Notice> {
+function* authorityNotices({ authority, nodes = [], nowMs }: Observation): Iterable<Notice> {
   if (authority === undefined) return;
   if (authority.rotation === "due") return yield say.rotationDue();
   const { since, pending, knownTo, roots: [root] } = authority;
   const isLate = nowMs - Date.parse(since) >= ROTATION_DELAY_MS;
-  const awaited = pending.filter(({ reason, alive }) =>
-    reason === "rotation" && (isLate || !alive)
+  const off = new Set(nodes.filter(isOffBox).map(({ id }) => id));
+  const awaited = pending.filter(({ id, reason, alive }) =>
+    reason === "rotation" && (isLate || !alive) && !off.has(id)
   );
   if (awaited.length > 0) yield say.rotationWaits(awaited.map(({ hostname }) => hostname));
   if (knownTo.length > 0) yield say.rootKeyKnown(say.listed(knownTo));

@@ -8,6 +8,7 @@ import type {
   RouteView,
   RuleCountsView,
   ServiceView,
+  SiteSummary,
 } from "../protocol/schema/mod.ts";
 
 /** Answers of the API at one moment. A part is absent when it was not asked for, or could not be read. */
@@ -26,6 +27,10 @@ export interface Observation {
   readonly authority?: AuthorityView | undefined;
   /** All nodes. */
   readonly nodes?: readonly NodeView[] | undefined;
+  /** All sites, from format level 12 on. */
+  readonly sites?: readonly SiteSummary[] | undefined;
+  /** Number of hosts that wait for an approval. */
+  readonly waitingHosts?: number | undefined;
   /** All networks. */
   readonly networks?: readonly NetworkView[] | undefined;
   /** The routes of all networks. */
@@ -53,7 +58,8 @@ export type HealthSubject =
   | "clock"
   | "disk"
   | "limits"
-  | "versions";
+  | "versions"
+  | "spokes";
 
 /** One thing that needs a look. */
 export interface Notice {

@@ -288,5 +288,37 @@ Deno.test("of 1,000 spokes, 100 that are off make one notice, with their routes"
   assert.deepEqual(noticesOf(seen).map(({ title }) => title), [
     "200 hosts of spokes are unreachable",
   ]);
-  assert.equal(noticesOf(seen)[0].command, "agent node ls");
+  assert.equal(noticesOf(seen)[0].command, "agent site ls");
+});
+
+Deno.test("a box that is off, and the rotation that waits for it, hide no other fault", () => {
+  const box = {
+    ...WELL.nodes[1],
+    id: "box",
+    hostname: "box",
+    site: "shop",
+    isSpoke: true,
+    alive: false,
+  };
+  const pending = [{ id: "box", hostname: "box", reason: "rotation", alive: false }];
+  const authority = {
+    rotation: "running",
+    since: "2026-01-01T00:00:00Z",
+    pending,
+    knownTo: [],
+    roots: [],
+  };
+  const notices = noticesOf({ ...WELL, nodes: [...WELL.nodes, box], authority });
+  assert.deepEqual(notices.filter(({ title }) => /box/.test(title)).map(({ subject }) => subject), [
+    "spokes",
+    "spokes",
+  ]);
+});
+
+Deno.test("a hub beside spokes is named until it is confirmed", () => {
+  const titlesWith = (confirmation) =>
+    noticesOf({ ...WELL, sites: [{ name: "shop", isSpoke: true }, { name: "box9", confirmation }] })
+      .map(({ title }) => title);
+  assert.deepEqual(titlesWith("wanted"), ["Nobody has confirmed that box9 is a hub"]);
+  assert.deepEqual(titlesWith("confirmed"), []);
 });

@@ -20,6 +20,24 @@ export function* siteNotices({ nodes = [], managers }: Observation): Iterable<No
   }
 }
 
+/** One notice for the hubs that have come to be beside spokes, until a person confirms them. */
+export function* hubNotices({ sites = [] }: Observation): Iterable<Notice> {
+  const names = sites.filter(({ confirmation }) => confirmation === "wanted").map(({ name }) =>
+    name
+  );
+  if (names.length === 0 || !sites.some(({ isSpoke }) => isSpoke)) return;
+  yield {
+    subject: "hosts",
+    tone: "warn",
+    title: `Nobody has confirmed that ${say.listed(names)} ${
+      names.length === 1 ? "is a hub" : "are hubs"
+    }`,
+    text:
+      "The hosts of a hub know every spoke. For a shop, use --spoke. For a site that you trust, use --hub.",
+    command: `agent site update ${names[0]} --spoke`,
+  };
+}
+
 /** One notice for the networks that are too narrow for QUIC, unless a person has chosen that. */
 export function* quicNotices(
   { nodes = [], networks = [], cluster }: Observation,

@@ -125,7 +125,15 @@ export const silentSpokes = (hosts: number, sites: readonly string[]): Notice =>
   text: `They are in ${
     listed(sites)
   }. If they run, their packets go on, but changes do not reach them.`,
-  command: "agent node ls",
+  command: "agent site ls",
+});
+
+export const spokeDown = (site: string, hosts: string): Notice => ({
+  subject: "spokes",
+  tone: "bad",
+  title: `Hosts of the spoke ${site} are unreachable: ${hosts}`,
+  text: "If they run, their packets go on, but changes do not reach them.",
+  command: `agent site inspect ${site}`,
 });
 
 export const justSilent = (host: string): Notice => ({

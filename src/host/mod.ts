@@ -53,3 +53,4 @@ export {
   readCheckedRecord,
 } from "./identity/state_directory.ts";
 export type { ContainerOrigin } from "./workloads/attachments_options.ts";
+export { JoinKey } from "./identity/join_approval.ts";

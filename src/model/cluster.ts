@@ -1,7 +1,7 @@
 import type { Id, JsonObject, MacText } from "../base/mod.ts";
 import type { NetworkOptions } from "./network_options.ts";
 import type { KubernetesRanges } from "./routes.ts";
-import type { NodePlace } from "./sites.ts";
+import type { MachineClaims, NodePlace } from "./sites.ts";
 
 /** Free text of a person about an object: at most 64 keys, with keys and values of at most 256 characters. */
 export type Labels = Readonly<Record<string, string>>;
@@ -89,8 +89,10 @@ export interface TokenGrants {
   readonly labels?: Labels;
   /** Each host still has to prove that it is there. Absent: the host chooses. */
   readonly site?: string;
-  /** True when that site is a spoke, or becomes one with its first host. */
+  /** True when that site is a spoke. Without a site, each host becomes a spoke of its own. */
   readonly isSpoke?: boolean;
+  /** True: a host waits until a person approves it, and only that spends a use. The token may then be public. */
+  readonly needsApproval?: boolean;
   /** The worker whose name, site, labels, routes and rules its one host gets. That join removes the worker. Absent: none. */
   readonly replacesNode?: Id;
 }
@@ -113,6 +115,8 @@ export interface Token extends TokenGrants {
   readonly usesLeft: number;
   /** Number of the root that it pins; absent: 0. */
   readonly rootNumber?: number;
+  /** A token with approval outlasts a root. `rootNumber` then follows, and this is the root that its text pins. */
+  readonly pinnedRoot?: number;
   /** Revision of the last change: a join is one. */
   readonly revision: number;
 }
@@ -197,8 +201,10 @@ export interface Node extends NodePlace {
   readonly tokenId: Id | null;
   /** Its host name when it joined. */
   readonly joinedAs: string;
-  /** Its host's own name, if it has got that of a node that it has replaced. A report of this name does not rename it. */
+  /** Its host's own name, if its join has given it a different one. A report of this name does not rename it. */
   readonly ownHostname?: string;
+  /** What its host has claimed when a person approved it. */
+  readonly machine?: MachineClaims;
   /** State time. */
   readonly joinedAtMs: number;
   /** Revision of the last change of anything here. */
@@ -460,6 +466,7 @@ export type RejectionCode =
   | "address-unreachable"
   | "managers-apart"
   | "trial-needed"
+  | "approval-needed"
   | "recovering-too-often"
   | "node-copied";
 

@@ -16,7 +16,7 @@ import type { NewOperator } from "./operator.ts";
 import type { KubernetesRanges, NetworkRoute, NewNetworkRoute } from "./routes.ts";
 import type { DefaultAction, RuleTerms } from "./rules.ts";
 import type { ServiceCommands } from "./services.ts";
-import type { NodePlace } from "./sites.ts";
+import type { MachineClaims, NodePlace, SiteCommands } from "./sites.ts";
 
 /** The new addresses of a member. */
 export interface NodeMove extends Pick<NodeFacts, "controlAddress" | "vtepAddress"> {
@@ -107,7 +107,7 @@ export interface NewNode extends Pick<NodePlace, "site" | "publicAddresses"> {
  * All commands: their names in the log, and their bodies. The leader has already put random values (ids,
  * serials) and signatures into the body. `ifRevision` makes a command conditional on the object's revision.
  */
-export interface CommandBodies extends AuthorityCommands, ServiceCommands {
+export interface CommandBodies extends AuthorityCommands, ServiceCommands, SiteCommands {
   /** Always the first command, and never a later one. The node is the first manager. */
   readonly "cluster.create": {
     readonly clusterId: Id;
@@ -139,7 +139,18 @@ export interface CommandBodies extends AuthorityCommands, ServiceCommands {
    * When it is repeated with the same secret and key, the outcome names the node that was made the first
    * time, and no use of the token is counted.
    */
-  readonly "node.join": { readonly secretHash: string; readonly node: NewNode };
+  readonly "node.join": {
+    readonly secretHash: string;
+    readonly node: NewNode;
+    /** A token with approval admits nobody without it. */
+    readonly approval?: {
+      /** Whether the node's site must be a new one. Otherwise it must be a spoke that exists. */
+      readonly newSite: boolean;
+      /** The name that the person has given the node. */
+      readonly hostname?: string;
+      readonly machine: MachineClaims;
+    };
+  };
   /** A key that is on record keeps its certificate, unless the root has changed. The outcome has the kept one. */
   readonly "node.certify": { readonly id: Id; readonly certificate: CertificateRecord };
   /** The host's facts have changed. `partners` move at the same time: it exchanges VTEP addresses with them. */
@@ -167,12 +178,6 @@ export interface CommandBodies extends AuthorityCommands, ServiceCommands {
   };
   /** Its endpoints and routes are deleted, too, and no rule names it any more. For a manager, a root rotation is due unless `keepRoot` is true. */
   readonly "node.remove": NodeConditions & { readonly id: Id; readonly keepRoot?: boolean };
-  /** Makes a site a spoke or a hub, with its tokens. Unless `force` is true, it is rejected if a rule would lose a workload. */
-  readonly "site.update": {
-    readonly site: string;
-    readonly isSpoke: boolean;
-    readonly force?: boolean;
-  };
   /** Absent `subnet`: the next free one of the pool. Absent `mtuBytes`: what the underlay carries. */
   readonly "network.create": NetworkOptions & {
     readonly id: Id;
@@ -247,7 +252,7 @@ export interface CommandBodies extends AuthorityCommands, ServiceCommands {
   /**
    * The cluster continues without its lost managers, in a new incarnation with the next generation. Its only
    * manager is `keep`, or `node`, which replaces all others. All tokens and operators are deleted, because a revoked one
-   * could be valid again. Each encrypted network begins a new epoch, and its earlier keys are discarded.
+   * could be valid again. Tokens with approval stay: they admit nobody by themselves. Each encrypted network begins a new epoch, and its earlier keys are discarded.
    * The transit keys are discarded, too: the leader opens new ones.
    */
   readonly "cluster.recover": {

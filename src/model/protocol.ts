@@ -6,7 +6,7 @@ import type { Fault } from "./fault.ts";
 import type { PeerFault } from "./pair_check.ts";
 import type { RefusedSa } from "./projection.ts";
 import type { UnreadyWorkload, WorkloadVerdict } from "./services.ts";
-import type { PeerPath } from "./sites.ts";
+import type { MachineClaims, PeerPath } from "./sites.ts";
 import type { HostRate, PeerRate } from "./traffic.ts";
 
 /** A manager, as members reach it. */
@@ -76,12 +76,16 @@ export interface JoinRequest {
   readonly publicAddresses?: readonly string[] | undefined;
   /** What has come of its dials to the managers. Only after the problem `trial-needed`, which names them. */
   readonly dials?: readonly DialResult[] | undefined;
+  /** For the person who approves it. It needs format level 12. */
+  readonly machine?: MachineClaims | undefined;
   /** The joiner's clock. If it is far off, the host could not use its certificate. */
   readonly nowMs: number;
 }
 
 /** Answer to a {@linkcode JoinRequest}. */
 export interface JoinReply {
+  /** True when its site is a hub that nobody has confirmed, in a cluster with spokes. */
+  readonly isUnconfirmedHub?: boolean | undefined;
   /** Version of the format. */
   readonly v: 1;
   /** The joiner's id from now on. */
@@ -359,7 +363,7 @@ export interface HeartbeatHeader extends StreamHeader {
 }
 
 /** Header of a projection's frame. */
-export interface ProjectionHeader extends StreamHeader {
+export interface ProjectionHeader extends StreamHeader, RootExposure {
   /** State revision at which the projection was made. */
   readonly revision: number;
   /** Digest of the projection, which is not in the body. */
@@ -370,8 +374,14 @@ export interface ProjectionHeader extends StreamHeader {
   readonly parts: number;
   /** All managers. The node keeps them on disk. They are not part of the digest. Absent: as before on this stream. */
   readonly managers?: readonly ManagerRecord[];
-  /** Whether a former manager may have the key of a trusted root. The node keeps this with the managers. */
-  readonly isRootExposed?: boolean;
   /** For a manager: an entry that the leader has committed in its own term. A new store votes as if it had that entry. */
   readonly committed?: { readonly term: number; readonly index: number };
+}
+
+/** Which roots a former manager could sign with. A node keeps this with the managers. */
+export interface RootExposure {
+  /** Whether a former manager may have the key of a trusted root. */
+  readonly isRootExposed?: boolean | undefined;
+  /** While that holds only for earlier roots: the SHA-256 of the public key of the root that signs, base64url. */
+  readonly unexposedRoot?: string | undefined;
 }

@@ -1,4 +1,5 @@
 import type { Id } from "../base/mod.ts";
+import type { Labels } from "./cluster.ts";
 
 /** Where a node is, and how hosts of other sites reach it. Only its join and commands of people set this. */
 export interface NodePlace {
@@ -13,6 +14,101 @@ export interface NodePlace {
   readonly relay?: boolean;
   /** True when its site is a spoke, which knows only itself and the hubs. All members of a site have the same. Absent: it is a hub. */
   readonly isSpoke?: boolean;
+}
+
+/** A site as the cluster stores it. Its nodes, tokens and rules have its name. */
+export interface Site {
+  /** Unique among sites. */
+  readonly name: string;
+  /** A spoke stays, also without hosts, until a person removes it. */
+  readonly isSpoke: boolean;
+  /**
+   * Only of a hub. `confirmed`: a person has asked for a hub, so it stays without hosts. `wanted`: it has come to be while the
+   * cluster had spokes, which may be a mistake. Unless it is confirmed, a hub ends with its last host.
+   */
+  readonly confirmation?: "confirmed" | "wanted";
+  /** State time. */
+  readonly createdAtMs: number;
+  /** Revision of its last change. Its hosts have their own. */
+  readonly revision: number;
+}
+
+/** What a host says of its machine. Nothing proves it. */
+export interface MachineClaims {
+  /** From `/etc/machine-id`. Copies of one image often have the same. */
+  readonly machineId?: string | undefined;
+  /** From the firmware. */
+  readonly serialNumber?: string | undefined;
+}
+
+/** A host that waits for a person's approval. Only the leader knows of it. */
+export interface WaitingHost extends MachineClaims {
+  /** Of its key. The host shows it, too. */
+  readonly fingerprint: string;
+  /** The name of its spoke, unless the approval gives one. */
+  readonly site: string;
+  /** A claim. */
+  readonly hostname: string;
+  /** The IP address from which it asks. */
+  readonly publicAddress: string;
+  /** The token with which it asks. */
+  readonly tokenId: Id;
+  /** When this leader has first heard it, by the wall clock. */
+  readonly sinceMs: number;
+}
+
+/** What a person gives a waiting host. */
+export interface Approval {
+  /** The waiting host. */
+  readonly fingerprint: string;
+  /** A spoke. Absent: that of its token, or one of its own. */
+  readonly site?: string | undefined;
+  /** True: `site` must not exist yet. Otherwise it must. */
+  readonly newSite?: boolean | undefined;
+  /** The name of its node. Absent: its hostname, if that is free. */
+  readonly hostname?: string | undefined;
+  /** They come on top of those of its token. */
+  readonly labels?: Labels | undefined;
+}
+
+/** When a leader has last heard a node that is silent now. */
+export interface LastContact {
+  /** The node. */
+  readonly id: Id;
+  /** By that leader's wall clock. */
+  readonly atMs: number;
+}
+
+/** The commands for sites. */
+export interface SiteCommands {
+  /** Makes a spoke, or a confirmed hub, without hosts. */
+  readonly "site.create": { readonly site: string; readonly isSpoke: boolean };
+  /**
+   * Makes a site a spoke or a confirmed hub, with its tokens. Unless `force` is true, it is rejected if a rule would lose a
+   * workload.
+   */
+  readonly "site.update": {
+    readonly site: string;
+    readonly isSpoke: boolean;
+    readonly force?: boolean;
+  };
+  /** Its nodes, tokens and rules follow. */
+  readonly "site.rename": {
+    readonly site: string;
+    readonly name: string;
+    readonly ifRevision?: number;
+  };
+  /** With `force`, its workers, routes, tokens and rules are deleted, too. Otherwise they are in the way. */
+  readonly "site.delete": {
+    readonly site: string;
+    readonly force?: boolean;
+    readonly ifRevision?: number;
+  };
+  /** The leader notes which nodes have gone silent, and which are back. It ignores ids that are no members. */
+  readonly "contacts.set": {
+    readonly silent: readonly LastContact[];
+    readonly back: readonly Id[];
+  };
 }
 
 /** A member that can exchange packets with other sites. */

@@ -94,6 +94,9 @@ export const Level = {
    *
    * - A host says for which peers it wants new keys, so that a spoke's limit holds for what it causes at a hub.
    * - A service with an option that 0.4 would ignore is refused beside such a host.
+   * - Sites are stored, and so is the last contact with a silent node. A host of a spoke can move to a different spoke.
+   * - A token can make each host a spoke of its own, and can need approval. A join has claims about the machine.
+   * - A rule can name the interfaces of the spokes' hosts.
    */
   fleets: 12,
 } as const;

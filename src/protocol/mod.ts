@@ -219,8 +219,11 @@ export {
 } from "./services/readiness.ts";
 export { chooseBackends, isBalanced, sharersOf } from "./services/backends.ts";
 export { type IngressGroup, ingressGroupsOf } from "./services/ingress_groups.ts";
+export { enrolledName, fingerprintOf, hubWarning } from "./spokes/enrolment.ts";
 export {
+  hostRuleNamesOf,
   knowEachOther,
+  namesSpokeHosts,
   splitSpokeRuleName,
   type Spoke,
   spokeAddressesOf,

@@ -15,7 +15,7 @@ import type {
 } from "../model/mod.ts";
 import { isNamePattern, OUTSIDE, parseNamePattern } from "./border/ends.ts";
 import { isSiteName } from "./places.ts";
-import { splitSpokeRuleName, SPOKE_PREFIX, spokeRuleName } from "./spokes/spokes.ts";
+import { ANY_HOST, splitSpokeRuleName, SPOKE_PREFIX, spokeRuleName } from "./spokes/spokes.ts";
 
 /** Maximum sizes of rules. */
 export const MAX_RULES = {
@@ -71,7 +71,8 @@ export function ruleNamesOf(
 /** Whether a text is among the names that {@linkcode ruleNamesOf} can return. */
 export function isRuleName(text: string): boolean {
   const { name, site } = splitSpokeRuleName(text) ?? { name: text };
-  return isAlias(name) && (site === undefined || isSiteName(site));
+  return (isAlias(name) || (name === ANY_HOST && name !== text)) &&
+    (site === undefined || isSiteName(site));
 }
 
 /** An end of a rule as people name it: a host by its hostname or id. */
@@ -80,7 +81,7 @@ export type NamedEnd =
   | { readonly kind: "host"; readonly node: string };
 
 /**
- * Reads `web`, `spoke:till`, `spoke:till@shop7`, `host:host2`, `10.64.0.0/28`, an address, `any` or `outside:…`. `name:any` is the workload of that name.
+ * Reads `web`, `spoke:till`, `spoke:till@shop7`, `spoke:host:any`, `host:host2`, `10.64.0.0/28`, an address, `any` or `outside:…`. `name:any` is the workload of that name.
  *
  * @throws {SyntaxError} when it is none of these
  */
@@ -183,7 +184,9 @@ function parseSpokeName(text: string): string {
   // As a name, `any` would match nothing, without a visible reason.
   if (isRuleName(text) && splitSpokeRuleName(text)?.name !== "any") return text;
   throw new SyntaxError(
-    `${quote(text)} does not name a workload of a spoke: write spoke:NAME or spoke:NAME@SITE`,
+    `${
+      quote(text)
+    } does not name a workload of a spoke: write spoke:NAME or spoke:NAME@SITE, or spoke:${ANY_HOST} for their hosts`,
   );
 }
 

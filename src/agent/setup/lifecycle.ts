@@ -16,15 +16,18 @@ import {
   StateFiles,
 } from "../../host/files/mod.ts";
 import {
+  hardwareMarks,
   hasLeftGateway,
   MachineHost,
   MachineWorkloads,
+  readMachineClaims,
   requireRoom,
 } from "../../host/machine/mod.ts";
 import {
   holdsMembership,
   IdentityStore,
   joinCluster,
+  JoinKey,
   keepProxy,
   type NodeRecord,
   recordedPlace,
@@ -55,7 +58,7 @@ import {
   Watcher,
 } from "../../lib/sys/mod.ts";
 import type { Directories, NodeFacts, NodePlace } from "../../model/mod.ts";
-import { DEFAULT_SETTINGS } from "../../protocol/mod.ts";
+import { DEFAULT_SETTINGS, sameAddresses } from "../../protocol/mod.ts";
 import { AGENT_VERSION } from "../version.ts";
 import { AgentStart } from "./start.ts";
 
@@ -138,12 +141,21 @@ export function writeOnlyManager(
 
 /** Makes this host a node of the cluster that a manager and a token name. */
 export function joinExisting(options: JoinOptions, say: Say): Promise<Membership> {
-  return becomeMember(options, say, (store) => {
+  return becomeMember(options, say, async (store) => {
+    const machine = readMachineClaims();
     // One key for all attempts: a leader may have taken this host in without answering.
-    const key = createKeyAndCsr();
+    const key = new JoinKey(new StateFiles(options.stateDir), [
+      options.token,
+      ...hardwareMarks(machine),
+    ]);
     let place: Place | undefined;
-    const patience = { waitMs: options.waitMs, clock: systemClock, onStep: say };
-    return untilAnswered(patience, async (onStep) => {
+    const patience = {
+      waitMs: options.waitMs,
+      isEndless: () => key.isKept,
+      clock: systemClock,
+      onStep: say,
+    };
+    const record = await untilAnswered(patience, async (onStep) => {
       const { address, host } = await managerOf(options);
       const facts = await describeHost(options, host, onStep);
       place ??= await describePlace(options, facts, say);
@@ -152,8 +164,15 @@ export function joinExisting(options: JoinOptions, say: Say): Promise<Membership
         name: isNamedAddress(options.address) ? options.address : undefined,
         token: options.token,
         labels: options.labels,
-        key,
+        key: key.key,
         facts,
+        machine,
+        onWaiting: () => key.keep(),
+        hasMoved: () =>
+          describeHost(options, host, () => {}).then(
+            (now) => !sameAddresses(now, facts),
+            () => false,
+          ),
         place: { ...place, ...(options.newSite && { newSite: true }) },
         tryEncryption: () => withHost(probeEncryption),
         hasWayOut: (family) => withHost((host) => uplinkAddress(host, family) !== null),
@@ -170,6 +189,8 @@ export function joinExisting(options: JoinOptions, say: Say): Promise<Membership
         },
       });
     });
+    key.remove();
+    return record;
   });
 }
 

@@ -37,5 +37,6 @@ export {
   SUBNETS_FILE,
   TRACE_TABLES_FILE,
   UNSAVED_ATTACHMENTS_FILE,
+  WAITING_FILE,
 } from "./paths.ts";
 export { RunDirectory } from "./run_files.ts";

@@ -61,6 +61,9 @@ export const MEMBERSHIP_ENTRIES = [
   ),
 ] as const;
 
+/** The file of the state directory with the key of a host that waits for an approval. It outlasts a join that has failed. */
+export const WAITING_FILE = "waiting.json";
+
 /** The file of the run directory with the workloads that are not ready. */
 export const READINESS_FILE = "readiness.json";
 

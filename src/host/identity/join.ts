@@ -23,16 +23,23 @@ import {
   verifyPeer,
 } from "../../lib/ca/mod.ts";
 import { Dialer, type DialResponse, TlsDialError } from "../../lib/tls/mod.ts";
-import type { JoinReply, JoinRequest, Labels, NodeFacts } from "../../model/mod.ts";
-import { DEFAULT_SETTINGS, Level, siteOf } from "../../protocol/mod.ts";
 import {
-  checkPin,
+  type JoinReply,
+  type JoinRequest,
+  type Labels,
+  MachineClaims,
+  type NodeFacts,
+} from "../../model/mod.ts";
+import { DEFAULT_SETTINGS, hubWarning, Level, siteOf } from "../../protocol/mod.ts";
+import {
   fetchRoots,
+  followPin,
   JoinError,
   ManagerRoutes,
   NodeError,
 } from "../../protocol/trust/mod.ts";
 import { type IdentityStore, type NodeRecord, recordedPlace } from "./identity.ts";
+import { type ApprovalHooks, untilApproved } from "./join_approval.ts";
 import {
   type AskedPlace,
   missedFamilyIn,
@@ -56,7 +63,7 @@ const ELECTION_PAUSE_MS = 200;
 const LATER: readonly number[] = [421, 429, 503];
 
 /** What a host needs to join. */
-export interface JoinClusterOptions {
+export interface JoinClusterOptions extends ApprovalHooks {
   /** A manager, `192.0.2.1:7443`. */
   readonly address: string;
   /** The name from which that address was found; absent: a person has given the address. */
@@ -65,6 +72,8 @@ export interface JoinClusterOptions {
   readonly token: string;
   /** Facts about the host. */
   readonly facts: NodeFacts;
+  /** For the person who approves the host. */
+  readonly machine?: MachineClaims;
   /** Labels for the node; absent: none. */
   readonly labels?: Labels;
   /** Absent: the leader's site if its probe arrives, and otherwise a new one. */
@@ -96,7 +105,8 @@ export interface JoinClusterOptions {
  * 1. Fetch the root certificate from a server that is not verified yet.
  * 2. Compare it with the token's pin.
  * 3. Send the token's secret and a CSR, over TLS that this root verifies, and only to a manager.
- * 4. If the leader's probe does not arrive, or its site has a family that this host lacks, ask again for a site of this host's own.
+ * 4. If the token needs an approval, ask again until a person has given it.
+ * 5. If the leader's probe does not arrive, or its site has a family that this host lacks, ask again for a site of this host's own.
  *
  * @throws {JoinError} with the reason in one sentence; nothing is left behind
  */
@@ -105,7 +115,7 @@ export async function joinCluster(options: JoinClusterOptions): Promise<NodeReco
   options.onStep(`Fetching the cluster's root certificate from ${options.address}`);
   const { shown, probePort, level } = await fetchRoots(options);
   options.onStep("Checking it against the pin in the token");
-  const { root, clusterId } = checkPin(shown, token.pin, options);
+  const trust = followPin(shown, token.pin, options);
   const { labels = {}, place = {} } = options;
   requireLevelFor(place, level);
   const hasLabels = Object.keys(labels).length > 0;
@@ -126,16 +136,20 @@ export async function joinCluster(options: JoinClusterOptions): Promise<NodeReco
     facts: place.site === undefined ? options.facts : await triedFacts(options),
     ...place,
     ...(hasLabels && { labels }),
+    ...(options.machine && level >= Level.fleets && { machine: options.machine }),
     probe: encodeBase64url(probe),
     nowMs: options.clock.nowMs(),
   };
   const responder = await ProbeResponder.start(options.facts, probePort, probe);
-  const trust = { clusterId, roots: [root] };
   const routes = new ManagerRoutes(() => []);
   const routeOf = (address: string) => routes.routeOf(address);
   const dialer = new Dialer({ identity: null, trust, clock: options.clock, routeOf });
   const post = (sent: JoinRequest) => postJoin({ dialer, routes }, sent, options, shown);
-  const ask = (sent: JoinRequest) => postWithTrial(sent, post, { ...options, dialer });
+  const ask = (sent: JoinRequest) =>
+    untilApproved(
+      () => postWithTrial({ ...sent, nowMs: options.clock.nowMs() }, post, { ...options, dialer }),
+      { ...options, csr },
+    );
   try {
     const answer = await ask(request);
     const site = place.site === undefined ? tokenSiteIn(answer.json()) : null;
@@ -340,6 +354,7 @@ async function keep(
   }
   if (record.role === "manager") await options.becomeManager(reply.incarnation);
   store.writeRecord(record);
+  if (reply.isUnconfirmedHub === true) options.onStep(hubWarning(siteOf(reply)));
   return record;
 }
 

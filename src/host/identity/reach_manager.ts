@@ -3,11 +3,15 @@ import { JoinError } from "../../protocol/trust/mod.ts";
 
 /** How long to wait between two attempts. */
 const PAUSE_MS = 1_000;
+/** The same for hosts that wait for an approval, of which there may be thousands. */
+const ENDLESS_PAUSE_MS = 5_000;
 
 /** How long a host waits for a manager. */
 export interface Patience {
   /** No attempt begins later than this after the first. */
   readonly waitMs: number;
+  /** Whether the host waits for an approval. That may take days, so `waitMs` then does not count. */
+  readonly isEndless?: () => boolean;
   /** Time. */
   readonly clock: Clock;
   /** Gets each step and each reason to wait once. */
@@ -16,7 +20,7 @@ export interface Patience {
 
 /** Repeats `attempt` while no manager answers, or none leads. @throws the error of the last attempt */
 export async function untilAnswered<Result>(
-  { waitMs, clock, onStep }: Patience,
+  { waitMs, isEndless, clock, onStep }: Patience,
   attempt: (onStep: Patience["onStep"]) => Promise<Result>,
 ): Promise<Result> {
   const endMs = clock.monotonicMs() + waitMs;
@@ -29,10 +33,11 @@ export async function untilAnswered<Result>(
     try {
       return await attempt(sayOnce);
     } catch (error) {
-      const leftMs = endMs - clock.monotonicMs();
+      const leftMs = isEndless?.() ? Infinity : endMs - clock.monotonicMs();
       if (!(error instanceof JoinError) || error.code !== "no-answer" || leftMs <= 0) throw error;
-      sayOnce(`Waiting up to ${plainDuration(waitMs)}: ${error.message}`);
-      await pause(clock, Math.min(PAUSE_MS, leftMs));
+      const limit = leftMs === Infinity ? "" : ` up to ${plainDuration(waitMs)}`;
+      sayOnce(`Waiting${limit}: ${error.message}`);
+      await pause(clock, leftMs === Infinity ? ENDLESS_PAUSE_MS : Math.min(PAUSE_MS, leftMs));
     }
   }
 }

@@ -18,3 +18,4 @@ export { hasLeftGateway } from "./left_gateway.ts";
 export { LimitWatch } from "./limit_watch.ts";
 export { MachineWorkloads } from "./workloads.ts";
 export { readResources, requireRoom, requireSpareDescriptors } from "./resources.ts";
+export { hardwareMarks, readMachineClaims } from "./claims.ts";

@@ -1,5 +1,5 @@
 import type { HostInterface, KnownFault, OpenPorts, Projection } from "../../model/mod.ts";
-import { formatOpenPorts } from "../../protocol/mod.ts";
+import { formatOpenPorts, namesSpokeHosts } from "../../protocol/mod.ts";
 
 /** Maximum number of ports or ranges that one fault names. */
 const MAX_NAMED = 8;
@@ -12,7 +12,9 @@ export function unopenedPortFaults(
   return interfaces.flatMap(({ networkId, networkName, openPorts }): KnownFault[] => {
     const rules = projection?.networks.find(({ id }) => id === networkId)?.rules?.rules ?? [];
     const allowed = rules.flatMap(({ to, protocol, ports }): OpenPorts[] =>
-      to.kind === "host" && to.nodeId === projection?.node.id &&
+      (to.kind === "host"
+          ? to.nodeId === projection?.node.id
+          : projection?.node.isSpoke && namesSpokeHosts(to)) &&
         (protocol === "tcp" || protocol === "udp")
         ? ports.map((range) => ({ protocol, ...range }))
         : []

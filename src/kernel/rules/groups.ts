@@ -18,7 +18,7 @@ import {
 } from "../../base/mod.ts";
 import { netmask } from "../../lib/netlink/mod.ts";
 import type { ProjectedEndpoint, RuleEnd } from "../../model/mod.ts";
-import { ipv6AddressOf, linkLocalOf, ruleNamesOf } from "../../protocol/mod.ts";
+import { hostRuleNamesOf, ipv6AddressOf, linkLocalOf, ruleNamesOf } from "../../protocol/mod.ts";
 import type { DesiredRules } from "../round/mod.ts";
 import { Numbers } from "./numbers.ts";
 
@@ -99,7 +99,9 @@ export function addressesOf(
 
 /** The names by which rules know an endpoint. */
 export function namesOf(endpoint: ProjectedEndpoint): readonly string[] {
-  return endpoint.isHost ? [hostName(endpoint.nodeId)] : ruleNamesOf(endpoint);
+  return endpoint.isHost
+    ? [hostName(endpoint.nodeId), ...hostRuleNamesOf(endpoint)]
+    : ruleNamesOf(endpoint);
 }
 
 /** No workload can have a name with a colon. */

@@ -44,7 +44,8 @@ for (const [route, allowed] of Object.entries(ALLOWED_CALLERS)) {
         if (verdict === "may") {
           // The join has no valid token here. That is a refusal too, but not for lack of access.
           const code = answer.json?.code;
-          assert.ok(answer.status < 400 || code === "token-unknown", answer.text);
+          const waitsNot = route.endsWith("/approve") && code === "not-found";
+          assert.ok(answer.status < 400 || code === "token-unknown" || waitsNot, answer.text);
           return;
         }
         assert.equal(answer.status, caller === "anonymous" ? 401 : 403);

@@ -28,9 +28,10 @@ import { routeRoutes } from "./routes/route_routes.ts";
 import { ruleRoutes } from "./routes/rule_routes.ts";
 import { selfRoutes } from "./routes/self_routes.ts";
 import { serviceRoutes } from "./routes/service_routes.ts";
-import { convertSite } from "./routes/node_place.ts";
 import { tokenRoutes } from "./routes/token_routes.ts";
 import { trafficRoutes } from "./routes/traffic_routes.ts";
+import { siteRoutes } from "./sites/site_routes.ts";
+import { waitingRoutes } from "./sites/waiting_routes.ts";
 import { specRoutes } from "./spec/spec_routes.ts";
 import { listTargets } from "./target_route.ts";
 
@@ -71,7 +72,8 @@ export function clusterAppRoutes(
     ...ruleRoutes,
     ...specRoutes,
     ...nodeRoutes,
-    convertSite,
+    ...siteRoutes,
+    ...waitingRoutes,
     ...tokenRoutes,
     ...autolockRoutes,
     ...operatorRoutes,

@@ -25,6 +25,7 @@ import {
   type RouteSpec,
 } from "../../protocol/http/mod.ts";
 import { Header, knowEachOther, Level, spokeOf } from "../../protocol/mod.ts";
+import { isAllowed } from "../state/mod.ts";
 import type { Control, View } from "./control.ts";
 
 /** What the cluster's routes need, and the caller. */
@@ -212,16 +213,28 @@ export class Found {
   /** The id of the network, and the network if there is one. */
   network(text: string, place: Place): { readonly id: Id; readonly object: Network | undefined } {
     const { state } = this.view;
-    const object = isId(text) ? state.networks.get(text) : state.networkByName(text);
-    return { id: object?.id ?? this.#absent("network", text, place), object };
+    const found = isId(text) ? state.networks.get(text) : state.networkByName(text);
+    const asking = this.#asking();
+    if (asking?.isSpoke !== true) {
+      return { id: found?.id ?? this.#absent("network", text, place), object: found };
+    }
+    // To a spoke, a network that does not admit its host does not exist.
+    const object = found && isAllowed(found.allowedNodes, asking) ? found : undefined;
+    const hint = ` that admits ${asking.facts.hostname}, which is in a spoke`;
+    return { id: object?.id ?? this.#absent("network", text, place, hint), object };
+  }
+
+  /** The name of the site in the path. */
+  site(text: string): string {
+    const { sites } = this.view.state;
+    return sites.has(text) ? text : this.#absent("site", text, { in: "path", field: "site" });
   }
 
   /** The id of the node, and the node if there is one. */
   node(text: string, place: Place): { readonly id: Id; readonly object: Node | undefined } {
     const { state } = this.view;
-    const { principal } = this.#call.context;
     const found = state.nodes.get(text) ?? state.nodeByName(text);
-    const asking = principal.kind === "node" ? state.nodes.get(principal.id) : undefined;
+    const asking = this.#asking();
     // To a spoke, the hosts of other spokes do not exist.
     const object = knowEachOther(spokeOf(asking), spokeOf(found)) ? found : undefined;
     return { id: object?.id ?? this.#absent("node", text, place), object };
@@ -238,9 +251,14 @@ export class Found {
     return { id: this.#absent(what, text, { in: "path", field: what }), object };
   }
 
+  #asking(): Node | undefined {
+    const { principal } = this.#call.context;
+    return principal.kind === "node" ? this.view.state.nodes.get(principal.id) : undefined;
+  }
+
   /** @throws {ApiProblem} 404, unless this request may be a retry */
-  #absent(what: string, text: string, place: Place): Id {
-    const problem = notFound(what, text, place);
+  #absent(what: string, text: string, place: Place, hint = ""): Id {
+    const problem = notFound(what, text, place, hint);
     if (this.#call.mark.by === null) throw problem;
     this.#missing ??= problem;
     return this.#call.context.control.newId();
@@ -248,7 +266,7 @@ export class Found {
 }
 
 /** The problem for an object that does not exist. */
-export function notFound(what: string, text: string, place: Place): ApiProblem {
+export function notFound(what: string, text: string, place: Place, hint = ""): ApiProblem {
   const shown = truncate(text, 64);
-  return new ApiProblem("not-found", `There is no ${what} ${JSON.stringify(shown)}`, place);
+  return new ApiProblem("not-found", `There is no ${what} ${JSON.stringify(shown)}${hint}`, place);
 }

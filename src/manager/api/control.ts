@@ -1,44 +1,46 @@
 import type { Id } from "../../base/mod.ts";
-import type {
-  AbsentEndpoint,
-  Backup,
-  CertifyReply,
-  CertifyRequest,
-  ClosingPrefix,
-  DirectionVerdict,
-  Endpoint,
-  ExternalRoot,
-  JoinReply,
-  JoinRequest,
-  Liveness,
-  LoginReply,
-  LoginRequest,
-  MemberReport,
-  NetworkCheck,
-  NetworkCounts,
-  NetworkPut,
-  NetworkWriteRequest,
-  NewOperator,
-  NodeContact,
-  NodeHeaders,
-  NodePrincipal,
-  NodeReport,
-  Outcome,
-  PeerFault,
-  QuestionKind,
-  Quorum,
-  ReclaimRequest,
-  ReportOf,
-  ReportReply,
-  RequestOrigin,
-  RootFacts,
-  RotateRequest,
-  TokenOutcome,
-  TokenWriteRequest,
-  Trace,
-  TraceRequest,
-  UnchangedReport,
-  WriteRequest,
+import {
+  type AbsentEndpoint,
+  Approval,
+  type Backup,
+  type CertifyReply,
+  type CertifyRequest,
+  type ClosingPrefix,
+  type DirectionVerdict,
+  type Endpoint,
+  type ExternalRoot,
+  type JoinReply,
+  type JoinRequest,
+  type Liveness,
+  type LoginReply,
+  type LoginRequest,
+  type MemberReport,
+  type NetworkCheck,
+  type NetworkCounts,
+  type NetworkPut,
+  type NetworkWriteRequest,
+  type NewOperator,
+  type NodeContact,
+  type NodeHeaders,
+  type NodePrincipal,
+  type NodeReport,
+  type Outcome,
+  type PeerFault,
+  type QuestionKind,
+  type Quorum,
+  type ReclaimRequest,
+  type ReportOf,
+  type ReportReply,
+  type RequestOrigin,
+  type RootFacts,
+  type RotateRequest,
+  type TokenOutcome,
+  type TokenWriteRequest,
+  type Trace,
+  type TraceRequest,
+  type UnchangedReport,
+  WaitingHost,
+  type WriteRequest,
 } from "../../model/mod.ts";
 import type { HostPace, HostUse } from "../../protocol/mod.ts";
 import type { CaReply, DrainView, PathsView, TrafficView } from "../../protocol/schema/mod.ts";
@@ -103,6 +105,8 @@ export interface LeaderControl {
    * that it calls from.
    */
   join(request: JoinRequest, peerAddress: string): Promise<JoinReply>;
+  /** Signs the certificate of a host that waits, and writes `node.join`. */
+  approve(origin: RequestOrigin, approval: Approval): Promise<Outcome>;
   /** Issues a certificate for a new key, to a member or to a recovering one. */
   certify(principal: NodePrincipal, request: CertifyRequest): Promise<CertifyReply>;
   /** The same for a caller without a certificate, if the links lead from a key on record to the new one. */
@@ -164,6 +168,8 @@ export interface View {
   faults(networkId: Id): readonly DirectionVerdict[];
   /** The busiest pairs of hosts and plain networks. Hosts report them only for 30 s after a call. */
   traffic(): TrafficView;
+  /** The hosts that wait for an approval. */
+  waiting(): readonly WaitingHost[];
   /** The paths between sites. */
   paths(): PathsView;
   /** The faults that concern one node, a line each. */

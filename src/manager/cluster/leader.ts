@@ -8,37 +8,38 @@ import {
   type Random,
 } from "../../base/mod.ts";
 import { describeRoot } from "../../lib/ca/mod.ts";
-import type {
-  Backup,
-  CertifyReply,
-  CertifyRequest,
-  ClosingPrefix,
-  Endpoint,
-  ExternalRoot,
-  JoinReply,
-  JoinRequest,
-  Moment,
-  NetworkCheck,
-  NetworkCounts,
-  NetworkPut,
-  NetworkWriteRequest,
-  Node,
-  NodeHeaders,
-  NodePrincipal,
-  NodeReport,
-  Outcome,
-  QuestionKind,
-  ReclaimRequest,
-  ReportOf,
-  ReportReply,
-  RequestOrigin,
-  RotateRequest,
-  TokenOutcome,
-  TokenWriteRequest,
-  Trace,
-  TraceRequest,
-  UnchangedReport,
-  WriteRequest,
+import {
+  Approval,
+  type Backup,
+  type CertifyReply,
+  type CertifyRequest,
+  type ClosingPrefix,
+  type Endpoint,
+  type ExternalRoot,
+  type JoinReply,
+  type JoinRequest,
+  type Moment,
+  type NetworkCheck,
+  type NetworkCounts,
+  type NetworkPut,
+  type NetworkWriteRequest,
+  type Node,
+  type NodeHeaders,
+  type NodePrincipal,
+  type NodeReport,
+  type Outcome,
+  type QuestionKind,
+  type ReclaimRequest,
+  type ReportOf,
+  type ReportReply,
+  type RequestOrigin,
+  type RotateRequest,
+  type TokenOutcome,
+  type TokenWriteRequest,
+  type Trace,
+  type TraceRequest,
+  type UnchangedReport,
+  type WriteRequest,
 } from "../../model/mod.ts";
 import { faultIf, type HostUse, Level, sameAddresses, spreadMsOf } from "../../protocol/mod.ts";
 import type { LeaderControl, View } from "../api/mod.ts";
@@ -65,6 +66,7 @@ import { Voters } from "./managers/voters.ts";
 import { Copies } from "./nodes/copies.ts";
 import { HostQuestions } from "./nodes/host_questions.ts";
 import { IncarnationCheck } from "./nodes/incarnation_check.ts";
+import { LastContacts } from "./nodes/last_contacts.ts";
 import { NetworkLists } from "./nodes/network_lists.ts";
 import { NodeReports } from "./nodes/node_reports.ts";
 import { NodeStreams } from "./nodes/node_streams.ts";
@@ -109,6 +111,7 @@ export class Leader implements LeaderControl {
   readonly #paces: Paces;
   readonly #networkLists: NetworkLists;
   readonly #presence: Presence;
+  readonly #contacts: LastContacts;
   readonly #traffic: TrafficWatch;
   readonly #timekeeper: Timekeeper;
   readonly #readiness: Readiness;
@@ -141,6 +144,7 @@ export class Leader implements LeaderControl {
     const paceOf = (nodeId: Id) => this.#paces.of(nodeId);
     this.#networkLists = this.#add(new NetworkLists(state));
     this.#presence = this.#add(new Presence(clock, state().nodes.keys(), paceOf));
+    this.#contacts = this.#add(new LastContacts(log, this.#presence, options.logger));
     this.#traffic = this.#add(new TrafficWatch(clock));
     this.#timekeeper = this.#add(
       new Timekeeper({
@@ -282,6 +286,7 @@ export class Leader implements LeaderControl {
         const known = liveness(nodeId);
         return {
           ...known,
+          lastSeenAtMs: known.lastSeenAtMs ?? this.#log.state.lastContactMsOf(nodeId) ?? null,
           hostFaults: [
             ...faultIf("copied", this.#copies.faultOf(nodeId)),
             ...known.hostFaults,
@@ -299,6 +304,7 @@ export class Leader implements LeaderControl {
         })),
       check: (networkId) => this.#checks.of(networkId),
       faults: (networkId) => this.#checks.faults.of(networkId),
+      waiting: () => this.#admission.waiting(),
       traffic: () => this.#traffic.ask(this.#log.state),
       paths: () => reportedPaths(this.#log.state, (nodeId) => this.#presence.pathsOf(nodeId)),
       faultsOfNode: (nodeId) => this.#checks.faults.linesFor(nodeId),
@@ -360,6 +366,12 @@ export class Leader implements LeaderControl {
     await this.#log.read();
     const { id } = this.#options.store.status();
     return await this.#admission.join(request, peerAddress, this.#member(id));
+  }
+
+  async approve(origin: RequestOrigin, approval: Approval): Promise<Outcome> {
+    await this.#log.read();
+    const { id } = this.#options.store.status();
+    return await this.#admission.approve(origin, approval, this.#member(id));
   }
 
   answered<Kind extends QuestionKind>(nodeId: Id, kind: Kind, report: ReportOf<Kind>): void {
@@ -466,6 +478,7 @@ export class Leader implements LeaderControl {
     const nextReportMs = this.#paces.name(node, report.facts);
     const spreadMs = spreadMsOf(this.#paces.of(nodeId), this.#log.state.nodes.size);
     void this.#timekeeper.look();
+    this.#contacts.heard(nodeId);
     this.#readiness.heard(nodeId, report);
     this.#streams.heard(nodeId, report.received);
     await this.#reports.take(node, report);

@@ -26,6 +26,7 @@ import {
   reportPlaces,
 } from "./networks/endpoints.ts";
 import { createNetwork, deleteNetwork, updateNetwork } from "./networks/networks.ts";
+import { setContacts } from "./nodes/contacts.ts";
 import { certifyNode, describeNode, joinNode, removeNode, updateNode } from "./nodes/nodes.ts";
 import { createToken, deleteToken } from "./nodes/tokens.ts";
 import { jsonOf } from "./outcome.ts";
@@ -35,6 +36,8 @@ import type { AnsweredRequests } from "./requests.ts";
 import { addRoute, deleteRoute } from "./routes/routes.ts";
 import { changeRules } from "./rules/rules.ts";
 import { deleteService, drainEndpoint, setService, setVerdicts } from "./services/services.ts";
+import { settleSites } from "./sites/site_table.ts";
+import { createSite, deleteSite, renameSite } from "./sites/sites.ts";
 import { putNetwork } from "./spec/put.ts";
 import { conditional } from "./spec/tags.ts";
 import { confine } from "./spokes/confine.ts";
@@ -52,7 +55,11 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "node.describe": describeNode,
   "node.update": updateNode,
   "node.remove": removeNode,
+  "site.create": createSite,
   "site.update": updateSite,
+  "site.rename": renameSite,
+  "site.delete": deleteSite,
+  "contacts.set": setContacts,
   "node.retire-key": retireKey,
   "ca.rotate": rotateRoot,
   "ca.finish": finishRotation,
@@ -162,7 +169,9 @@ function decideAndCommit<Kind extends CommandKind>(
   const addEvent = beginEvent(tables, kind, checked, entry);
   const { commonChanges } = tables;
   tables.changedSpokes.clear();
+  tables.changedSites.clear();
   const { value, touched } = decision.commit(revision);
+  settleSites(tables, revision);
   addEvent();
   const common = tables.commonChanges !== commonChanges;
   return {

@@ -4,6 +4,7 @@ import { DURATIONS_MS, Level, OWN_LEVEL } from "../../protocol/mod.ts";
 import { array, type Check, flag, integer, nullable, object, text } from "./check.ts";
 import { optionChangeChecks, optionChecks } from "./networks/options.ts";
 import { subnet } from "./networks/subnet.ts";
+import { lastContact } from "./nodes/contacts.ts";
 import { kubernetesRanges, newRoute, routePrefix } from "./routes/checks.ts";
 import { ruleChange } from "./rules/checks.ts";
 import { namedService, newService, verdict } from "./services/checks.ts";
@@ -24,6 +25,7 @@ import {
   labels,
   labelsPatch,
   mac,
+  machineClaims,
   mtuBytes,
   name,
   nodeFacts,
@@ -88,9 +90,19 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
     role,
     lifetimeMs: integer(...DURATIONS_MS.lifetime),
     uses: integer(1, 100_000),
-  }, { operatorId: id, rootNumber: revision, labels, site, isSpoke: flag, replacesNode: id }),
+  }, {
+    operatorId: id,
+    rootNumber: revision,
+    labels,
+    site,
+    isSpoke: flag,
+    needsApproval: flag,
+    replacesNode: id,
+  }),
   "token.delete": identified,
-  "node.join": object({ secretHash: sha256Text, node: joiningNode }, {}),
+  "node.join": object({ secretHash: sha256Text, node: joiningNode }, {
+    approval: object({ newSite: flag, machine: machineClaims }, { hostname: name }),
+  }),
   "node.certify": object({ id, certificate: certificateRecord }, {}),
   "node.describe": object({ id, facts: nodeFacts }, { partners: array(nodeMove, 0, MAX_PARTNERS) }),
   "node.update": object({ id }, {
@@ -104,7 +116,14 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
     ...nodeConditions,
   }),
   "node.remove": object({ id }, { keepRoot: flag, ...nodeConditions }),
+  "site.create": object({ site, isSpoke: flag }, {}),
   "site.update": object({ site, isSpoke: flag }, { force: flag }),
+  "site.rename": object({ site, name: site }, { ifRevision: revision }),
+  "site.delete": object({ site }, { force: flag, ifRevision: revision }),
+  "contacts.set": object({
+    silent: array(lastContact, 0, MAX_DELETED),
+    back: array(id, 0, MAX_DELETED),
+  }, {}),
   "node.retire-key": object({ id, serial: text(1, 64) }, {}),
   "ca.rotate": object({ rootNumber: revision, root: der, rootKey: der, crossCertificate: der }, {}),
   "ca.finish": object({ rootNumber: revision }, {}),

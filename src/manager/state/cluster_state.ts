@@ -1,31 +1,33 @@
 import { hostOf, type Id, type Table, tableOf, view } from "../../base/mod.ts";
-import type {
-  Authority,
-  Autolock,
-  ClusterEvent,
-  CommandBodies,
-  CommandEntry,
-  CommandKind,
-  Endpoint,
-  KeyHolder,
-  Moment,
-  Network,
-  NetworkKeys,
-  NetworkRoute,
-  NetworkService,
-  Node,
-  Operator,
-  Outcome,
-  RequestRecord,
-  RootHistory,
-  Rule,
-  Settings,
-  Token,
-  Transit,
-  WaitingNumber,
-  WorkloadVerdict,
+import {
+  type Authority,
+  type Autolock,
+  type ClusterEvent,
+  type CommandBodies,
+  type CommandEntry,
+  type CommandKind,
+  type Endpoint,
+  type KeyHolder,
+  type Moment,
+  type Network,
+  type NetworkKeys,
+  type NetworkRoute,
+  type NetworkService,
+  type Node,
+  type Operator,
+  type Outcome,
+  type RequestRecord,
+  type RootHistory,
+  type Rule,
+  RuleEnd,
+  type Settings,
+  Site,
+  type Token,
+  type Transit,
+  type WaitingNumber,
+  type WorkloadVerdict,
 } from "../../model/mod.ts";
-import { ruleNamesOf } from "../../protocol/mod.ts";
+import { ruleNamesOf, type Spoke } from "../../protocol/mod.ts";
 import { hostsOn } from "./nodes/sites.ts";
 import { networkMtuBytes, refusalOfVtep } from "./nodes/underlay.ts";
 import type { Applied } from "./applied.ts";
@@ -36,9 +38,12 @@ import { type NameClaim, nameHolders } from "./networks/endpoint_names.ts";
 import { type UnservedPorts, unservedPortsOf } from "./networks/unserved_ports.ts";
 import { AnsweredRequests } from "./requests.ts";
 import { contestedAddresses, countNotKept, isNotKept } from "./networks/kept_places.ts";
+import { spokeOfEnd } from "./projection/network_parts.ts";
 import { revisionOf } from "./projection/project_keys.ts";
 import { endpointOfRoute } from "./routes/routes.ts";
 import { tryRuleChange } from "./rules/trial.ts";
+import { allSites } from "./sites/site_table.ts";
+import { partsOfSite, type SiteParts } from "./sites/sites.ts";
 import { planPut } from "./spec/put.ts";
 import { type TaggedPart, tagOf } from "./spec/tags.ts";
 import { ipv4Number, Tables } from "./tables.ts";
@@ -205,9 +210,24 @@ export class ClusterState {
     return this.#tables.nodes.has(node.id) ? withheldNetworks(this.#tables, node) : [];
   }
 
-  /** The ids of the members of each site. */
-  get sites(): ReadonlyMap<string, ReadonlySet<Id>> {
-    return this.#tables.sites.members;
+  /** All sites, by name, also those without members. */
+  get sites(): ReadonlyMap<string, Site> {
+    return allSites(this.#tables);
+  }
+
+  /** The hosts, tokens, routes and rules of a site. */
+  partsOfSite(name: string): SiteParts {
+    return partsOfSite(this.#tables, name);
+  }
+
+  /** When a leader has last heard a node, if it has noted that the node is silent. */
+  lastContactMsOf(nodeId: Id): number | undefined {
+    return this.#tables.lastContacts.get(nodeId)?.atMs;
+  }
+
+  /** The spoke that an end of a rule lies in; undefined: the hubs, or any spoke. */
+  spokeOfEnd(end: RuleEnd): Spoke {
+    return spokeOfEnd(this.#tables, end);
   }
 
   /** The ids of the members that are in no spoke. */

@@ -143,6 +143,8 @@ export class StateConversation {
             uses: Number(options.uses ?? 10),
             ...(options.spoke !== undefined && { site: options.spoke, isSpoke: true }),
             ...(options.site !== undefined && { site: options.site }),
+            ...(options.enrols !== undefined && { isSpoke: true }),
+            ...(options.approval !== undefined && { needsApproval: true }),
             ...(options.replaces !== undefined && { replacesNode: this.id(options.replaces) }),
           },
         };
@@ -151,7 +153,9 @@ export class StateConversation {
       case "join": {
         const role = options.role === "manager" ? "manager" : "worker";
         const secretHash = hashOf(options.token ?? "token");
-        return { kind: "node.join", body: { secretHash, node: this.#node(name, options, role) } };
+        const approval = options.approved && { newSite: options.approved === "new", machine: {} };
+        const node = this.#node(name, options, role);
+        return { kind: "node.join", body: { secretHash, node, ...(approval && { approval }) } };
       }
       case "certify":
         return { kind: "node.certify", body: { id, certificate: certificate(options.key ?? "") } };
@@ -172,6 +176,15 @@ export class StateConversation {
         return { kind: "node.update", body };
       }
       case "site": {
+        if (options.make !== undefined) {
+          return { kind: "site.create", body: { site: name, isSpoke: options.make === "spoke" } };
+        }
+        if (options.name !== undefined) {
+          return { kind: "site.rename", body: { site: name, name: options.name } };
+        }
+        if (options.delete !== undefined) {
+          return { kind: "site.delete", body: { site: name, force: options.delete === "force" } };
+        }
         const body = { site: name, isSpoke: words[1] === "spoke" };
         return { kind: "site.update", body: { ...body, ...options.force && { force: true } } };
       }

@@ -23,6 +23,7 @@ import {
   isMapped,
   isSingleLabel,
   Level,
+  namesSpokeHosts,
   NETWORK_OPTIONS,
   type NetworkOption,
   OPTION_NAMES,
@@ -32,6 +33,7 @@ import {
 } from "../../protocol/mod.ts";
 import type { Decide } from "./decision.ts";
 import { reject, Rejected } from "./rejected.ts";
+import { migrateSites } from "./sites/site_table.ts";
 import type { Tables } from "./tables.ts";
 
 /** Something that programs below a level do not know. */
@@ -125,6 +127,13 @@ function namesSpoke({ from, to }: RuleTerms): boolean {
   return [from, to].some((end) => end.kind === "name" && splitSpokeRuleName(end.name) !== null);
 }
 
+/** An older host knows no interface by this name, so it allows less. */
+const SPOKE_HOSTS_RULE: Feature = { level: Level.fleets, what: "A rule for the hosts of spokes" };
+
+function namesHosts({ from, to }: RuleTerms): boolean {
+  return [from, to].some(namesSpokeHosts);
+}
+
 const SINGLE_LABEL: Feature = { level: Level.spokes, what: "A rule for a name without a domain" };
 
 function namesSingleLabel({ to }: RuleTerms): boolean {
@@ -204,6 +213,8 @@ export const SERVICE_OPTION: Feature = {
 
 const KEPT_PLACE: Feature = { level: Level.services, what: "A kept endpoint" };
 
+const STORED_SITE = [{ level: Level.fleets, what: "This change of a site", isIn: () => true }];
+
 const TRANSIT = [{ level: Level.sites, what: "A transit key", isIn: () => true }];
 
 /**
@@ -233,17 +244,32 @@ const COMMAND_FEATURES: {
     { ...CHACHA, isIn: ({ node }) => node?.facts.chacha !== undefined },
   ],
   "cluster.raise": [{ level: Level.faults, what: "A higher level", isIn: () => true }],
-  "token.create": [{
-    level: Level.services,
-    what: "A token with labels or a site",
-    isIn: ({ labels, site }) => labels !== undefined || site !== undefined,
-  }, {
-    level: Level.spokes,
-    what: "A token that replaces a node",
-    isIn: ({ replacesNode }) => replacesNode !== undefined,
-  }, { ...SPOKE, isIn: ({ isSpoke }) => isSpoke !== undefined }],
+  "token.create": [
+    {
+      level: Level.services,
+      what: "A token with labels or a site",
+      isIn: ({ labels, site }) => labels !== undefined || site !== undefined,
+    },
+    {
+      level: Level.spokes,
+      what: "A token that replaces a node",
+      isIn: ({ replacesNode }) => replacesNode !== undefined,
+    },
+    { ...SPOKE, isIn: ({ isSpoke }) => isSpoke !== undefined },
+    {
+      level: Level.fleets,
+      what: "A token for many spokes, or with approval,",
+      isIn: ({ isSpoke, site, needsApproval }) =>
+        (isSpoke === true && site === undefined) || needsApproval !== undefined,
+    },
+  ],
+  "site.create": STORED_SITE,
   "site.update": [{ ...SPOKE, isIn: () => true }],
+  "site.rename": STORED_SITE,
+  "site.delete": STORED_SITE,
+  "contacts.set": [{ level: Level.fleets, what: "A last contact", isIn: () => true }],
   "node.join": [
+    { level: Level.fleets, what: "An approval", isIn: ({ approval }) => approval !== undefined },
     {
       level: Level.faults,
       what: "A label in a join",
@@ -286,6 +312,7 @@ const COMMAND_FEATURES: {
     { ...MAPPED_ROUTE, isIn: ({ routes = [] }) => routes.some(isMapped) },
     { ...MANY_ROUTES, isIn: ({ routes = [] }) => routes.length > FORMER_MAX_ROUTES },
     { ...SPOKE_RULE, isIn: ({ rules = [] }) => rules.some(namesSpoke) },
+    { ...SPOKE_HOSTS_RULE, isIn: ({ rules = [] }) => rules.some(namesHosts) },
     { ...SINGLE_LABEL, isIn: ({ rules = [] }) => rules.some(namesSingleLabel) },
     { ...SERVICE_OPTION, isIn: ({ services = [] }) => services.some(hasLaterOptions) },
   ],
@@ -307,6 +334,7 @@ const COMMAND_FEATURES: {
         (egress ?? ingress) !== undefined || add.some((rule) => directionOf(rule) !== null),
     },
     { ...SPOKE_RULE, isIn: ({ add }) => add.some(namesSpoke) },
+    { ...SPOKE_HOSTS_RULE, isIn: ({ add }) => add.some(namesHosts) },
     { ...SINGLE_LABEL, isIn: ({ add }) => add.some(namesSingleLabel) },
   ],
   "service.set": [...SERVICE, { ...SERVICE_OPTION, isIn: hasLaterOptions }],
@@ -398,7 +426,8 @@ export const raiseLevel: Decide<"cluster.raise"> = (tables, { level }) => {
     throw new Rejected(refusalOfFeature(tables, { level, what: "The next format" }));
   }
   return {
-    commit: () => {
+    commit: (revision) => {
+      if (tables.level < Level.fleets && level >= Level.fleets) migrateSites(tables, revision);
       tables.level = level;
       return { value: { level }, touched: { nodes: tables.nodes.keys() } };
     },

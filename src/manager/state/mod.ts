@@ -64,3 +64,4 @@ export { canonicalTerms } from "./rules/trial.ts";
 export { meetsConditions } from "./nodes/conditions.ts";
 export { mergeNetworkUpdate, mergeNodeUpdate } from "./patches.ts";
 export { clusterPrefixOf } from "./networks/ipv6.ts";
+export { refusalOfToken } from "./nodes/tokens.ts";

@@ -10,6 +10,7 @@ import type {
   Node,
   Operator,
   Settings,
+  Site,
   SpecResult,
   Token,
 } from "../../model/mod.ts";
@@ -36,8 +37,16 @@ export interface CommandValues {
   readonly "node.update": Node;
   /** The removed node, and the number of its endpoints, which were deleted with it. */
   readonly "node.remove": { readonly id: Id; readonly endpoints: number };
+  /** The new site. */
+  readonly "site.create": Site;
   /** As it is from now on. */
   readonly "site.update": { readonly site: string; readonly isSpoke: boolean };
+  /** With its new name. */
+  readonly "site.rename": Site;
+  /** The deleted site. */
+  readonly "site.delete": { readonly site: string };
+  /** Nothing. */
+  readonly "contacts.set": Readonly<Record<never, never>>;
   /** Which node it was. */
   readonly "node.retire-key": { readonly id: Id };
   /** Number of the new root. */

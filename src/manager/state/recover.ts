@@ -7,7 +7,8 @@ import { beginEpoch, newestEpoch, retire } from "./keys/holders.ts";
 import { discardTransit } from "./keys/transit.ts";
 import { dropMember, newMember } from "./nodes/nodes.ts";
 import { reject, rejectValue } from "./rejected.ts";
-import { isSpokeSite, requireFitForSpoke } from "./spokes/joining.ts";
+import { isSpokeSite } from "./sites/site_table.ts";
+import { requireFitForSpoke } from "./spokes/joining.ts";
 import type { Tables } from "./tables.ts";
 
 /**
@@ -44,7 +45,9 @@ export const recoverCluster: Decide<"cluster.recover"> = (tables, body) => {
         removedEndpoints += dropMember(tables, manager, revision).endpoints;
       }
       addMember(revision);
-      const tokens = [...tables.tokens.values()];
+      // A token with approval is in images, and admits nobody by itself.
+      const tokens = [...tables.tokens.values()]
+        .filter(({ needsApproval, operatorId }) => !needsApproval || operatorId !== undefined);
       for (const token of tokens) tables.deleteToken(token);
       tables.operators.clear();
       for (const [place, networkId] of encrypted.entries()) {

@@ -3,6 +3,7 @@ import type {
   Authority,
   Autolock,
   Endpoint,
+  LastContact,
   Moment,
   Network,
   NetworkKeys,
@@ -13,6 +14,7 @@ import type {
   RootHistory,
   Rule,
   Settings,
+  Site,
   Token,
   Transit,
 } from "../../model/mod.ts";
@@ -21,6 +23,7 @@ import {
   Level,
   routersOf,
   sharesName,
+  siteOf,
   type Spoke,
   spokeOf,
   UNNAMED_LEVEL,
@@ -149,6 +152,9 @@ export class Tables {
   readonly rules: RuleTable = new RuleTable();
   readonly services: ServiceTable = new ServiceTable();
   readonly tokens: Map<Id, Token> = new Map();
+  /** By name. Read them through `sites/site_table.ts`. */
+  readonly storedSites: Map<string, Site> = new Map();
+  readonly lastContacts: Map<Id, LastContact> = new Map();
   readonly operators: Map<Id, Operator> = new Map();
   readonly events: EventList = new EventList();
   readonly former: FormerAddresses = new FormerAddresses((one) => this.#freeAddress(one));
@@ -180,6 +186,8 @@ export class Tables {
   commonChanges = 0;
   /** Whose nodes, endpoints, routes and rules have changed since it was emptied. It is not replicated. */
   readonly changedSpokes: Set<Spoke> = new Set();
+  /** The sites that have got or lost a host since it was emptied. It is not replicated. */
+  readonly changedSites: Set<string> = new Set();
   /** Routes and own addresses of nodes. */
   readonly hostPrefixes: PrefixIndex = new PrefixIndex();
   /** Published ports of the hubs' hosts. Those of a spoke concern no other host. */
@@ -276,7 +284,7 @@ export class Tables {
     for (const address of addressesOf(node)) count(this.memberAddresses, address, 1);
     if (node.role === "manager") this.managers.set(node.id, node);
     this.#replaceInSites(old, node);
-    if (old !== undefined && old.isSpoke !== node.isSpoke) {
+    if (old !== undefined && spokeOf(old) !== spokeOf(node)) {
       this.projectedSubnets.clear();
       this.setCluster(this.#cluster);
     }
@@ -310,6 +318,7 @@ export class Tables {
     this.#unindexNode(node);
     this.#freeHostPrefixes(node);
     this.nodes.delete(node.id);
+    this.lastContacts.delete(node.id);
     this.#replaceInSites(node, undefined);
     this.#nodeIndex.delete(node.id);
     this.projectedSubnets.clear();
@@ -627,6 +636,7 @@ export class Tables {
     for (const node of [before, after]) {
       if (node === undefined) continue;
       this.changedSpokes.add(spokeOf(node));
+      this.changedSites.add(siteOf(node));
       this.#touchNode(node);
     }
     const hadIpv6 = this.sites.hasIpv6;

@@ -14,18 +14,19 @@ import {
   parseSocketAddress,
   quote,
 } from "../../base/mod.ts";
-import type {
-  AllowedNodes,
-  Authority,
-  CertificateRecord,
-  ChachaStance,
-  DefaultAction,
-  Labels,
-  LabelsPatch,
-  Moment,
-  Multicast,
-  NodeFacts,
-  PublishedPort,
+import {
+  type AllowedNodes,
+  type Authority,
+  type CertificateRecord,
+  type ChachaStance,
+  type DefaultAction,
+  type Labels,
+  type LabelsPatch,
+  MachineClaims,
+  type Moment,
+  type Multicast,
+  type NodeFacts,
+  type PublishedPort,
 } from "../../model/mod.ts";
 import {
   ALL_OF_IPV6,
@@ -267,6 +268,12 @@ const vtepAddress: Check<string> = (value, at) => parseHost(value, at).toString(
 
 /** Name of a site. */
 export const site: Check<string> = readBy(parseSiteName);
+
+/** What a host has said of its machine. */
+export const machineClaims: Check<MachineClaims> = object({}, {
+  machineId: text(1, 128),
+  serialNumber: text(1, 128),
+});
 
 const publicAddress: Check<string> = (value, at) => {
   const { address, host } = readBy(parsePublicAddress)(value, at);

@@ -38,6 +38,7 @@ const PATH_PARAMETERS: Readonly<Record<string, string>> = {
   attachment: "Id of the attachment.",
   endpoint: "Id of the endpoint.",
   network: "Id or name of the network.",
+  host: "Fingerprint of the waiting host, or its `site`.",
   node: "Id or hostname of the node.",
   operator: "Id or name of the operator.",
   site: "Name of the site.",

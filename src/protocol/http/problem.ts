@@ -117,6 +117,7 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemKind>> = {
   "quorum-at-risk": { status: 409, title: "The remaining managers would have no quorum" },
   "csr-rejected": { status: 422, title: "The certificate signing request was refused" },
   "managers-apart": { status: 422, title: "The managers would not reach each other" },
+  "approval-needed": { status: 409, title: "The joining host waits for an operator's approval" },
   "trial-needed": { status: 409, title: "The joining host must first dial the managers" },
   "address-unreachable": { status: 422, title: "The address does not answer" },
   "clock-skewed": { status: 422, title: "The clocks differ" },

@@ -183,7 +183,11 @@ const tokenGrants = {
   ],
   isSpoke: [
     z.boolean().optional(),
-    "True when that site is a spoke, or becomes one with its first node. A token for a site that is a spoke always has it.",
+    "True when that site is a spoke; a token for a spoke always has it. Without `site`, each node becomes a spoke of its own.",
+  ],
+  needsApproval: [
+    z.boolean().optional(),
+    "True: a host waits until an operator approves it, and only that spends a use. Such a token is for spokes, may be public, and outlasts a CA rotation that a person begins.",
   ],
 } as const;
 
@@ -193,7 +197,7 @@ export const tokenRequest = named(
     role: [role.optional(), "Role of the nodes that join with it; `worker` by default."],
     lifetimeMs: [
       duration("lifetime").optional(),
-      "How long nodes can join with it; 24 hours by default.",
+      "How long nodes can join with it; 24 hours by default, and 5 years with `needsApproval`.",
     ],
     uses: [
       z.int().min(1).max(100_000).optional(),

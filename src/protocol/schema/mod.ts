@@ -28,4 +28,13 @@ export type { RouteRequest, RouteView } from "./route.ts";
 export type * from "./rule.ts";
 export type { DrainView, ReplicaView, ServiceRequest, ServiceView } from "./service.ts";
 export type * from "./spec.ts";
-export type { SiteConversion, SiteView } from "./site.ts";
+export type {
+  ApprovalRequest,
+  ApprovedHost,
+  SiteConversion,
+  SiteDetails,
+  SiteRequest,
+  SiteSummary,
+  SiteView,
+  WaitingHostView,
+} from "./site.ts";

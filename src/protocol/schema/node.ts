@@ -75,6 +75,12 @@ function readBy(parse: (text: string) => unknown): z.ZodType<string> {
   });
 }
 
+/** What a host says of its machine. */
+export const machineFields = {
+  machineId: lineOfText(1, 128).optional(),
+  serialNumber: lineOfText(1, 128).optional(),
+};
+
 const LABELS = "Chosen by operators. `allowedNodes` of a network can name them.";
 const ROLE = "A manager votes with the others, and keeps all of the cluster's state.";
 const SITE =
@@ -242,6 +248,14 @@ export const nodeView = named(
     ],
     certificates: [z.array(certificateView), "Its certificates, newest first."],
     joinedAt: [timestamp, "When it joined, by the leader's clock."],
+    tokenId: [
+      id.optional(),
+      "The join token with which it joined. Absent: it has created or restored the cluster.",
+    ],
+    machine: [
+      modelShape("MachineClaims", machineFields).optional(),
+      "What its host has claimed when it was approved. Absent: it has needed no approval.",
+    ],
     revision: common.revision,
     alive: [z.boolean(), "Whether it reports to the leader now."],
     clockAheadMs: [
@@ -254,7 +268,7 @@ export const nodeView = named(
     ],
     lastSeenAt: [
       timestamp.nullable(),
-      "Time of its last report; null when it was not seen since the leader was elected.",
+      "Time of its last report. Null when it has never reported, or has not since an election of the last two minutes.",
     ],
     hostFaults: [
       hostFaults.optional(),
@@ -310,6 +324,7 @@ export const joinRequest: z.ZodType<JoinRequest> = named(
     site: site.optional(),
     newSite: z.boolean().optional(),
     publicAddresses: publicAddresses.optional(),
+    machine: modelShape("MachineClaims", machineFields).optional(),
     nowMs: wholeNumber,
   }),
 );
@@ -333,6 +348,7 @@ export const joinReply: z.ZodType<JoinReply> = named(
     certificate,
     roots,
     site: z.string().optional(),
+    isUnconfirmedHub: z.boolean().optional(),
     managers: managerRecords,
     incarnation: id,
     stateTimeMs: wholeNumber,

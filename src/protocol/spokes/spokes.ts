@@ -1,5 +1,5 @@
 /** The rules of spokes that all sides must agree on. A spoke is a site that knows only itself and the hubs, which are all other sites. */
-import type { NodePlace, Settings } from "../../model/mod.ts";
+import type { NodePlace, RuleEnd, Settings } from "../../model/mod.ts";
 import { siteOf } from "../sites.ts";
 
 /** The name of a spoke. Undefined: the hubs. */
@@ -37,4 +37,17 @@ export function spokeAddressesOf(
   { spokeAddresses = 32 }: Pick<Settings, "spokeAddresses">,
 ): number {
   return spokeAddresses;
+}
+
+/** Stands in a rule for the own interface of each host of a spoke: `spoke:host:any`. */
+export const ANY_HOST = "host:any";
+
+/** The names by which rules know the own interface of a host. One of a hub has none. */
+export function hostRuleNamesOf({ spoke }: { readonly spoke?: Spoke }): string[] {
+  return spoke === undefined ? [] : [spokeRuleName(ANY_HOST), spokeRuleName(ANY_HOST, spoke)];
+}
+
+/** Whether an end of a rule is one of those names. */
+export function namesSpokeHosts(end: RuleEnd): boolean {
+  return end.kind === "name" && splitSpokeRuleName(end.name)?.name === ANY_HOST;
 }

@@ -5,6 +5,7 @@ import {
   egressOf,
   formatRule,
   formatRuleCommand,
+  hostRuleNamesOf,
   matcherOf,
   ruleNamesOf,
   type RuleParty,
@@ -105,7 +106,7 @@ function partyOf({ kind, address, endpoint, asked }: ProbeEnd): RuleParty {
   if (kind === "outside" || kind === "virtual") {
     return { address, names: asked === undefined ? [] : [asked], isOutside: kind === "outside" };
   }
-  if (kind === "host") return { address, endpoint, names: [] };
+  if (kind === "host") return { address, endpoint, names: hostRuleNamesOf(endpoint ?? {}) };
   if (kind !== "workload" || endpoint === undefined) return { address, names: [] };
   return { address, endpoint, names: ruleNamesOf(endpoint) };
 }

@@ -20,4 +20,4 @@ export {
   ManagerRoutes,
 } from "./manager_routes.ts";
 export { JoinError, type JoinErrorCode, NodeError } from "./node_error.ts";
-export { checkPin, fetchPinnedTrust, fetchRoots, resolveManager } from "./pinned_trust.ts";
+export { fetchPinnedTrust, fetchRoots, followPin, resolveManager } from "./pinned_trust.ts";

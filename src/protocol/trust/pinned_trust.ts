@@ -1,6 +1,7 @@
 import {
   type Bytes,
   type Clock,
+  equalBytes,
   type Id,
   isNamedAddress,
   messageOf,
@@ -12,6 +13,7 @@ import {
   rootMatchesPin,
   RootRejectedError,
   type ShownRoots,
+  successorsOf,
   type Trust,
 } from "../../lib/ca/mod.ts";
 import {
@@ -116,8 +118,26 @@ export async function fetchRoots(
   throw new JoinError("no-answer", blameProxy(stranger, serverCertificate).message);
 }
 
+/**
+ * The roots to which a join token's pin leads. A token with approval outlasts its root, and only the leader knows which tokens do.
+ * So the cross-certificates of a replaced root are followed.
+ *
+ * @throws {JoinError} when it leads to none
+ */
+export function followPin(shown: ShownRoots, pin: Uint8Array, options: FirstManager): Trust {
+  const replaced = shown.replaced.map(({ root }) => root);
+  const { root, clusterId } = checkPin(
+    { roots: [...shown.roots, ...replaced], replaced: [] },
+    pin,
+    options,
+  );
+  const pinned = { clusterId, roots: [root] };
+  if (!replaced.some((one) => equalBytes(one, root))) return pinned;
+  return { clusterId, roots: [...successorsOf(pinned, shown), root] };
+}
+
 /** The shown root that has this pin. @throws {JoinError} when none has */
-export function checkPin(
+function checkPin(
   shown: ShownRoots,
   pin: Uint8Array,
   options: FirstManager,

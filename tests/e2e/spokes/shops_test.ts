@@ -81,7 +81,10 @@ Deno.test("two shops share a network with the cloud, and nothing with each other
         const publish = [{ protocol: "tcp", hostPort: 443, port: 443, mode: "ingress" }];
         await assert.rejects(start(north, "door", { publish }), /has no ingress ports/);
         await cloud.must("network", "create", "office");
-        await assert.rejects(north.addWorkload("spy", ["office"]), /only by name or label/);
+        await assert.rejects(
+          north.addWorkload("spy", ["office"]),
+          /no network "office" that admits/,
+        );
       },
     );
 

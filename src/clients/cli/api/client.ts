@@ -19,6 +19,8 @@ import type {
   TraceRequest,
 } from "../../../model/mod.ts";
 import type {
+  ApprovalRequest,
+  ApprovedHost,
   AuthorityView,
   BackupView,
   CheckDigestView,
@@ -53,12 +55,16 @@ import type {
   ServiceRequest,
   ServiceView,
   SiteConversion,
+  SiteDetails,
+  SiteRequest,
+  SiteSummary,
   SiteView,
   SpecChange,
   TokenCreated,
   TokenRequest,
   TokenView,
   TrafficView,
+  WaitingHostView,
 } from "../../../protocol/schema/mod.ts";
 import { RefusedError } from "../errors.ts";
 import { ApiCaller, PAGE_LIMIT } from "./api_caller.ts";
@@ -415,6 +421,41 @@ export class AgentClient extends ApiCaller {
   /** `POST /v1/sites/{site}/convert` */
   convertSite(site: string, body: SiteConversion): Promise<SiteView> {
     return this.send("POST", `/v1/sites/${encodeURIComponent(site)}/convert`, body);
+  }
+
+  /** `GET /v1/sites` */
+  sites(): Promise<SiteSummary[]> {
+    return this.list("/v1/sites");
+  }
+
+  /** `GET /v1/sites/{site}` */
+  site(site: string): Promise<SiteDetails> {
+    return this.get(`/v1/sites/${encodeURIComponent(site)}`);
+  }
+
+  /** `POST /v1/sites` */
+  createSite(body: SiteRequest): Promise<SiteSummary> {
+    return this.send("POST", "/v1/sites", body);
+  }
+
+  /** `PATCH /v1/sites/{site}` */
+  renameSite(site: string, name: string): Promise<SiteSummary> {
+    return this.send("PATCH", `/v1/sites/${encodeURIComponent(site)}`, { name });
+  }
+
+  /** `DELETE /v1/sites/{site}` */
+  async deleteSite(site: string, { force }: { readonly force: boolean }): Promise<void> {
+    await this.delete(`/v1/sites/${encodeURIComponent(site)}${force ? "?force=true" : ""}`);
+  }
+
+  /** `GET /v1/waiting-hosts` */
+  async waitingHosts(): Promise<readonly WaitingHostView[]> {
+    return (await this.get<{ items: WaitingHostView[] }>("/v1/waiting-hosts")).items;
+  }
+
+  /** `POST /v1/waiting-hosts/{host}/approve` */
+  approveHost(host: string, body: ApprovalRequest): Promise<ApprovedHost> {
+    return this.send("POST", `/v1/waiting-hosts/${encodeURIComponent(host)}/approve`, body);
   }
 
   /** `DELETE /v1/nodes/{node}` */

@@ -1,5 +1,6 @@
 import { countedNetworks, type Observation } from "../../../health/mod.ts";
 import type { HostStatus } from "../../../model/mod.ts";
+import { Level } from "../../../protocol/mod.ts";
 import { RefusedError } from "../errors.ts";
 import { AgentClient } from "./client.ts";
 
@@ -48,9 +49,17 @@ async function observeCluster(agent: AgentClient): Promise<Omit<Observation, "no
     cluster,
     nodes,
     networks,
+    ...((cluster.level ?? 0) >= Level.fleets && await observeSites(agent)),
     ...(hasServices && { services: await agent.services() }),
     ...(hasRoutes && { routes: await agent.routes() }),
   };
+}
+
+async function observeSites(
+  agent: AgentClient,
+): Promise<Pick<Observation, "sites" | "waitingHosts">> {
+  const [sites, waiting] = await Promise.all([agent.sites(), agent.waitingHosts()]);
+  return { sites, waitingHosts: waiting.length };
 }
 
 async function observeManagers(

@@ -363,8 +363,11 @@ const CASES: readonly Case[] = [
     ["--default-relay", { relay: null }],
   ] as const).map(([flags, place]) => ({
     line: `node update host2 ${flags}`,
-    answers: { "PATCH /v1/nodes/host2": HOST2 },
-    sends: [{ line: "PATCH /v1/nodes/host2", body: { labels: {}, ...place } }],
+    answers: { "PATCH /v1/nodes/host2": HOST2, [`GET /v1/sites${LIST}`]: page() },
+    sends: [
+      { line: "PATCH /v1/nodes/host2", body: { labels: {}, ...place } },
+      ...place.newSite ? [{ line: `GET /v1/sites${LIST}`, body: undefined }] : [],
+    ],
     json: HOST2,
     text: /^Site +default\n/m,
   })),

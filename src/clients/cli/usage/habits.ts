@@ -64,7 +64,8 @@ const ELSEWHERE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "agent": {
     "restore": "On a fresh host, run `agent init --restore FILE`",
     "recover": "On a manager that is left, run `agent init --recover`",
-    "hosts nodes sites": "`agent node ls` lists the hosts with their sites",
+    "hosts nodes": "`agent node ls` lists the hosts with their sites",
+    "sites": "`agent site ls` lists the sites",
     "ps workload workloads":
       "`agent attachment ls` lists this host's workloads, and `agent endpoint ls` those of all hosts",
     "stack":
@@ -84,7 +85,6 @@ const ELSEWHERE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "rm remove":
       "`agent node rm` removes a host from the cluster, and `agent host detach` takes this one off a network",
   },
-  "agent site": { "ls list inspect show": "`agent node ls` lists the hosts with their sites" },
   "agent node": { "add create join": TO_JOIN },
   "agent endpoint": { "inspect show": "`agent endpoint ls --json` has all fields" },
 };

@@ -27,7 +27,6 @@ for (
     ["network list", /Did you mean `ls`/],
     ["endpoint new shop", /Did you mean `add`/],
     ["restore cluster.backup", /`agent init --restore FILE`/],
-    ["site ls", /`agent node ls`/],
     ["node add host2", /`agent token create`/],
     ["host rm host2", /`agent node rm`.*`agent host detach`/],
     ["network connect shop web", /`agent attachment add`/],

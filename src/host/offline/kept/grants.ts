@@ -11,7 +11,12 @@ import {
   withoutShared,
 } from "../../../base/mod.ts";
 import type { ProjectedEndpoint, ProjectedNetwork, Projection } from "../../../model/mod.ts";
-import { BY_NODE, projectedRoutersOf, ruleNamesOf } from "../../../protocol/mod.ts";
+import {
+  BY_NODE,
+  hostRuleNamesOf,
+  projectedRoutersOf,
+  ruleNamesOf,
+} from "../../../protocol/mod.ts";
 import { exchangedKeysOf } from "../keys/peers.ts";
 
 type Endpoints = readonly ProjectedEndpoint[];
@@ -164,7 +169,7 @@ function endpointGrants(
     grants.add(`${nodeId} ${vtepAddress}`);
     if (isSpare && nodeId === node.id) grants.add(`spare ${id}`);
     if (isHost && hosts.has(nodeId)) grants.add(`host ${nodeId} ${ip}`);
-    for (const name of names.size > 0 ? ruleNamesOf(endpoint) : []) {
+    for (const name of names.size > 0 ? (isHost ? hostRuleNamesOf : ruleNamesOf)(endpoint) : []) {
       if (names.has(name)) grants.add(`${nodeId} ${ip} ${name}`);
     }
   }

@@ -42,7 +42,7 @@ const rotateRoot = clusterRoute({
   method: "POST",
   path: "/v1/ca/rotate",
   operationId: "rotateRoot",
-  summary: "Begin to replace the root CA; all join tokens are revoked",
+  summary: "Begin to replace the root CA; all join tokens without approval are revoked",
   access: "operator",
   status: 200,
   problems: ["rotation-conflict", "quorum-at-risk"],

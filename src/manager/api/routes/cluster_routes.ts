@@ -109,6 +109,8 @@ const join = clusterRoute({
     "address-unreachable",
     "managers-apart",
     "trial-needed",
+    "approval-needed",
+    "name-taken",
     "address-taken",
     "encryption-unavailable",
     "port-taken",

@@ -22,6 +22,8 @@ const FIELD_WORDS: ReadonlyMap<string, string> = new Map([
   ["ipRange", "range of addresses"],
   ["guardsBridges", "guards bridges"],
   ["isPods", "for pods"],
+  ["isSpoke", "spoke"],
+  ["isConfirmed", "confirmed"],
   ["level", "format level"],
 ]);
 
@@ -30,6 +32,7 @@ const UNSET: ReadonlyMap<string, string> = new Map([
   ["site", DEFAULT_SITE],
   ["relay", "default"],
   ["hasPods", "no"],
+  ["isConfirmed", "no"],
   ["defaultAction", "allow"],
   ["egress", "allow"],
   ["ingress", "allow"],
@@ -99,7 +102,18 @@ function formatValue(field: string, value: string | null): string {
 
 /** Events keep all values as text. */
 function isFlag(field: string, value: string | null): boolean {
-  return ["encrypted", "internal", "relay", "isHost", "hasPods", "isSpare", "isPods"].includes(
+  return [
+    "encrypted",
+    "internal",
+    "relay",
+    "isHost",
+    "hasPods",
+    "isSpare",
+    "isPods",
+    "isSpoke",
+    "isConfirmed",
+    "needsApproval",
+  ].includes(
     field,
   ) && value !== null;
 }

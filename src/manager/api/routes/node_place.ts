@@ -1,56 +1,13 @@
 import { closestTo, parseSocketAddress } from "../../../base/mod.ts";
 import type { CommandBodies, Node } from "../../../model/mod.ts";
-import { problemOfRejection, type Route } from "../../../protocol/http/mod.ts";
+import { problemOfRejection } from "../../../protocol/http/mod.ts";
 import { parsePublicAddress, siteOf } from "../../../protocol/mod.ts";
 import type { NodePatch } from "../../../protocol/schema/mod.ts";
-import { noQuery } from "../../../protocol/schema/parts.ts";
-import { siteConversion, siteView } from "../../../protocol/schema/site.ts";
-import { valueOf } from "../../state/mod.ts";
-import {
-  type ClusterContext,
-  clusterRoute,
-  notFound,
-  sameFields,
-  submit,
-} from "../cluster_context.ts";
+import { sameFields } from "../cluster_context.ts";
 import type { View } from "../control.ts";
 
 /** Maximum number of sites that a refusal names. */
 const MAX_NAMED = 10;
-
-/** `POST /v1/sites/{site}/convert`. */
-export const convertSite: Route<ClusterContext> = clusterRoute({
-  method: "POST",
-  path: "/v1/sites/{site}/convert",
-  operationId: "convertSite",
-  summary: "Make a site a spoke or a hub, with its nodes and join tokens",
-  access: "operator",
-  status: 200,
-  problems: [
-    "not-found",
-    "in-use",
-    "name-taken",
-    "port-taken",
-    "address-taken",
-    "subnet-in-use-on-host",
-    "upgrade-needed",
-  ],
-  body: siteConversion,
-  query: noQuery,
-  reply: siteView,
-  handle: async (call) => {
-    const { param: site, body: { isSpoke, force } } = call;
-    const { state } = await call.context.control.leader().read();
-    if (!state.sites.has(site) && !state.tokens.values().some((one) => one.site === site)) {
-      throw notFound("site", site, { in: "path", field: "site" });
-    }
-    const body = { site, isSpoke, ...(force && { force }) };
-    const value = await submit(call, { kind: "site.update", body }, {
-      fieldOf: (field) => field === "/isSpoke" ? field : null,
-    });
-    return { body: { name: site, isSpoke: valueOf("site.update", value).isSpoke } };
-  },
-});
 
 /** The fields of `node.update` that change a place. */
 export type PlaceChange = Pick<CommandBodies["node.update"], "site" | "publicAddresses" | "relay">;
@@ -65,7 +22,7 @@ export function placeChangeOf(patch: NodePatch, node: Node, state: View["state"]
   if (site === undefined && newSite) throw refuse("/newSite", "A new site needs a name, in `site`");
   if (site !== undefined && site !== siteOf(node)) {
     const known = [...state.sites.keys()].sort();
-    if (known.includes(site) && newSite) {
+    if (state.siteMembers.has(site) && newSite) {
       throw refuse("/site", `The site ${site} exists already: use --site to move a node into it`);
     }
     if (!known.includes(site) && !newSite) throw refuse("/site", unknownSite(site, known));

@@ -295,6 +295,8 @@ function viewOf(node: Node, view: View): NodeView {
       notAfter: formatTime(notAfterMs),
     })),
     joinedAt: formatTime(joinedAtMs),
+    ...(node.tokenId !== null && { tokenId: node.tokenId }),
+    ...(node.machine && { machine: node.machine }),
     revision,
     alive,
     ...(clockAheadMs !== undefined && { clockAheadMs }),

@@ -12,7 +12,11 @@ import {
   directionOf,
   formatRuleEnd,
   formatRulePorts,
+  hostRuleNamesOf,
   ipv6AddressOf,
+  knowEachOther,
+  Level,
+  namesSpokeHosts,
   ruleNamesOf,
   spellRule,
 } from "../../../protocol/mod.ts";
@@ -36,6 +40,8 @@ export class RuleSubjects {
   readonly #network: Network | undefined;
   readonly #workloads = new Map<string, Endpoint[]>();
   readonly #attachedHosts = new Set<Id>();
+  /** What people take for the rule names of the spokes' host interfaces. */
+  readonly #hostNames = new Set<string>();
   /** All that packets of the network come from or go to, but groups. */
   readonly #prefixes: readonly Cidr[];
   readonly #ruleKeys: ReadonlySet<string>;
@@ -54,7 +60,10 @@ export class RuleSubjects {
     this.#network = network;
     for (const endpoint of walk(state.endpointsOf(networkId))) {
       if (endpoint.isHost === true) this.#attachedHosts.add(endpoint.nodeId);
-      for (const name of namesOf(endpoint)) {
+      for (const name of endpoint.isHost && endpoint.spoke ? ruleNamesOf(endpoint) : []) {
+        this.#hostNames.add(name);
+      }
+      for (const name of endpoint.isHost ? hostRuleNamesOf(endpoint) : namesOf(endpoint)) {
         const others = this.#workloads.get(name);
         if (others === undefined) this.#workloads.set(name, [endpoint]);
         else others.push(endpoint);
@@ -77,7 +86,13 @@ export class RuleSubjects {
   warningsOf(rule: RuleTerms, isJudged: (end: RuleEnd) => boolean = () => true): string[] {
     const warnings = (["from", "to"] as const).filter((side) => isJudged(rule[side]))
       .map((side) => this.#warningOf(rule, side));
-    return [...new Set([...warnings, this.#familyWarning(rule)].flatMap((one) => one ?? []))];
+    return [
+      ...new Set(
+        [...warnings, this.#spokesWarning(rule), this.#familyWarning(rule)].flatMap((one) =>
+          one ?? []
+        ),
+      ),
+    ];
   }
 
   /** Number of workloads that have a name now. */
@@ -105,11 +120,32 @@ export class RuleSubjects {
       return `${hostname} has no interface on ${network}. Run there: agent host attach ${network}`;
     }
     const holders = this.#workloads.get(end.name);
+    if (namesSpokeHosts(end)) {
+      return holders === undefined
+        ? `No host of such a spoke has an interface on ${network}. Run there: agent host attach ${network}`
+        : this.#olderHostsWarning();
+    }
     if (holders === undefined) {
       return `No workload of ${network} is called ${end.name} now.${this.#guess(end.name)}`;
     }
     if (holders.some(({ nodeId }) => this.isTrusted(rule, nodeId))) return null;
     return `No workload that is called ${end.name} is on a host that the rule trusts.`;
+  }
+
+  #spokesWarning({ from, to }: RuleTerms): string | null {
+    const [one, other] = [this.#state.spokeOfEnd(from), this.#state.spokeOfEnd(to)];
+    if (knowEachOther(one, other)) return null;
+    return `No packet passes between two spokes, such as ${one} and ${other}.`;
+  }
+
+  #olderHostsWarning(): string | null {
+    const older = this.#state.nodesOfNetwork(this.#network?.id ?? "")
+      .filter((id) => (this.#state.nodes.get(id)?.facts.featureLevel ?? 0) < Level.fleets);
+    const [first] = older.map(this.hostnameOf).sort();
+    if (first === undefined) return null;
+    return `Agents before 0.6.0 ignore this rule. Upgrade ${first}${
+      older.length > 1 ? ` and ${older.length - 1} more` : ""
+    }.`;
   }
 
   #outsideWarning({ prefix }: OutsideEnd, direction: BorderDirection): string | null {
@@ -178,6 +214,9 @@ export class RuleSubjects {
 
   #guess(name: string): string {
     if (this.#state.nodeByName(name) !== undefined) return ` The host itself is host:${name}.`;
+    if (this.#hostNames.has(name)) {
+      return " For the hosts of spokes themselves, write spoke:host:any.";
+    }
     if (name === "outside") return " For all that lies beyond the border, write outside:any.";
     if (EVERYBODY.includes(name)) return " For every address, write any.";
     // In DNS, the network's name follows that of the workload.

@@ -30,6 +30,8 @@ import type { View } from "../control.ts";
 import { pageOf } from "../page.ts";
 
 const DEFAULT_LIFETIME_MS = 24 * 3_600_000;
+/** A box may lie in a store for years before its first boot. */
+const IMAGE_LIFETIME_MS = 5 * 365 * DEFAULT_LIFETIME_MS;
 const IN_PATH = { in: "path", field: "token" } as const;
 
 const createToken = clusterRoute({
@@ -46,6 +48,7 @@ const createToken = clusterRoute({
   handle: async (call) => {
     const { control, principal } = call.context;
     const { role, lifetimeMs, uses, labels = {}, site, isSpoke, replacesNode } = call.body;
+    const { needsApproval } = call.body;
     if (role === "manager") assertNoOperator(principal, "make a token for managers");
     // Operators may label any node, but may not move one: a site decides what is sent in the clear.
     if (site !== undefined) assertNoOperator(principal, "make a token for a site");
@@ -59,11 +62,12 @@ const createToken = clusterRoute({
       token: {
         id: control.newId(),
         role: role ?? "worker",
-        lifetimeMs: lifetimeMs ?? DEFAULT_LIFETIME_MS,
+        lifetimeMs: lifetimeMs ?? (needsApproval ? IMAGE_LIFETIME_MS : DEFAULT_LIFETIME_MS),
         uses: uses ?? 1,
         ...(Object.keys(labels).length > 0 && { labels }),
         ...(site !== undefined && { site }),
         ...(isSpoke && { isSpoke }),
+        ...(needsApproval && { needsApproval }),
         ...(replaced !== undefined && { replacesNode: replaced.id }),
         ...(principal.kind === "operator" && { operatorId: principal.id }),
       },
@@ -170,6 +174,7 @@ function viewOf(token: Token, now: Moment): TokenView {
     labels,
     site,
     isSpoke,
+    needsApproval: token.needsApproval,
     replacesNode,
     createdAt: formatTime(createdAtMs),
     expiresAt: formatTime(createdAtMs + lifetimeMs),

@@ -64,7 +64,14 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "GET /v1/nodes": READ,
   "GET /v1/nodes/{node}": READ,
   "PATCH /v1/nodes/{node}": WRITE,
+  "GET /v1/sites": READ,
+  "POST /v1/sites": WRITE,
+  "GET /v1/sites/{site}": READ,
+  "PATCH /v1/sites/{site}": WRITE,
+  "DELETE /v1/sites/{site}": WRITE,
   "POST /v1/sites/{site}/convert": WRITE,
+  "GET /v1/waiting-hosts": READ,
+  "POST /v1/waiting-hosts/{host}/approve": WRITE,
   "DELETE /v1/nodes/{node}": "worker* manager operator",
   "POST /v1/tokens": WRITE,
   "GET /v1/tokens": READ,
@@ -113,6 +120,7 @@ export async function makeSubjects(
   await make("/v1/networks/bank/routes", { prefix: "192.168.7.0/24", node });
   await make("/v1/networks/bank/services", { name: "old", ports: [{ port: 80 }] });
   await make("/v1/networks/bank/rules", { rules: [{ from: "any", to: "any" }] });
+  for (const name of ["shop7", "closed"]) await make("/v1/sites", { name, isSpoke: true });
   const endpoint = await make("/v1/networks/shop/endpoints", { node });
   return { node, endpoint, token: await make("/v1/tokens", {}) };
 }
@@ -132,7 +140,8 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     .replace("{network}", method === "DELETE" ? "empty" : "shop")
     .replace("{endpoint}", endpoint)
     .replace("{operator}", "alice")
-    .replace("{site}", "default")
+    .replace("{site}", method === "DELETE" ? "closed" : method === "PATCH" ? "shop7" : "default")
+    .replace("{host}", "aaaa-aaaa-aaaa-aaaa")
     .replace("{node}", node)
     .replace("{token}", token);
   const bodies: Readonly<Record<string, Json>> = {
@@ -158,6 +167,9 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     "PUT /v1/networks/{network}/spec": { name: "shop", rules: [] },
     "POST /v1/endpoints": { endpoints: [{ network: "shop", node }] },
     "PATCH /v1/nodes/{node}": { labels: { rack: "a" } },
+    "POST /v1/sites": { name: "shop8", isSpoke: true },
+    "PATCH /v1/sites/{site}": { name: "shop7" },
+    "POST /v1/waiting-hosts/{host}/approve": {},
     "POST /v1/sites/{site}/convert": { isSpoke: false },
     "PATCH /v1/endpoints/{endpoint}": { name: "web" },
     "POST /v1/tokens": {},

@@ -8,40 +8,42 @@ import {
   type Principal,
   sha256,
 } from "../../../base/mod.ts";
-import type {
-  Backup,
-  CertifyReply,
-  CertifyRequest,
-  ClosingPrefix,
-  Command,
-  CommandEntry,
-  DirectionVerdict,
-  JoinReply,
-  JoinRequest,
-  Liveness,
-  MemberReport,
-  NetworkCheck,
-  NetworkCounts,
-  NetworkPut,
-  NetworkWriteRequest,
-  NodeContact,
-  NodeFacts,
-  NodeHeaders,
-  NodePrincipal,
-  NodeReport,
-  Outcome,
-  QuestionKind,
-  Quorum,
-  ReclaimRequest,
-  ReportOf,
-  ReportReply,
-  RequestOrigin,
-  RotateRequest,
-  TokenOutcome,
-  TokenWriteRequest,
-  Trace,
-  TraceRequest,
-  WriteRequest,
+import {
+  Approval,
+  type Backup,
+  type CertifyReply,
+  type CertifyRequest,
+  type ClosingPrefix,
+  type Command,
+  type CommandEntry,
+  type DirectionVerdict,
+  type JoinReply,
+  type JoinRequest,
+  type Liveness,
+  type MemberReport,
+  type NetworkCheck,
+  type NetworkCounts,
+  type NetworkPut,
+  type NetworkWriteRequest,
+  type NodeContact,
+  type NodeFacts,
+  type NodeHeaders,
+  type NodePrincipal,
+  type NodeReport,
+  type Outcome,
+  type QuestionKind,
+  type Quorum,
+  type ReclaimRequest,
+  type ReportOf,
+  type ReportReply,
+  type RequestOrigin,
+  type RotateRequest,
+  type TokenOutcome,
+  type TokenWriteRequest,
+  type Trace,
+  type TraceRequest,
+  WaitingHost,
+  type WriteRequest,
 } from "../../../model/mod.ts";
 import {
   DEFAULT_SETTINGS,
@@ -82,6 +84,8 @@ export class TestControl implements Control, LeaderControl {
   followers: Quorum["members"] = [];
   readonly checks = new Map<Id, NetworkCheck>();
   readonly faults: DirectionVerdict[] = [];
+  readonly waiting: WaitingHost[] = [];
+  readonly approvals: Approval[] = [];
   readonly checkReports: (readonly [Id, ReportOf<QuestionKind>])[] = [];
   counts: NetworkCounts = { allowed: {}, refused: [], refusedCount: 0, uncounted: [] };
   /** What the hosts would lose. */
@@ -211,6 +215,7 @@ export class TestControl implements Control, LeaderControl {
       paths: () => ({ items: [], total: 0 }),
       traffic: () => ({ items: [], plainNetworks: [] }),
       unready: () => [],
+      waiting: () => this.waiting,
       faultsOfNode: () => [],
       pace: (nodeId) => this.paces.get(nodeId) ?? QUICK_PACE,
       contact: (nodeId) => this.contacts.get(nodeId) ?? { silentForMs: 0, heardForMs: Infinity },
@@ -299,6 +304,13 @@ export class TestControl implements Control, LeaderControl {
       incarnation: this.state.incarnation,
       stateTimeMs: this.stateTimeMs(),
     };
+  }
+
+  /** The first worker stands for the approved host. */
+  async approve(_origin: RequestOrigin, approval: Approval): Promise<Outcome> {
+    await this.#lead();
+    this.approvals.push(approval);
+    return { ok: true, revision: this.state.revision, value: { id: this.workerId } };
   }
 
   async certify(_principal: NodePrincipal, _request: CertifyRequest): Promise<CertifyReply> {

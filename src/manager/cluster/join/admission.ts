@@ -3,29 +3,44 @@ import {
   type Clock,
   decodeBase32,
   decodeBase64url,
+  formatPrincipal,
   hostOf,
   IpAddress,
   type Logger,
   messageOf,
   newId,
   plainDuration,
+  present,
   type Random,
 } from "../../../base/mod.ts";
 import { hashSecret } from "../../../lib/ca/mod.ts";
-import type { JoinReply, JoinRequest, Node, Token } from "../../../model/mod.ts";
-import { siteOf } from "../../../protocol/mod.ts";
-import { type CommandValues, placeOf } from "../../state/mod.ts";
+import {
+  Approval,
+  type JoinReply,
+  type JoinRequest,
+  type Node,
+  Outcome,
+  RequestOrigin,
+  Settings,
+  type Token,
+  WaitingHost,
+} from "../../../model/mod.ts";
+import { fingerprintOf, siteOf } from "../../../protocol/mod.ts";
+import { type CommandValues, placeOf, refusalOfToken } from "../../state/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import type { DialTrials } from "../managers/dial_trials.ts";
 import { managerAddresses } from "../nodes/lookup.ts";
 import { RejectedError } from "../rejected_error.ts";
 import type { Issuer } from "./issuer.ts";
 import { Placement } from "./placement.ts";
-import { PROBE_BYTES } from "./site_probe.ts";
-import { labelsAtJoin, requireTokenSite } from "./token_grants.ts";
+import { type Joiner, PROBE_BYTES } from "./site_probe.ts";
+import { enrolledSite, labelsAtJoin, requireTokenSite } from "./token_grants.ts";
+import { type Applicant, WaitingList } from "./waiting_list.ts";
 import type { Witnesses } from "./witnesses.ts";
 
 const MAX_CLOCK_SKEW_MS = 5 * 60_000;
+/** Maximum length of a request that the leader keeps in memory for a stranger. */
+const MAX_WAITING_REQUEST = 16 * 1024;
 
 /** What the leader has found out about a request. */
 interface Admitted extends Pick<Token, "role" | "secretHash"> {
@@ -41,6 +56,7 @@ export class MemberAdmission {
   readonly #log: LeaderLog;
   readonly #issuer: Issuer;
   readonly #placement: Placement;
+  readonly #waiting: WaitingList;
   readonly #trials: DialTrials;
   readonly #isDead: (node: Node) => boolean;
   readonly #clock: Clock;
@@ -62,6 +78,7 @@ export class MemberAdmission {
     this.#log = log;
     this.#issuer = issuer;
     this.#placement = new Placement({ state: () => log.state, witnesses, clock: ports.clock });
+    this.#waiting = new WaitingList(ports.clock);
     this.#trials = ports.trials;
     this.#isDead = ports.isDead;
     this.#clock = ports.clock;
@@ -83,34 +100,120 @@ export class MemberAdmission {
     const { role } = token;
     const labelled = labelsAtJoin(token, request);
     const replaced = state.nodes.get(token.replacesNode ?? "");
+    const { publicKey, spkiHash } = this.#issuer.readRequest(request.csr);
+    // It has lost the answer or was approved, and keeps its place.
+    const known = state.nodeBySpki(spkiHash);
+    const recorded = known?.certificates.find((one) => one.spkiHash === spkiHash);
+    if (known?.tokenId === token.id && recorded !== undefined) {
+      return this.#reply({ id: known.id, certificate: recorded.certificate }, siteOf(known));
+    }
+    const refusal = refusalOfToken(token, this.#log.now(), state.rootHistory);
+    if (refusal !== null) throw new RejectedError(refusal);
     const granted = replaced === undefined ? token : { site: siteOf(replaced) };
     requireTokenSite(granted, request);
+    const given = granted.site ??
+      (token.isSpoke
+        ? enrolledSite(request, spkiHash, (name) => state.sites.has(name))
+        : undefined);
     this.#checkClock(request.nowMs);
-    const { publicKey, spkiHash } = this.#issuer.readRequest(request.csr);
-    const joiner = {
-      payload: decodeProbe(request.probe),
-      vtep: parseAddress(request.facts.vtepAddress),
-      control: parseAddress(hostOf(request.facts.controlAddress)),
-      peerHost: hostOf(peerAddress),
-      port: state.settings.plainVxlanPort,
-    };
+    const joiner = joinerOf(request, peerAddress, state.settings);
+    if (token.needsApproval) {
+      const { facts: { hostname } } = request;
+      const site = present(given, "The site of a token with approval");
+      const fingerprint = fingerprintOf(spkiHash);
+      throw this.#letWait({ fingerprint, site, hostname, tokenId: token.id, request, peerAddress });
+    }
     const admit = (site: string) =>
       this.#admit(request, { secretHash, role, labelled, publicKey, site, peerAddress, replaced });
-    // It has lost the answer, and keeps its place.
-    const known = state.nodeBySpki(spkiHash);
+    // The state names the member that has this key.
     if (known !== undefined) return await admit(siteOf(known));
     if (token.replacesNode !== undefined) this.#requireDead(replaced);
     const tryFirst = (site: string) => this.#trials.join(request, site, () => admit(site));
     // The site of a token is no typo of the host, so the first host founds it.
     return await this.#placement.place(
-      granted.site === undefined
+      given === undefined
         ? request
-        : { ...request, newSite: !state.sites.has(granted.site) },
+        : { ...request, site: given, newSite: !state.siteMembers.has(given) },
       joiner,
       self,
       role === "manager" ? tryFirst : admit,
       replaced,
     );
+  }
+
+  /** The hosts that wait for an approval. */
+  waiting(): readonly WaitingHost[] {
+    const { tokens, rootHistory, now } = this.#log.state;
+    return this.#waiting.list((id) => {
+      const token = tokens.get(id);
+      return token !== undefined && refusalOfToken(token, now, rootHistory) === null;
+    });
+  }
+
+  /**
+   * Makes a waiting host a member. The host gets its certificate with its next request.
+   *
+   * @throws {RejectedError | UnavailableError} when it does not wait, or cannot be in that site
+   */
+  async approve(origin: RequestOrigin, approval: Approval, self: Node): Promise<Outcome> {
+    const { state } = this.#log;
+    const answered = state.answered({ ...origin, principal: formatPrincipal(origin.principal) });
+    if (answered !== null) return answered.outcome;
+    const { fingerprint, hostname } = approval;
+    const applicant = this.#waiting.get(fingerprint);
+    const token = state.tokens.get(applicant?.tokenId ?? "");
+    if (applicant === undefined || token === undefined) {
+      const message =
+        `No host with the fingerprint ${fingerprint} waits: see \`agent site ls --new\``;
+      throw new RejectedError({ code: "not-found", message });
+    }
+    const { request, peerAddress } = applicant;
+    const { site = token.site ?? applicant.site } = approval;
+    const newSite = approval.site === undefined ? token.site === undefined : !!approval.newSite;
+    const admit = async (): Promise<Outcome> => {
+      const [id, role, { facts, machine = {} }] = [newId(this.#random), token.role, request];
+      const { publicKey } = this.#issuer.readRequest(request.csr);
+      const certificate = await this.#issuer.issueNode(this.#log.state, { id, role, publicKey });
+      const labelled = labelsAtJoin({ role, labels: { ...token.labels, ...approval.labels } }, {
+        labels: { ...request.labels, ...approval.labels },
+      });
+      const place = placeOf({ site, publicAddresses: request.publicAddresses });
+      const body = {
+        secretHash: token.secretHash,
+        node: { id, role, ...labelled, ...place, facts, certificate },
+        approval: { newSite, machine, ...(hostname !== undefined && { hostname }) },
+      };
+      const outcome = await this.#log.write({ ...origin, command: { kind: "node.join", body } });
+      if (!outcome.ok) return outcome;
+      this.#waiting.remove(fingerprint);
+      this.#logger.info("A node was approved", { node: id, fingerprint, site, peer: peerAddress });
+      return outcome;
+    };
+    const hasHosts = state.siteMembers.has(site);
+    // The state refuses these, with a better reason than a probe would give.
+    if (hasHosts && (newSite || !state.sites.get(site)?.isSpoke)) return await admit();
+    const joiner = joinerOf(request, peerAddress, state.settings);
+    return await this.#placement.place(
+      { ...request, site, newSite: !hasHosts },
+      joiner,
+      self,
+      admit,
+    );
+  }
+
+  #letWait(applicant: Applicant): RejectedError {
+    if (JSON.stringify(applicant.request).length > MAX_WAITING_REQUEST) {
+      const message = "The request is too large for a host that waits: join with fewer labels";
+      return new RejectedError({ code: "invalid-value", message });
+    }
+    const { isListed, askAgainMs } = this.#waiting.ask(applicant);
+    return new RejectedError({
+      code: "approval-needed",
+      message: isListed
+        ? `This host waits for an operator: agent site approve ${applicant.fingerprint}`
+        : "Too many hosts wait for an approval. This one is listed when others are approved, or gone",
+      details: { askAgainMs },
+    });
   }
 
   async #admit(
@@ -134,10 +237,10 @@ export class MemberAdmission {
       peer: peerAddress,
       ...(replaced !== undefined && { replaces: replaced.id }),
     });
-    return { ...this.#reply(joined), ...placeOf({ site }) };
+    return this.#reply(joined, site);
   }
 
-  #reply(joined: CommandValues["node.join"]): JoinReply {
+  #reply(joined: CommandValues["node.join"], site: string): JoinReply {
     const { state } = this.#log;
     return {
       v: 1,
@@ -148,6 +251,8 @@ export class MemberAdmission {
       managers: managerAddresses(state),
       incarnation: state.incarnation,
       stateTimeMs: this.#log.stateTimeMs(),
+      ...placeOf({ site }),
+      ...(state.sites.get(site)?.confirmation === "wanted" && { isUnconfirmedHub: true }),
     };
   }
 
@@ -190,6 +295,16 @@ export class MemberAdmission {
         "this manager's: set the clock that is wrong, then join again",
     });
   }
+}
+
+function joinerOf({ probe, facts }: JoinRequest, peerAddress: string, settings: Settings): Joiner {
+  return {
+    payload: decodeProbe(probe),
+    vtep: parseAddress(facts.vtepAddress),
+    control: parseAddress(hostOf(facts.controlAddress)),
+    peerHost: hostOf(peerAddress),
+    port: settings.plainVxlanPort,
+  };
 }
 
 function decodeProbe(text: string): Bytes {

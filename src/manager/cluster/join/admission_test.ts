@@ -144,12 +144,8 @@ Deno.test("no host can join with an unknown or an expired token", sanitized, asy
   const { secret } = await cluster.token({ lifetimeMs: 60_000 });
   clock.jump(60_000);
   const late = joiner.request(secret, { nowMs: clock.nowMs() });
-  // The probe's timers run by the test's clock: nothing is sent before it is turned.
-  const joining = cluster.plane.leader().join(late, joiner.address);
-  const refused = assert.rejects(joining, refusal("token-expired"));
-  while (clock.timers < 4) await new Promise((resolve) => setTimeout(resolve, 1));
-  clock.pass(0);
-  await refused;
+  await assert.rejects(cluster.plane.leader().join(late, joiner.address), refusal("token-expired"));
+  assert.deepEqual(joiner.senders, []);
   assert.equal(cluster.plane.state.nodes.size, 1);
 });
 
@@ -351,3 +347,36 @@ Deno.test("a spare has to prove its place to the other hosts of the site", sanit
   clock.pass(30_000);
   await assert.rejects(join(), /No host of the site shop has confirmed.* --replace NODE/);
 });
+
+Deno.test(
+  "a host that waits costs no entry, chooses no site, and gets its certificate after the approval",
+  sanitized,
+  async () => {
+    const { joiner, cluster } = await setUp(undefined, ABLE);
+    await using _ = joiner;
+    await using __ = cluster;
+    const { secret } = await cluster.token({ isSpoke: true, needsApproval: true, uses: 1 });
+    const first = joiner.request(secret);
+    const request = { ...first, facts: { ...first.facts, ...ABLE } };
+    const leader = cluster.plane.leader();
+    const join = (more) => leader.join({ ...request, ...more }, `${joiner.address}:5000`);
+    const { commitIndex } = cluster.store.status();
+    await assert.rejects(join({ site: "shop7" }), refusal("invalid-value", /spoke of its own/));
+    const { details: { tokenSite: site } } = await join({}).catch((error) => error);
+    await assert.rejects(join({ site }), refusal("approval-needed"));
+    assert.equal(cluster.store.status().commitIndex, commitIndex);
+    const [{ fingerprint }] = leader.peek().waiting();
+    const origin = cluster.origin();
+    const outcome = await leader.approve(origin, { fingerprint, labels: { role: "shop" } });
+    assert.deepEqual(await leader.approve(origin, { fingerprint }), outcome);
+    const reply = await join({});
+    const { isSpoke, labels, claimedLabels } = cluster.plane.state.nodes.get(reply.nodeId);
+    assert.deepEqual([reply.site, isSpoke, labels, claimedLabels], [
+      site,
+      true,
+      { role: "shop" },
+      undefined,
+    ]);
+    await assert.rejects(join({ csr: joiner.request(secret).csr }), refusal("token-used-up"));
+  },
+);

@@ -45,7 +45,9 @@ export class Placement {
     const sites = state().siteMembers;
     const { facts, newSite = false } = request;
     const site = request.site ??
-      (newSite ? ownSiteName(facts.hostname, [...sites.keys(), ...this.#founding]) : siteOf(self));
+      (newSite
+        ? ownSiteName(facts.hostname, [...state().sites.keys(), ...this.#founding])
+        : siteOf(self));
     const members = sites.get(site);
     // `apply` checks this again. The probe would only say that the address does not answer.
     const refusal = state().refusalOfVtep(`${joiner.vtep}`, site);
@@ -63,7 +65,7 @@ export class Placement {
       }
       return await admit(site);
     }
-    if (!newSite) requireNoTypo(site, [...sites.keys()]);
+    if (!newSite && !state().sites.has(site)) requireNoTypo(site, [...state().sites.keys()]);
     // The state would refuse a second site, because no member is known to encrypt.
     if (self.facts.encryption === UNTRIED) {
       throw new UnavailableError("unavailable", `${self.facts.hostname} is still trying its IPsec`);

@@ -1,5 +1,6 @@
 import { quote } from "../../../base/mod.ts";
 import type { JoinRequest, NewNode, Token, TokenGrants } from "../../../model/mod.ts";
+import { enrolledName } from "../../../protocol/mod.ts";
 import { RejectedError } from "../rejected_error.ts";
 
 /**
@@ -9,8 +10,8 @@ import { RejectedError } from "../rejected_error.ts";
  * @throws {RejectedError} when the host contradicts its token
  */
 export function labelsAtJoin(
-  { role, labels: granted = {} }: Token,
-  { labels = {} }: JoinRequest,
+  { role, labels: granted = {} }: Pick<Token, "role" | "labels">,
+  { labels = {} }: Pick<JoinRequest, "labels">,
 ): Pick<NewNode, "labels" | "claimedLabels"> {
   for (const [key, value] of Object.entries(granted)) {
     if (!Object.hasOwn(labels, key) || labels[key] === value) continue;
@@ -35,12 +36,35 @@ export function labelsAtJoin(
  *
  * @throws {RejectedError} when it does not
  */
-export function requireTokenSite({ site }: TokenGrants, request: JoinRequest): void {
+export function requireTokenSite({ site }: TokenGrants, request: Pick<JoinRequest, "site">): void {
   if (site === undefined || request.site === site) return;
   throw new RejectedError({
     code: "invalid-value",
     message: `The token is for the site ${site}: join with --site ${site}`,
     field: "/site",
     details: { tokenSite: site },
+  });
+}
+
+/**
+ * The site of a host whose token makes it a spoke of its own. The host has no say in it: it could otherwise take the name of a shop
+ * that is yet to open, with its rules.
+ *
+ * @throws {RejectedError} when the host asks for a different site
+ */
+export function enrolledSite(
+  { facts: { hostname }, site: asked }: JoinRequest,
+  spkiHash: string,
+  isTaken: (name: string) => boolean,
+): string {
+  const site = enrolledName(hostname, spkiHash, () => false);
+  if (asked === undefined || asked === site) {
+    requireTokenSite({ site }, { site: asked });
+    return enrolledName(hostname, spkiHash, isTaken);
+  }
+  throw new RejectedError({
+    code: "invalid-value",
+    message: "The token makes each host a spoke of its own: leave the site out of the join",
+    field: "/site",
   });
 }

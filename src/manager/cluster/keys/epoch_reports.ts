@@ -171,7 +171,7 @@ export class EpochReports {
     for (const one of after === Infinity ? [] : keys.holders) {
       if (state.revisionOf(one) > after) spokes.add(spokeOf(state.nodes.get(one.nodeId)));
     }
-    const sites = [...spokes].map((spoke) => state.sites.get(spoke ?? "") ?? []);
+    const sites = [...spokes].map((spoke) => state.siteMembers.get(spoke ?? "") ?? []);
     const holders = spokes.has(undefined)
       ? keys.holders
       : holdersAmong(keys, new Set([state.hubHosts, ...sites].flatMap((ids) => [...ids])));

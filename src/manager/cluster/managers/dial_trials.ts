@@ -21,7 +21,7 @@ const PATIENCE_MS = 4_000;
 
 /** What {@linkcode DialTrials} needs. */
 export interface DialTrialsOptions {
-  readonly state: () => Pick<ClusterState, "nodes" | "sites">;
+  readonly state: () => Pick<ClusterState, "nodes" | "siteMembers">;
   readonly questions: Pick<HostQuestions, "askOne">;
   readonly clock: Clock;
   readonly random: Random;
@@ -104,7 +104,7 @@ export class DialTrials {
 
   /** The state refuses an older program as a manager of several sites, with a better reason. */
   #needsTrial({ facts }: Party, site: string | undefined): boolean {
-    const sites = new Set(this.#options.state().sites.keys());
+    const sites = new Set(this.#options.state().siteMembers.keys());
     if (site !== undefined) sites.add(site);
     return sites.size > 1 && facts.featureLevel >= Level.sites;
   }

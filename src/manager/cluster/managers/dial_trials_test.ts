@@ -20,7 +20,9 @@ class Scene {
   readonly trials = new DialTrials({
     state: () => ({
       nodes: this.nodes,
-      sites: new Map([...this.nodes.values()].map(({ site = "" }) => [site, new Set<string>()])),
+      siteMembers: new Map(
+        [...this.nodes.values()].map(({ site = "" }) => [site, new Set<string>()]),
+      ),
     }),
     questions: { askOne: (id, _kind, order) => Promise.resolve(this.#carryOut(id, order)) },
     clock: { nowMs: () => 3_600_000, monotonicMs: () => 0, schedule: () => () => {} },

@@ -186,7 +186,7 @@ export class Copies {
     }
     const { hostname } = node.facts;
     // The caller's address may be that of its router.
-    const own = this.#options.state().sites.size > 1 ? "ADDRESS" : foreign.address;
+    const own = this.#options.state().siteMembers.size > 1 ? "ADDRESS" : foreign.address;
     return `A different machine, at ${foreign.address}, runs as ${hostname} and is refused. If it is a copy, run ` +
       `\`agent leave --force\` on it, then \`agent join\`. If it replaces ${hostname} for good, run ` +
       `\`agent advertise ${own}\` on it`;

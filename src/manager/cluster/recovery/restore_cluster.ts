@@ -79,9 +79,14 @@ export async function restoreCluster(options: RestoreClusterOptions): Promise<Re
 }
 
 /** No member can probe a restored host. In a wrong site the host would send in the clear, so it gets its own. */
-function choosePlace({ sites, level }: ClusterState, { hostname }: NodeFacts, given: Place): Place {
-  const known = [...sites.keys()];
-  const site = given.site ?? (known.length === 1 ? known[0] : ownSiteName(hostname, known));
+function choosePlace(
+  { sites, siteMembers, level }: ClusterState,
+  { hostname }: NodeFacts,
+  given: Place,
+): Place {
+  const [first, ...others] = siteMembers.keys();
+  const site = given.site ??
+    (others.length === 0 ? first : ownSiteName(hostname, [...sites.keys()]));
   const place = placeOf({ ...given, site });
   if (level >= Level.sites || Object.keys(place).length === 0) return place;
   throw new RejectedError({

@@ -2,7 +2,13 @@ import { present } from "../../../base/mod.ts";
 import type { Decide } from "../decision.ts";
 import { findNode } from "../nodes/nodes.ts";
 import { reject } from "../rejected.ts";
-import { changeHistory, firstRoot, holdsRotation, MAX_REPLACED } from "./root_history.ts";
+import {
+  changeHistory,
+  firstRoot,
+  holdsRotation,
+  isTokenDead,
+  MAX_REPLACED,
+} from "./root_history.ts";
 
 /** Nodes learn together with the managers whether an earlier root is still trusted. */
 const ROOTS_CHANGED = { authority: true, managers: true } as const;
@@ -26,6 +32,13 @@ export const rotateRoot: Decide<"ca.rotate"> = (tables, body) => {
         authority: { roots: [root, ...roots].slice(0, MAX_TRUSTED), rootKey },
         rootHistory: { ...firstRoot(tables.timeMs), rootNumber, replaced },
       });
+      for (const token of tables.tokens.values()) {
+        const { pinnedRoot = token.rootNumber ?? 0 } = token;
+        // Its hosts find the new root by the cross-certificates.
+        const outlasts = token.needsApproval && !isTokenDead(token, before) &&
+          rootNumber - pinnedRoot <= MAX_REPLACED;
+        if (outlasts) tables.putToken({ ...token, rootNumber, pinnedRoot });
+      }
       // Login tokens die with the root: a former manager may have seen them.
       for (const { id, spkiHash } of tables.operators.values()) {
         if (spkiHash === null) tables.operators.delete(id);

@@ -1,8 +1,8 @@
 import type { Id } from "../../../base/mod.ts";
 import type { CommandBodies, CommandKind, EventObject, Labels } from "../../../model/mod.ts";
-import { isLan, optionsOf } from "../../../protocol/mod.ts";
+import { fingerprintOf, isLan, Level, optionsOf } from "../../../protocol/mod.ts";
 import { fieldsOf } from "../spec/fields.ts";
-import { isSpokeSite } from "../spokes/joining.ts";
+import { siteNamed } from "../sites/site_table.ts";
 import type { Tables } from "../tables.ts";
 import { showRules } from "./show_rules.ts";
 import { showDrain, showService } from "./show_services.ts";
@@ -16,7 +16,7 @@ export interface Shown extends EventObject {
 /** How a command becomes an event. */
 export interface EventRule<Body> {
   /** The verb between actor and object. With `changed`, there is an event only if a shown field differs. */
-  readonly action: string;
+  readonly action: string | ((body: Body) => string);
   /** Called before and after the change; undefined while the object does not exist. */
   readonly show: (tables: Tables, body: Body) => Shown | undefined;
   /**
@@ -44,12 +44,19 @@ export const EVENT_RULES: {
   "cluster.recover": { action: "recovered", show: showManagers },
   "token.create": { action: "created", show: showToken },
   "token.delete": { action: "removed", show: showToken },
-  "node.join": { action: "joined", show: showJoin },
+  "node.join": { action: ({ approval }) => approval ? "approved" : "joined", show: showJoin },
   "node.certify": null,
   "node.describe": { action: "changed", show: showNode, routine: "always" },
   "node.update": { action: "changed", show: showNode },
   "node.remove": { action: "removed", show: showNode },
+  "site.create": { action: "created", show: showSite },
   "site.update": { action: "changed", show: showSite },
+  "site.rename": {
+    action: "changed",
+    show: (tables, body) => showSite(tables, body) ?? showSite(tables, { site: body.name }),
+  },
+  "site.delete": { action: "removed", show: showSite },
+  "contacts.set": null,
   "node.publish-key": null,
   "node.retire-key": null,
   "ca.rotate": { action: "rotated", show: showAuthority },
@@ -151,6 +158,7 @@ function showToken(tables: Tables, { id }: Identified): Shown | undefined {
     lifetimeMs,
     site,
     isSpoke,
+    needsApproval: token.needsApproval,
     replacesNode,
     ...sorted("labels.", labels),
   };
@@ -186,18 +194,24 @@ function showNode(tables: Tables, { id }: Identified): Shown | undefined {
 }
 
 /** A site has no id of its own, so it is shown with that of the cluster. */
-function showSite(tables: Tables, { site }: { readonly site: string }): Shown {
-  const fields = { isSpoke: isSpokeSite(tables, site) };
+function showSite(tables: Tables, { site }: { readonly site: string }): Shown | undefined {
+  const found = siteNamed(tables, site);
+  if (found === undefined && tables.level >= Level.fleets) return undefined;
+  const fields = {
+    isSpoke: found?.isSpoke ?? false,
+    isConfirmed: found?.confirmation === "confirmed" || null,
+  };
   return { kind: "site", id: tables.requireCluster().clusterId, name: site, fields };
 }
 
 function showJoin(
   tables: Tables,
-  { secretHash, node }: CommandBodies["node.join"],
+  { secretHash, node, approval }: CommandBodies["node.join"],
 ): Shown | undefined {
   const shown = showNode(tables, node);
   const replacesNode = tables.tokenBySecret.get(secretHash)?.replacesNode;
-  return shown && { ...shown, fields: { replacesNode, ...shown.fields } };
+  const fingerprint = approval && fingerprintOf(node.certificate.spkiHash);
+  return shown && { ...shown, fields: { replacesNode, fingerprint, ...shown.fields } };
 }
 
 function showNetwork(tables: Tables, { id }: Identified): Shown | undefined {

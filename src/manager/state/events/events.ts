@@ -43,7 +43,7 @@ export function beginEvent<Kind extends CommandKind>(
       revision: tables.revision,
       atMs: tables.timeMs,
       actor: actor ?? unknownActor(principal, callerId),
-      action: rule.action,
+      action: typeof rule.action === "string" ? rule.action : rule.action(body),
       object: { kind: shown.kind, id: shown.id, name: shown.name },
       changes,
       omittedChanges: all.length - changes.length,

@@ -1,8 +1,8 @@
 import { canonicalJson, type Id, present } from "../../../base/mod.ts";
 import type { CertificateRecord, NewNode, Node, NodeFacts, Token } from "../../../model/mod.ts";
-import { ageMs, isMapped, knowEachOther, siteOf, spokeOf } from "../../../protocol/mod.ts";
+import { isMapped, knowEachOther, Level, siteOf, spokeOf } from "../../../protocol/mod.ts";
 import { noteLockedDisk } from "../authority/autolock.ts";
-import { isTokenDead, noteDeparture } from "../authority/root_history.ts";
+import { noteDeparture } from "../authority/root_history.ts";
 import { checkBody } from "../bodies.ts";
 import type { Decide } from "../decision.ts";
 import { exchangesKeys, remove, signsStatements } from "../keys/holders.ts";
@@ -15,20 +15,23 @@ import { dropEndpoints } from "../networks/endpoints.ts";
 import { hasTunnel, nodesWithIngress } from "../networks/published_ports.ts";
 import { isNotKept } from "../networks/kept_places.ts";
 import { mergeNodeUpdate } from "../patches.ts";
-import { reject, rejectValue } from "../rejected.ts";
+import { reject, Rejected, rejectValue } from "../rejected.ts";
 import { requireOutsideRoutes } from "../routes/claims.ts";
 import { nodesTrustingLabels, removeFromRules } from "../rules/rules.ts";
+import { isSpokeSite, siteNamed } from "../sites/site_table.ts";
 import { planConversion } from "../spokes/conversion.ts";
-import { asJoined, isSpokeSite, requireFitForSpoke } from "../spokes/joining.ts";
+import { asJoined, requireFitForSpoke } from "../spokes/joining.ts";
 import type { Tables } from "../tables.ts";
 import { requireConditions } from "./conditions.ts";
 import { addressesInSubnets } from "./host_routes.ts";
 import { claimHostname, requireFreeHostname } from "./hostnames.ts";
 import { asReplacement, findReplaceable, passedRoutes, passOnGrants } from "./replacement.ts";
 import { placeOf, requireOwnPublicAddresses, requireReachOn, requireUsableSite } from "./sites.ts";
+import { refusalOfToken } from "./tokens.ts";
 import { requireExchange, requireUsableVtep } from "./underlay.ts";
 
-export const joinNode: Decide<"node.join"> = (tables, { secretHash, node: joining }) => {
+export const joinNode: Decide<"node.join"> = (tables, body) => {
+  const { secretHash, node: joining, approval } = body;
   const token = tables.tokenBySecret.get(secretHash);
   if (token === undefined) {
     reject(
@@ -43,22 +46,12 @@ export const joinNode: Decide<"node.join"> = (tables, { secretHash, node: joinin
   if (known !== undefined && known.tokenId === token.id && recorded !== null) {
     return { value: { id: known.id, certificate: recorded.certificate } };
   }
-  if (ageMs(token.created, tables.now) >= token.lifetimeMs) {
-    reject("token-expired", "The token has expired. Make one on a manager: agent token create");
-  }
-  if (token.usesLeft <= 0) {
-    reject("token-used-up", "The token is used up. Make one on a manager: agent token create");
-  }
-  if (isTokenDead(token, tables.requireCluster().rootHistory)) {
-    reject(
-      "token-dead",
-      "The token is revoked, because the cluster's root CA was replaced. Make one on a manager: agent token create",
-    );
-  }
+  const refusal = refusalOfToken(token, tables.now, tables.requireCluster().rootHistory);
+  if (refusal !== null) throw new Rejected(refusal);
   if (token.role !== joining.role) {
     rejectValue("/node/role", `The token is for a ${token.role}, not a ${joining.role}`);
   }
-  const node = asJoined(tables, token, joining);
+  const node = asJoined(tables, token, body);
   if (token.replacesNode !== undefined) {
     return replaceMember(tables, token, node, findReplaceable(tables, token.replacesNode, ""));
   }
@@ -69,6 +62,15 @@ export const joinNode: Decide<"node.join"> = (tables, { secretHash, node: joinin
     commit: (revision) => {
       tables.putToken({ ...token, usesLeft: token.usesLeft - 1, revision });
       addMember(revision);
+      const { hostname: ownHostname } = joining.facts;
+      const isRenamed = ownHostname !== node.facts.hostname;
+      if (isRenamed || approval !== undefined) {
+        tables.putNode({
+          ...findNode(tables, node.id),
+          ...(isRenamed && { ownHostname }),
+          ...(approval && { machine: approval.machine }),
+        });
+      }
       return {
         value: { id: node.id, certificate: node.certificate.certificate },
         touched: {
@@ -236,10 +238,10 @@ export const updateNode: Decide<"node.update"> = (tables, asked) => {
   const { claimedLabels: claimedBefore, site, publicAddresses, relay, isSpoke, ...kept } = node;
   const chosen = placeOf({ site, publicAddresses, relay, ...body });
   const isMoved = chosen.site !== site;
-  if (isMoved && isSpoke) rejectLeaving(node);
+  if (isMoved && isSpoke) requireOtherSpoke(tables, node, siteOf(chosen));
   const place = placeOf({
     ...chosen,
-    isSpoke: isMoved ? isSpokeSite(tables, siteOf(chosen)) : isSpoke,
+    isSpoke: isSpoke || (isMoved && isSpokeSite(tables, siteOf(chosen))),
   });
   requireOwnPublicAddresses(tables, body, "/publicAddresses", [node]);
   if (isMoved) requireMovable(tables, node, siteOf(place));
@@ -261,9 +263,10 @@ export const updateNode: Decide<"node.update"> = (tables, asked) => {
       isReroled ? "/role" : "/relay",
     );
   }
-  const convert = place.isSpoke === isSpoke
+  // A box that changes its spoke is meant to lose the rules of the old one.
+  const convert = spokeOf(place) === spokeOf(node)
     ? null
-    : planConversion(tables, [{ ...kept, ...labelled, ...place, role }], false);
+    : planConversion(tables, [{ ...kept, ...labelled, ...place, role }], isSpoke === true);
   if (isReroled && role === "manager") requireManagerLevel(tables, node.facts);
   const before = { labels: node.labels, ...claimsOf(claimedBefore), ...placeOf(node) };
   if (!isReroled && canonicalJson({ ...labelled, ...place }) === canonicalJson(before)) {
@@ -391,11 +394,24 @@ function exchangingWith(tables: Tables, nodeId: Id): Set<Id> {
   return withSharedKeys(tables, nodeId).union(new Set(peers));
 }
 
-function rejectLeaving(node: Node): never {
-  rejectValue(
-    "/site",
-    `${node.facts.hostname} is in the spoke ${siteOf(node)}, and cannot leave it. ` +
-      "Remove the node, and let it join with a token for the other site",
+/** A host of a spoke moves only to a different spoke, which may be new. Its routes are those of the place that it leaves. */
+function requireOtherSpoke(tables: Tables, node: Node, site: string): void {
+  const { hostname } = node.facts;
+  if (tables.level < Level.fleets || siteNamed(tables, site)?.isSpoke === false) {
+    rejectValue(
+      "/site",
+      `${hostname} is in the spoke ${siteOf(node)}, and cannot leave it${
+        tables.level < Level.fleets ? "" : " for a hub"
+      }. Remove the node, and let it join with a token for the other site`,
+    );
+  }
+  const prefixes = tables.routes.ofNode(node.id).map(({ prefix }) => prefix).sort();
+  if (prefixes.length === 0) return;
+  reject(
+    "in-use",
+    `${hostname} routes ${prefixes.slice(0, 10).join(", ")} for the spoke ${siteOf(node)}: ` +
+      "remove that first, with `agent route rm`",
+    { field: "/site" },
   );
 }
 

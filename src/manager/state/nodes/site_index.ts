@@ -5,7 +5,7 @@ import { isRelay, Level, siteOf } from "../../../protocol/mod.ts";
 /** All that decides whether two VTEP addresses can be in one site. */
 const VTEP_KINDS = ["ipv4", "ipv4-loopback", "ipv6", "ipv6-loopback"];
 
-/** Which members are in which site. A site exists while it has a member. */
+/** Which members are in which site. */
 export class SiteIndex {
   readonly #members = new Map<string, Set<Id>>();
   /** The VTEP addresses of the members, by their kind and site. */

@@ -1,8 +1,17 @@
 import type { Id } from "../../../base/mod.ts";
-import type { CommandBodies, Token } from "../../../model/mod.ts";
+import {
+  type CommandBodies,
+  Moment,
+  Rejection,
+  RootHistory,
+  type Token,
+} from "../../../model/mod.ts";
+import { ageMs } from "../../../protocol/mod.ts";
 import { findOperator, operatorRemainingMs } from "../authority/operators.ts";
+import { isTokenDead } from "../authority/root_history.ts";
 import type { Decide } from "../decision.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
+import { isSpokeSite, keepSite } from "../sites/site_table.ts";
 import { isForSpoke } from "../spokes/joining.ts";
 import type { Tables } from "../tables.ts";
 import { findReplaceable } from "./replacement.ts";
@@ -37,11 +46,15 @@ export const createToken: Decide<"token.create"> = (tables, body) => {
         ...(body.labels !== undefined && { labels: body.labels }),
         ...(body.site !== undefined && { site: body.site }),
         ...(isSpoke && { isSpoke }),
+        ...(body.needsApproval === true && { needsApproval: true }),
         ...(replacesNode !== undefined && { replacesNode }),
         usesLeft: body.uses,
         revision,
         ...(body.rootNumber !== undefined && { rootNumber: body.rootNumber }),
       };
+      if (isSpoke && body.site !== undefined && !isSpokeSite(tables, body.site)) {
+        keepSite(tables, body.site, true, revision);
+      }
       tables.putToken(token);
       return { value: token, touched: {} };
     },
@@ -61,6 +74,18 @@ export const deleteToken: Decide<"token.delete"> = (tables, body) => {
     },
   };
 };
+
+/** Why a token admits no further host; null: it does. */
+export function refusalOfToken(token: Token, now: Moment, history: RootHistory): Rejection | null {
+  const refusal = (code: Rejection["code"], why: string): Rejection => (
+    { code, message: `The token ${why}. Make one on a manager: agent token create` }
+  );
+  if (ageMs(token.created, now) >= token.lifetimeMs) return refusal("token-expired", "has expired");
+  if (token.usesLeft <= 0) return refusal("token-used-up", "is used up");
+  return isTokenDead(token, history)
+    ? refusal("token-dead", "is revoked, because the cluster's root CA was replaced")
+    : null;
+}
 
 function requireReplacement(tables: Tables, id: Id, body: CommandBodies["token.create"]): void {
   const what = `A token that replaces ${

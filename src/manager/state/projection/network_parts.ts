@@ -143,7 +143,8 @@ function spokeOfRule(tables: Tables, { from, to }: Rule): Spoke | null {
   return knowEachOther(one, other) ? one ?? other : null;
 }
 
-function spokeOfEnd(tables: Tables, end: RuleEnd): Spoke {
+/** The spoke that an end of a rule lies in; undefined: the hubs, or any spoke. */
+export function spokeOfEnd(tables: Tables, end: RuleEnd): Spoke {
   if (end.kind === "name") return splitSpokeRuleName(end.name)?.site;
   if (end.kind === "host") return tables.spokeOfNode(end.nodeId);
   if (end.kind !== "subnet" || end.prefix.includes(":")) return undefined;

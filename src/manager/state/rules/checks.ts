@@ -13,6 +13,7 @@ import {
   isRuleName,
   knowEachOther,
   MAX_RULES,
+  namesSpokeHosts,
   RULE_ID,
   splitSpokeRuleName,
 } from "../../../protocol/mod.ts";
@@ -108,9 +109,9 @@ function requireOneSpoke({ from, to }: RuleTerms, at: string): void {
 function requireOneCrossing({ from, to }: RuleTerms, at: string): void {
   if (from.kind !== "outside" && to.kind !== "outside") return;
   if (from.kind === to.kind) rejectValue(`${at}/to`, "Only one end of a rule can be outside");
-  if (from.kind === "host" || to.kind === "host") {
+  if ([from, to].some((end) => end.kind === "host" || namesSpokeHosts(end))) {
     rejectValue(
-      `${at}/${from.kind === "host" ? "from" : "to"}`,
+      `${at}/${from.kind === "outside" ? "to" : "from"}`,
       "The border of a network does not govern a host: name a workload, or any",
     );
   }

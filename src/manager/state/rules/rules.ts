@@ -142,7 +142,7 @@ function without(rule: Rule, nodeId: Id): Rule[] {
 }
 
 /** By id, and each once. */
-function ordered(rules: readonly Rule[]): Rule[] {
+export function ordered(rules: readonly Rule[]): Rule[] {
   return [...new Map(rules.map((rule) => [rule.id, rule])).values()]
     .sort((one, other) => one.id < other.id ? -1 : 1);
 }

@@ -6,6 +6,7 @@ import { notUnderstood, StateDecodeError } from "../decode_error.ts";
 import { requireLevel } from "../entry.ts";
 import { event } from "../events/event_list.ts";
 import { revokedPlace } from "../networks/revoked_places.ts";
+import { lastContact } from "../nodes/contacts.ts";
 import { formerAddress } from "../nodes/former_addresses.ts";
 import { Rejected, UnknownField } from "../rejected.ts";
 import { AnsweredRequests } from "../requests.ts";
@@ -14,7 +15,16 @@ import { savedRules } from "../rules/checks.ts";
 import { savedService, verdict } from "../services/checks.ts";
 import { Tables } from "../tables.ts";
 import { id } from "../validate.ts";
-import { endpoint, head, network, node, operator, request, token } from "./snapshot_checks.ts";
+import {
+  endpoint,
+  head,
+  network,
+  node,
+  operator,
+  request,
+  savedSite,
+  token,
+} from "./snapshot_checks.ts";
 import {
   networkSecrets,
   restoreNumbers,
@@ -46,6 +56,8 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
   const services = tables.services.all();
   const drained = [...tables.services.drained];
   const verdicts = [...tables.services.verdicts.values()];
+  const sites = [...tables.storedSites.values()];
+  const contacts = [...tables.lastContacts.values()];
   const snapshot: Head & Omit<Lists, (typeof LATER_LISTS)[number]> = {
     v: tables.level,
     timeMs: tables.timeMs,
@@ -62,6 +74,8 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     ...(drained.length > 0 && { drained }),
     ...(verdicts.length > 0 && { verdicts }),
     ...(revoked.length > 0 && { revoked }),
+    ...(sites.length > 0 && { sites }),
+    ...(contacts.length > 0 && { contacts }),
     formerAddresses: tables.former.all(),
     tokens: [...tables.tokens.values()],
     operators: [...tables.operators.values()],
@@ -156,7 +170,16 @@ function decoding(work: () => void): void {
 }
 
 /** A snapshot below their levels must not have these lists, so an empty one is left out. */
-const LATER_LISTS = ["routes", "rules", "services", "drained", "verdicts", "revoked"] as const;
+const LATER_LISTS = [
+  "routes",
+  "rules",
+  "services",
+  "drained",
+  "verdicts",
+  "revoked",
+  "sites",
+  "contacts",
+] as const;
 
 /** How an item of each list is restored. Lists are ordered by age, oldest first. */
 const LISTS = {
@@ -169,6 +192,8 @@ const LISTS = {
   drained: list(id, ({ tables }, one) => tables.services.drained.add(one)),
   verdicts: list(verdict, ({ tables }, one) => tables.services.verdicts.set(one.id, one)),
   revoked: list(revokedPlace, ({ tables }, one) => tables.revoked.add(one)),
+  sites: list(savedSite, ({ tables }, one) => tables.storedSites.set(one.name, one)),
+  contacts: list(lastContact, ({ tables }, one) => tables.lastContacts.set(one.id, one)),
   formerAddresses: list(formerAddress, ({ tables }, one) => tables.former.add(one)),
   tokens: list(token, ({ tables }, one) => tables.putToken(newIn(tables.tokens, one))),
   operators: list(

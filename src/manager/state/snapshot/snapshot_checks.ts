@@ -1,17 +1,18 @@
 import { isObject } from "../../../base/mod.ts";
 import { SLOTS } from "../../../lib/esp/mod.ts";
-import type {
-  Endpoint,
-  Network,
-  Node,
-  Operator,
-  Outcome,
-  RequestRecord,
-  Token,
+import {
+  type Endpoint,
+  type Network,
+  type Node,
+  type Operator,
+  type Outcome,
+  type RequestRecord,
+  Site,
+  type Token,
 } from "../../../model/mod.ts";
 import { OWN_LEVEL, UNNAMED_LEVEL } from "../../../protocol/mod.ts";
 import { rootHistory } from "../authority/root_history.ts";
-import { array, type Check, flag, integer, nullable, object, text } from "../check.ts";
+import { array, type Check, flag, integer, nullable, object, oneOf, text } from "../check.ts";
 import type { RoundRobinState } from "../networks/round_robin.ts";
 import { optionChecks } from "../networks/options.ts";
 import { subnet } from "../networks/subnet.ts";
@@ -30,6 +31,7 @@ import {
   labelKeys,
   labels,
   mac,
+  machineClaims,
   moment,
   mtuBytes,
   name,
@@ -79,7 +81,13 @@ export const node: Check<Node> = object({
   relay: flag,
   isSpoke: flag,
   ownHostname: text(1, 253),
+  machine: machineClaims,
 });
+
+export const savedSite: Check<Site> = object(
+  { name: site, isSpoke: flag, createdAtMs: time, revision },
+  { confirmation: oneOf("confirmed", "wanted") },
+);
 
 export const network: Check<Network> = object({
   id,
@@ -128,7 +136,16 @@ export const token: Check<Token> = object({
   lifetimeMs: integer(0, ANY),
   usesLeft: integer(0, 100_000),
   revision,
-}, { operatorId: id, rootNumber: revision, labels, site, isSpoke: flag, replacesNode: id });
+}, {
+  operatorId: id,
+  rootNumber: revision,
+  labels,
+  site,
+  isSpoke: flag,
+  needsApproval: flag,
+  pinnedRoot: revision,
+  replacesNode: id,
+});
 
 export const operator: Check<Operator> = object({
   id,

@@ -3,6 +3,7 @@ import { type Id, present, quote } from "../../../base/mod.ts";
 import type { Endpoint, Network, Node } from "../../../model/mod.ts";
 import {
   formatRule,
+  Level,
   restrictionsOf,
   routersOf,
   ruleNamesOf,
@@ -18,17 +19,29 @@ import { dropEndpoints } from "../networks/endpoints.ts";
 import { requireNoIngressAt } from "../networks/published_ports.ts";
 import { reject } from "../rejected.ts";
 import { requireOutsideRoutes } from "../routes/claims.ts";
+import { findSite, keepSite, siteNamed } from "../sites/site_table.ts";
 import type { Tables } from "../tables.ts";
-import { isSpokeSite, requireFitForSpoke, requireSpokesKnown } from "./joining.ts";
+import { requireFitForSpoke, requireSpokesKnown } from "./joining.ts";
 
 export const updateSite: Decide<"site.update"> = (tables, { site, isSpoke, force = false }) => {
   const ids = [...tables.sites.members.get(site) ?? []].sort();
   const tokens = [...tables.tokens.values()].filter((one) => one.site === site);
-  if (ids.length + tokens.length === 0) {
-    reject("not-found", `There is no site ${site}: see \`agent node ls\``, { field: "/site" });
+  const before = tokens.length > 0 ? siteNamed(tables, site) : findSite(tables, site);
+  const open = tokens.find(({ needsApproval }) => needsApproval);
+  if (!isSpoke && open !== undefined) {
+    reject("in-use", `Approval is only for spokes: revoke the token ${open.id} first`);
   }
   const value = { site, isSpoke };
-  if (isSpokeSite(tables, site) === isSpoke) return { value };
+  if ((before?.isSpoke ?? false) === isSpoke) {
+    const isDone = isSpoke || tables.level < Level.fleets || before?.confirmation === "confirmed";
+    if (isDone) return { value };
+    return {
+      commit: (revision) => {
+        keepSite(tables, site, isSpoke, revision);
+        return { value, touched: {} };
+      },
+    };
+  }
   const nodes = ids.map((id): Node => {
     const { isSpoke: _, ...node } = present(tables.nodes.get(id), "A member of a site");
     return { ...node, ...(isSpoke && { isSpoke }) };
@@ -37,6 +50,7 @@ export const updateSite: Decide<"site.update"> = (tables, { site, isSpoke, force
   return {
     commit: (revision) => {
       convert(revision);
+      keepSite(tables, site, isSpoke, revision);
       for (const { isSpoke: _, ...token } of tokens) {
         tables.putToken({ ...token, ...(isSpoke && { isSpoke }), revision });
       }
@@ -59,7 +73,7 @@ export function planConversion(
 ): (revision: number) => void {
   const spoke = spokeOf(nodes[0]);
   if (spoke !== undefined) requireFitForSpoke(nodes, spoke, "/isSpoke");
-  const endpoints = nodes.flatMap(({ id }) => tables.nodeIndex(id).endpoints.ordered());
+  const endpoints = endpointsOn(tables, nodes);
   const lost = nodes.flatMap((node) =>
     requireStillAllowed(
       tables,
@@ -83,17 +97,29 @@ export function planConversion(
   if (!force) { for (const endpoint of staying) requireSameRules(tables, endpoint, spoke); }
   return (revision) => {
     dropEndpoints(tables, lost);
-    const drained = staying.filter(({ id }) => tables.services.drained.has(id));
-    const verdicts = staying.flatMap(({ id }) => tables.services.verdicts.get(id) ?? []);
-    for (const endpoint of staying) tables.deleteEndpoint(endpoint);
-    for (const node of nodes) tables.putNode({ ...node, underlayRevision: revision, revision });
-    for (const { spoke: _, ...endpoint } of staying) {
-      tables.addEndpoint({ ...endpoint, ...(spoke && { spoke }), revision });
-    }
-    for (const { id } of drained) tables.services.drained.add(id);
-    for (const one of verdicts) tables.services.verdicts.set(one.id, one);
+    const moved = nodes.map((node) => ({ ...node, underlayRevision: revision, revision }));
+    replaceHosts(tables, moved, revision);
     for (const { id } of nodes) makeRotationsDue(tables, id);
   };
+}
+
+/** Replaces members by what they are in a different site. The names of their endpoints pass to that site's side. */
+export function replaceHosts(tables: Tables, nodes: readonly Node[], revision: number): void {
+  const endpoints = endpointsOn(tables, nodes);
+  const drained = endpoints.filter(({ id }) => tables.services.drained.has(id));
+  const verdicts = endpoints.flatMap(({ id }) => tables.services.verdicts.get(id) ?? []);
+  for (const endpoint of endpoints) tables.deleteEndpoint(endpoint);
+  for (const node of nodes) tables.putNode(node);
+  for (const { spoke: _, ...endpoint } of endpoints) {
+    const spoke = tables.spokeOfNode(endpoint.nodeId);
+    tables.addEndpoint({ ...endpoint, ...(spoke && { spoke }), revision });
+  }
+  for (const { id } of drained) tables.services.drained.add(id);
+  for (const one of verdicts) tables.services.verdicts.set(one.id, one);
+}
+
+function endpointsOn(tables: Tables, nodes: readonly Node[]): Endpoint[] {
+  return nodes.flatMap(({ id }) => tables.nodeIndex(id).endpoints.ordered());
 }
 
 function requireFreeNames(tables: Tables, endpoint: Endpoint, spoke: Spoke): void {

@@ -198,3 +198,57 @@ Deno.test("the projection of a spoke does not grow with the other spokes", () =>
   }
   assert.equal(projected(talk, "shop2a").digest, digest);
 });
+
+Deno.test("however boxes are enrolled, moved and renamed, each knows only the hubs and its own spoke", () => {
+  const boxes = "shop1b|shop3a|shop3b|new1|new2";
+  const sites = "site=shop1|site=shop2|site=shop3|site=shop4|site=default";
+  const step = fc.oneof(
+    ...[
+      `place ${boxes} ${sites}`,
+      `place ${boxes} ${sites}`,
+      // Without `approved`, it is what a waiting host could at most get into the log.
+      `join new1|new2 token=image ${sites} approved=new|approved=old| labels=role:shop level=${Level.fleets}`,
+      `endpoint pos/till@shop3a|pos/till@new1|plain/stock@new2|pos/stock@shop3b id=${
+        OWN.replaceAll("|", "|id=")
+      }`,
+      "site shop2|shop3|shop4 name=shop2|name=shop3|name=shop4|delete=force",
+      `remove ${boxes}`,
+    ].map(lineOf),
+  );
+  const accepted = new Set();
+  fc.assert(
+    fc.property(fc.array(step, { minLength: 20, maxLength: 30, size: "max" }), (lines) => {
+      const talk = scene();
+      sayAll(talk, "token image enrols=yes approval=yes uses=100");
+      for (const [at, box] of ["shop1b", "shop3a", "shop3b"].entries()) {
+        sayAll(talk, `describe ${box} ${boxFacts(box)} vtep=192.168.1.${20 + at}`);
+      }
+      let before = digests(talk.state);
+      for (const line of lines) {
+        const { outcome, changed } = run(talk, line);
+        assert.ok(
+          !outcome.ok || !line.startsWith("join") || line.includes("approved") ||
+            changed.nodes.size === 0,
+          line,
+        );
+        if (!outcome.ok) continue;
+        accepted.add(line.split(" ")[0]);
+        const after = digests(talk.state);
+        for (const [id, digest] of changed.allNodes ? [] : after) {
+          assert.ok(before.get(id) === digest || changed.nodes.has(id), line);
+        }
+        before = after;
+        const spokes = [...talk.state.nodes.values()].filter(({ isSpoke }) => isSpoke);
+        assert.equal(spokes.length, talk.state.nodes.size - 2, line);
+        for (const { site, facts } of spokes) {
+          const known = JSON.stringify(projected(talk, facts.hostname));
+          const stranger = spokes.find((other) => other.site !== site && known.includes(other.id));
+          assert.equal(stranger?.facts.hostname, undefined, `${line}: ${facts.hostname}`);
+        }
+      }
+      assert.deepEqual(digests(decodeSnapshot(encodeSnapshot(talk.state))), before);
+    }),
+    { seed: SEED, numRuns: RUNS },
+  );
+  assert.equal([...accepted].sort().join(" "), "endpoint join place remove site");
+});

@@ -1,30 +1,32 @@
 /** What a token, a host and a network must be before a spoke has a part in them. */
-import type { Network, NewNode, Node, NodePlace, Token } from "../../../model/mod.ts";
-import { siteOf } from "../../../protocol/mod.ts";
+import {
+  CommandBodies,
+  type Network,
+  type NewNode,
+  type Node,
+  type NodePlace,
+  type Token,
+} from "../../../model/mod.ts";
+import { enrolledName, siteOf } from "../../../protocol/mod.ts";
 import { hostnamesOf, SPOKE } from "../levels.ts";
 import { hostsOn } from "../nodes/sites.ts";
 import { reject, rejectValue } from "../rejected.ts";
+import { findSite, isSpokeSite, siteNamed } from "../sites/site_table.ts";
 import type { Tables } from "../tables.ts";
 
-type TokenTerms = Pick<Token, "role" | "site" | "isSpoke">;
+type TokenTerms = Pick<Token, "role" | "site" | "isSpoke" | "needsApproval">;
 
-/** Whether a site is a spoke. One without members is, if a token says so. */
-export function isSpokeSite(tables: Tables, site: string): boolean {
-  const [member] = tables.sites.members.get(site) ?? [];
-  return member === undefined
-    ? tables.tokens.values().some((one) => one.site === site && one.isSpoke === true)
-    : tables.spokeOfNode(member) !== undefined;
-}
-
-/** Whether a new token is for a spoke. One for the site of a spoke always is, so it founds no hub when the site has lost its hosts. @throws {Rejected} */
-export function isForSpoke(tables: Tables, { role, site, isSpoke = false }: TokenTerms): boolean {
-  if (site === undefined) {
-    if (isSpoke) rejectValue("/isSpoke", "A token for a spoke must name its site");
+/** Whether a new token is for spokes. One for the site of a spoke always is. @throws {Rejected} */
+export function isForSpoke(tables: Tables, terms: TokenTerms): boolean {
+  const { role, site, needsApproval = false } = terms;
+  if (terms.isSpoke !== true && (site === undefined || !isSpokeSite(tables, site))) {
+    if (needsApproval) rejectValue("/needsApproval", "Approval is only for spokes: add --spoke");
     return false;
   }
-  if (!isSpoke && !isSpokeSite(tables, site)) return false;
-  if (role === "manager") rejectValue("/role", `A spoke such as ${site} has no managers`);
-  requireNoHub(tables, site, "/isSpoke");
+  if (role === "manager") {
+    rejectValue("/role", `A spoke ${site === undefined ? "" : `such as ${site} `}has no managers`);
+  }
+  if (site !== undefined) requireNoHub(tables, site, "/isSpoke");
   return true;
 }
 
@@ -32,16 +34,35 @@ export function isForSpoke(tables: Tables, { role, site, isSpoke = false }: Toke
 export function asJoined(
   tables: Tables,
   token: Token,
-  node: NewNode,
+  { node, approval }: CommandBodies["node.join"],
 ): NewNode & Pick<NodePlace, "isSpoke"> {
   const site = siteOf(node);
+  if ((token.needsApproval ?? false) !== (approval !== undefined)) {
+    rejectValue("/approval", "A host needs an approval exactly if its token does");
+  }
   if (token.isSpoke !== true && !isSpokeSite(tables, site)) return node;
-  if (token.isSpoke === true && site !== token.site) {
+  const isEnrolled = token.isSpoke === true && (approval !== undefined || token.site === undefined);
+  if (isEnrolled) {
+    if (approval?.newSite === false) findSite(tables, site);
+    else if (siteNamed(tables, site) !== undefined) {
+      reject("name-taken", `The site ${site} exists already`, { field: "/node/site" });
+    }
+  } else if (token.isSpoke === true && site !== token.site) {
     rejectValue("/node/site", `The token is for the spoke ${token.site}`);
   }
   requireNoHub(tables, site, "/node/site");
   requireFitForSpoke([node], site, "/node/site");
-  return { ...node, isSpoke: true };
+  if (!isEnrolled) return { ...node, isSpoke: true };
+  const hostname = approval?.hostname ?? freeHostname(tables, node);
+  return { ...node, isSpoke: true, facts: { ...node.facts, hostname } };
+}
+
+/** Hosts of one image have one hostname. All but the first are called after their spokes, or else after their keys. */
+function freeHostname(tables: Tables, node: NewNode): string {
+  const isTaken = (name: string): boolean => tables.nodeByName.has(name.toLowerCase());
+  const { facts: { hostname }, certificate: { spkiHash } } = node;
+  return [hostname, siteOf(node)].find((name) => !isTaken(name)) ??
+    enrolledName(hostname, spkiHash, isTaken);
 }
 
 /** Checks that these hosts can be in a spoke. @throws {Rejected} naming those that cannot */
@@ -87,7 +108,7 @@ function requireAware(nodes: readonly Pick<Node, "id" | "facts">[], where: strin
 }
 
 function requireNoHub(tables: Tables, site: string, field: string): void {
-  if (!tables.sites.members.has(site) || isSpokeSite(tables, site)) return;
+  if (siteNamed(tables, site)?.isSpoke !== false) return;
   rejectValue(
     field,
     `The site ${site} is a hub. To make it a spoke: agent site update ${site} --spoke`,

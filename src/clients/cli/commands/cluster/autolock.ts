@@ -90,7 +90,7 @@ async function lock(
   await agent.setAutolock(lockKey, before.revision);
   note(
     ports,
-    "When all disks are locked, the root CA is replaced, and join tokens are revoked: agent ca status",
+    "When all disks are locked, the root CA is replaced, and join tokens are revoked: agent ca status. Images that have not booted yet need a new token.",
   );
   return await untilFollowed(ports, agent);
 }

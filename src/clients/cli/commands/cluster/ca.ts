@@ -30,7 +30,7 @@ const status = command("status", {
 const rotate = command("rotate", {
   brief: "Replace the root CA, and with it the keys and certificates of all hosts.",
   description:
-    "Begins to replace the root CA. Workloads notice nothing. The old root CA is trusted until each host has a new certificate or is given up. All join tokens are revoked, and a new one is printed for each that could still be used. Operators that have not logged in yet are removed. Make a new backup afterwards.",
+    "Begins to replace the root CA. Workloads notice nothing. The old root CA is trusted until each host has a new certificate or is given up. Join tokens with approval stay valid. All others are revoked, and a new one is printed for each that could still be used. Operators that have not logged in yet are removed. Make a new backup afterwards.",
   examples: [
     "agent ca rotate --wait",
     "agent ca rotate --external-cert root.pem --external-key root.key",

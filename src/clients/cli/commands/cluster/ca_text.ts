@@ -25,7 +25,8 @@ export function noteDeparture(
 ): void {
   const next = keepRoot
     ? "That key stays valid until you run `agent ca rotate`."
-    : "So the root CA is being replaced (agent ca status --wait). All join tokens are revoked (agent token create). " +
+    : "So the root CA is being replaced (agent ca status --wait). All join tokens are revoked (agent token create), " +
+      "so images that have not booted yet need a new one. " +
       "Make a new backup afterwards.";
   note(ports, `${name} was a manager, and has had the root CA's key. ${next}`);
 }

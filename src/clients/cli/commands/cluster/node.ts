@@ -5,7 +5,7 @@ import {
   tcpNotices,
   upgradeNotices,
 } from "../../../../health/mod.ts";
-import { siteOf } from "../../../../protocol/mod.ts";
+import { hubWarning, siteOf } from "../../../../protocol/mod.ts";
 import type { NodeView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
@@ -28,6 +28,7 @@ import { removeEach } from "../../remove.ts";
 import { formatFacts, formatLabels, formatTable } from "../../table.ts";
 import { formatIpsec } from "../host/ipsec_text.ts";
 import { formatNotices, formatUnguarded } from "../host/notice_text.ts";
+import { noteOpenTokens, tokensAdmitting } from "./admitting_tokens.ts";
 import { keepRoot, noteDeparture } from "./ca_text.ts";
 
 const ls = command("ls", {
@@ -58,17 +59,29 @@ const rm = command("rm", {
   brief: "Remove nodes from the cluster, with their endpoints.",
   description:
     "Removes nodes, with their endpoints, and ends their connections at once. Removing a manager also replaces the root CA. On the node itself, agent leave does this and cleans up too.",
-  examples: ["agent node rm host2"],
+  examples: ["agent node rm host2", "agent node rm box7 --revoke-tokens"],
   parameters: {
     ...client,
     keepRoot,
+    revokeTokens: flag(
+      "--revoke-tokens",
+      "First revoke the token with which it joined, and those for its site. Tokens with approval stay.",
+    ),
     nodes: severalArguments(reference("NODE"), "Ids or hostnames."),
   },
-  run: async (ports, { runDir, format, keepRoot, nodes }) => {
+  run: async (ports, { runDir, format, keepRoot, revokeTokens, nodes }) => {
     const agent = await clusterClient(ports, runDir);
     return removeEach(ports, format, nodes, async (node) => {
       const before = await readIfAllowed(agent, node);
+      const admitting = () => tokensAdmitting(agent, before === null ? [] : [before]);
+      for (const { id } of revokeTokens ? await admitting() : []) {
+        await agent.deleteToken(id);
+        note(ports, `The token ${id} is revoked.`);
+      }
+      // A host that removes itself can read nothing afterwards. A manager's departure revokes all tokens.
+      const open = before?.role === "manager" && !keepRoot ? [] : await admitting();
       await repeatOnConflict(() => agent.removeNode(node, { keepRoot }));
+      noteOpenTokens(ports, node, open);
       if (before?.role === "manager") noteDeparture(ports, node, { keepRoot });
       if (before?.ruleCount !== undefined) {
         note(
@@ -84,7 +97,7 @@ const rm = command("rm", {
 const update = command("update", {
   brief: "Change the labels, the site or the public addresses of a node.",
   description:
-    "Changes labels, the site or the public addresses of a node, or whether it is a relay. In a site, plain networks are not encrypted, and hosts have to reach each other at their own addresses: agent network check shows whether they do. A site ends with its last node.",
+    "Changes labels, the site or the public addresses of a node, or whether it is a relay. In a site, plain networks are not encrypted, and hosts have to reach each other at their own addresses: agent network check shows whether they do. A host of a spoke can move only to a different spoke, and its keys then change.",
   examples: [
     "agent node update host2 --label zone=a --rm-label old",
     "agent node update host2 --site office",
@@ -126,6 +139,11 @@ const update = command("update", {
       agent.updateNode(node, { labels: { ...labels, ...gone }, ...moved })
     );
     print(ports, format, view, () => formatNode(view));
+    if (newSite !== undefined && !view.isSpoke) {
+      // The move is done, so the command must not fail now.
+      const made = (await agent.sites().catch(() => [])).find(({ name }) => name === newSite);
+      if (made?.confirmation === "wanted") note(ports, hubWarning(newSite));
+    }
     return EXIT_CODES.ok;
   },
 });
@@ -246,5 +264,8 @@ function formatNode(node: NodeView): string {
     ["Agent version", node.agentVersion],
     ["Labels", formatNodeLabels(node)],
     ["Joined", node.joinedAt],
+    ...(node.machine?.serialNumber === undefined
+      ? []
+      : [["Claimed serial number", node.machine.serialNumber] as const]),
   ]) + formatIpsec(node.ipsec) + formatUnguarded(node) + formatNotices(nodeFaultNotices(node));
 }

@@ -24,10 +24,19 @@ export async function replaceTokens(
 ): Promise<Replacement[]> {
   const address = await agent.managerAddress();
   const made: Replacement[] = [];
+  const after = old.some(({ needsApproval }) => needsApproval) ? await agent.tokens() : [];
   for (const token of old) {
     const { id, role, usesLeft, expiresAt, dead, labels, site, isSpoke, replacesNode } = token;
     const lifetimeMs = Date.parse(expiresAt) - Date.now();
     if (dead || usesLeft === 0 || lifetimeMs < MIN_LIFETIME_MS) continue;
+    const { needsApproval } = token;
+    if (needsApproval && after.some((one) => one.id === id && !one.dead)) {
+      note(ports, `The token ${id} has approval, so it stays valid, and so do its images.`);
+      continue;
+    }
+    if (needsApproval) {
+      note(ports, `Images with the token ${id} that have not booted yet need a new one.`);
+    }
     // The compiler asks for each field that a token can have.
     const request = {
       role,
@@ -36,6 +45,7 @@ export async function replaceTokens(
       labels,
       site,
       isSpoke,
+      needsApproval,
       replacesNode,
     } satisfies Record<
       keyof TokenRequest,

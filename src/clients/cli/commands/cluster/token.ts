@@ -1,4 +1,6 @@
 import { messageOf, pastedSecret } from "../../../../base/mod.ts";
+import { hubWarning } from "../../../../protocol/mod.ts";
+import type { TokenView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import { command, flag, group, option, severalArguments } from "../../command.ts";
@@ -19,6 +21,7 @@ const create = command("create", {
     "agent token create --uses 20 --lifetime 1h",
     "agent token create --uses 50 --label role=till --site shop7",
     "agent token create --site shop7 --spoke --label role=shop",
+    "agent token create --spoke --uses 300 --approve",
     "agent token create --replace box7",
   ],
   parameters: {
@@ -28,7 +31,11 @@ const create = command("create", {
       choice("ROLE", ["worker", "manager"]),
       "Role of the hosts that join with it; worker by default.",
     ),
-    lifetimeMs: option("--lifetime", duration, "How long it can be used; 24h by default."),
+    lifetimeMs: option(
+      "--lifetime",
+      duration,
+      "How long it can be used; 24h by default, and five years with --approve.",
+    ),
     uses: option("--uses", integer("N", 1), "How many hosts may join with it; 1 by default."),
     labels: labelOptions(
       "--label",
@@ -39,20 +46,28 @@ const create = command("create", {
       siteName,
       "The site of the hosts that join with the token. The first host creates a new site.",
     ),
-    isSpoke: flag("--spoke", "The site is a spoke: it knows only itself and the hubs."),
+    isSpoke: flag(
+      "--spoke",
+      "The site is a spoke: it knows only itself and the hubs. Without --site, each host becomes a spoke of its own.",
+    ),
+    needsApproval: flag(
+      "--approve",
+      "Each host waits for agent site approve, and only that spends a use. So the token can be in an image.",
+    ),
     replacesNode: option(
       "--replace",
       reference("NODE"),
       "A dead worker. The host that joins gets its name, site, labels, routes and rules, and the worker is removed.",
     ),
   },
-  run: async (ports, { runDir, format, labels, isSpoke, ...request }) => {
+  run: async (ports, { runDir, format, labels, isSpoke, needsApproval, ...request }) => {
     const agent = await clusterClient(ports, runDir);
     const address = await agent.managerAddress();
     // An older leader refuses the field.
     const created = await agent.createToken({
       ...request,
       ...(isSpoke && { isSpoke }),
+      ...(needsApproval && { needsApproval }),
       ...(Object.keys(labels).length > 0 && { labels }),
     });
     const command = joinCommand(address, created.token);
@@ -61,10 +76,7 @@ const create = command("create", {
     if (request.replacesNode !== undefined) {
       note(ports, `Its host replaces ${request.replacesNode}, if that is unreachable at the join.`);
     }
-    const { site } = created;
-    if (site !== undefined && !(await agent.nodes()).some((node) => node.site === site)) {
-      note(ports, `There is no site ${site} yet: the first host that joins creates it.`);
-    }
+    await noteSite(ports, agent, created);
     return EXIT_CODES.ok;
   },
 });
@@ -79,6 +91,7 @@ const ls = command("ls", {
     const hasGrants = tokens.some(({ site, labels }) => (site ?? labels) !== undefined);
     const hasSpares = tokens.some(({ replacesNode }) => replacesNode !== undefined);
     const hasSpokes = tokens.some(({ isSpoke }) => isSpoke);
+    const hasApprovals = tokens.some(({ needsApproval }) => needsApproval);
     const nodes = hasSpares && format === "text" ? await agent.nodes() : [];
     const names = new Map(nodes.map(({ id, hostname }) => [id, hostname]));
     print(ports, format, { items: tokens, next: null }, () =>
@@ -91,6 +104,7 @@ const ls = command("ls", {
           ...(hasGrants ? ["SITE", "LABELS"] : []),
           ...(hasSpares ? ["REPLACES"] : []),
           ...(hasSpokes ? ["SPOKE"] : []),
+          ...(hasApprovals ? ["APPROVAL"] : []),
         ],
         tokens.map((
           {
@@ -103,6 +117,7 @@ const ls = command("ls", {
             labels = {},
             replacesNode = "-",
             isSpoke,
+            needsApproval,
           },
         ) => [
           id,
@@ -112,6 +127,7 @@ const ls = command("ls", {
           ...(hasGrants ? [site, formatLabels(labels)] : []),
           ...(hasSpares ? [names.get(replacesNode) ?? replacesNode] : []),
           ...(hasSpokes ? [isSpoke ? "yes" : "no"] : []),
+          ...(hasApprovals ? [needsApproval ? "yes" : "no"] : []),
         ]),
       ));
     return EXIT_CODES.ok;
@@ -138,6 +154,28 @@ export const token = group("token", {
   examples: ["agent token create"],
   commands: [create, ls, rm],
 });
+
+/** Says what site its hosts get, where that may surprise. */
+async function noteSite(ports: Ports, agent: AgentClient, token: TokenView): Promise<void> {
+  const { site, isSpoke, role, usesLeft, needsApproval, replacesNode } = token;
+  if (needsApproval) note(ports, "Each host waits for an approval: agent site ls --new.");
+  if (site === undefined && isSpoke) return note(ports, "Each host becomes a spoke of its own.");
+  if (site === undefined && (role === "manager" || usesLeft === 1 || replacesNode)) return;
+  // The token is made, so the command must not fail now.
+  const sites = await agent.sites().catch(() => []);
+  const hasSpokes = sites.some((one) => one.isSpoke);
+  if (site === undefined) {
+    if (!hasSpokes) return;
+    return note(
+      ports,
+      "Warning: its hosts are in hubs, so they know every spoke. For boxes of shops, add --spoke.",
+    );
+  }
+  if (sites.some(({ name }) => name === site)) return;
+  if ((await agent.nodes()).some((node) => node.site === site)) return;
+  note(ports, `There is no site ${site} yet: the first host that joins creates it.`);
+  if (hasSpokes && role === "worker") note(ports, hubWarning(site));
+}
 
 /** The id of a token that may be given by its text. Only the hash of its secret is sent. */
 async function idOf(ports: Ports, agent: AgentClient, given: string): Promise<string> {

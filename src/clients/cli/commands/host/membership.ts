@@ -21,7 +21,7 @@ const FIRST_TOKEN = { role: "worker", uses: 100 } as const;
 export const init = command("init", {
   brief: "Create a cluster with this host as its first manager, or recover one.",
   description:
-    "Creates a cluster with this host as its first manager, starts the agent, and prints the command that the other hosts join with. It can be repeated: then it only starts the agent if that does not run, and makes no token. With --recover, on a manager whose cluster has lost its quorum for good: keeps all that this manager's disk has, and discards the other managers with the endpoints on them, every join token and operator, and every write that only the other managers had. With --restore, on a fresh host: keeps all that the backup has, and discards all managers with the endpoints on them, every join token and operator, and every write after the backup.",
+    "Creates a cluster with this host as its first manager, starts the agent, and prints the command that the other hosts join with. It can be repeated: then it only starts the agent if that does not run, and makes no token. With --recover, on a manager whose cluster has lost its quorum for good: keeps all that this manager's disk has, and discards the other managers with the endpoints on them, every operator, every join token without approval, and every write that only the other managers had. With --restore, on a fresh host: keeps all that the backup has, and discards all managers with the endpoints on them, every operator, every join token without approval, and every write after the backup.",
   examples: [
     "agent init",
     "agent init --advertise 192.0.2.1 --vtep 198.51.100.1",
@@ -68,7 +68,7 @@ export const init = command("init", {
 export const join = command("join", {
   brief: "Make this host a node of a cluster.",
   description:
-    "The token can also be in the variable AGENT_JOIN_TOKEN. The command can be repeated: on a node of the token's cluster, it only starts the agent if that does not run.",
+    "The token can also be in the variable AGENT_JOIN_TOKEN. The command can be repeated: on a node of the token's cluster, it only starts the agent if that does not run. If the token needs an approval, the command prints a fingerprint, and waits without a limit.",
   examples: [
     "agent join 192.0.2.1 --token AGTKN-1-...",
     "agent join manager.example.com --token AGTKN-1-... --site office",

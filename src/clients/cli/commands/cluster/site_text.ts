@@ -1,0 +1,58 @@
+import type { SiteDetails, SiteSummary, WaitingHostView } from "../../../../protocol/schema/mod.ts";
+import { formatFacts, formatTable } from "../../table.ts";
+
+export function formatSites(sites: readonly SiteSummary[]): string {
+  return formatTable(
+    ["SITE", "KIND", "HOSTS", "ALIVE", "LAST CONTACT"],
+    sites.map((site) => [
+      site.name,
+      kindOf(site),
+      String(site.nodeCount),
+      String(site.aliveCount),
+      contactOf(site),
+    ]),
+  );
+}
+
+export function formatSite(site: SiteDetails): string {
+  const listed = (names: readonly string[]): string => names.join(", ") || "-";
+  return formatFacts([
+    ["Site", site.name],
+    ["Kind", kindOf(site)],
+    ["Hosts", listed(site.nodes)],
+    ["Alive", `${site.aliveCount} of ${site.nodeCount}`],
+    ["Last contact", contactOf(site)],
+    ["Tokens", listed(site.tokens)],
+    ["Routes", listed(site.routes)],
+    ["Created", site.createdAt],
+    ...site.rules.map(({ network, id, text }) => [`Rule ${id}`, `${network}: ${text}`] as const),
+  ]);
+}
+
+/** A claim that a different host makes, too, has a mark. */
+export function formatWaitingHosts(hosts: readonly WaitingHostView[]): string {
+  const table = formatTable(
+    ["SITE", "FINGERPRINT", "HOSTNAME", "MACHINE ID", "SERIAL NUMBER", "PUBLIC ADDRESS", "SINCE"],
+    hosts.map((host) => [
+      host.site,
+      host.fingerprint,
+      ...(["hostname", "machineId", "serialNumber", "publicAddress"] as const).map((claim) =>
+        `${host[claim] ?? "-"}${host.equalClaims.includes(claim) ? " *" : ""}`
+      ),
+      host.since,
+    ]),
+  );
+  if (hosts.length === 0) return table;
+  const hasEqual = hosts.some(({ equalClaims }) => equalClaims.length > 0);
+  return `${table}\n${hasEqual ? "* A different host has the same.\n" : ""}` +
+    "A host can claim anything but its fingerprint. Compare that with the one that the box shows.\n";
+}
+
+function kindOf({ isSpoke, confirmation }: SiteSummary): string {
+  if (isSpoke) return "spoke";
+  return confirmation === "wanted" ? "hub, not confirmed" : "hub";
+}
+
+function contactOf({ aliveCount, lastSeenAt }: SiteSummary): string {
+  return aliveCount > 0 ? "now" : lastSeenAt ?? "-";
+}

@@ -1,0 +1,106 @@
+/** A host whose token needs an approval asks until it has one. It keeps its key meanwhile, also across a reboot. */
+import {
+  type Bytes,
+  type Clock,
+  decodeBase64url,
+  decodeUtf8,
+  encodeBase64url,
+  encodeUtf8,
+  isObject,
+  jsonDigest,
+  pause,
+} from "../../base/mod.ts";
+import { checkCsr, createKeyAndCsr } from "../../lib/ca/mod.ts";
+import type { DialResponse } from "../../lib/tls/mod.ts";
+import { fingerprintOf } from "../../protocol/mod.ts";
+import { JoinError } from "../../protocol/trust/mod.ts";
+import { WAITING_FILE } from "../files/mod.ts";
+import type { NodeFiles } from "../ports.ts";
+
+/** Minimum and maximum pause, whatever the leader says. */
+const PAUSE_MS = { least: 1_000, most: 60_000 };
+
+/** What the caller of a join does while the host waits. */
+export interface ApprovalHooks {
+  /** Called each time that the leader lets the host wait. */
+  readonly onWaiting?: () => void;
+  /** Whether the facts of the request are out of date. The join then ends with `no-answer`. */
+  readonly hasMoved?: () => Promise<boolean>;
+}
+
+interface ApprovalPorts extends ApprovalHooks {
+  readonly csr: Bytes;
+  readonly clock: Clock;
+  readonly onStep: (step: string) => void;
+}
+
+/** Repeats a request while its answer is that the host must wait. @throws {JoinError} */
+export async function untilApproved(
+  ask: () => Promise<DialResponse>,
+  { csr, clock, onStep, onWaiting, hasMoved }: ApprovalPorts,
+): Promise<DialResponse> {
+  for (let answer = await ask();; answer = await ask().catch(beginAgain)) {
+    const problem = answer.json();
+    if (!isObject(problem) || problem.code !== "approval-needed") return answer;
+    onWaiting?.();
+    onStep(`The fingerprint of this host's key is ${fingerprintOf(checkCsr(csr).spkiHash)}`);
+    onStep(`${problem.detail}`);
+    const askedMs = Number(isObject(problem.details) && problem.details.askAgainMs) || 0;
+    await pause(clock, Math.min(Math.max(askedMs, PAUSE_MS.least), PAUSE_MS.most));
+    if (await hasMoved?.()) throw new JoinError("no-answer", "This host has a new address");
+  }
+}
+
+/** The root may have been replaced during the wait. A new attempt checks the managers against the token again. */
+function beginAgain(cause: unknown): never {
+  if (!(cause instanceof JoinError) || cause.code !== "not-verified") throw cause;
+  throw new JoinError("no-answer", cause.message, { cause });
+}
+
+/** The key with which a host joins. It is on the disk only from the first wait until the end of the join. */
+export class JoinKey {
+  readonly key: ReturnType<typeof createKeyAndCsr>;
+  readonly #files: NodeFiles;
+  readonly #owner: string;
+  #isKept: boolean;
+
+  /** @param owner the token and the hardware. A copy of the disk in a different machine gets a key of its own. */
+  constructor(files: NodeFiles, owner: readonly string[]) {
+    this.#files = files;
+    this.#owner = jsonDigest(owner);
+    const kept = this.#read();
+    this.#isKept = kept !== null;
+    this.key = kept ?? createKeyAndCsr();
+  }
+
+  /** Whether the host has waited with this key. */
+  get isKept(): boolean {
+    return this.#isKept;
+  }
+
+  /** Durable when it returns. */
+  keep(): void {
+    if (this.#isKept) return;
+    const { privateKey, csr } = this.key;
+    const file = { v: 1, owner: this.#owner, privateKey, csr: encodeBase64url(csr) };
+    this.#files.write(WAITING_FILE, encodeUtf8(JSON.stringify(file)));
+    this.#isKept = true;
+  }
+
+  remove(): void {
+    this.#files.remove(WAITING_FILE);
+  }
+
+  /** A damaged file costs only the fingerprint. */
+  #read(): JoinKey["key"] | null {
+    try {
+      const file = JSON.parse(decodeUtf8(this.#files.read(WAITING_FILE) ?? new Uint8Array()));
+      const csr = decodeBase64url(file.csr);
+      checkCsr(csr);
+      const isOwn = file.owner === this.#owner && typeof file.privateKey === "string";
+      return isOwn ? { privateKey: file.privateKey, csr } : null;
+    } catch {
+      return null;
+    }
+  }
+}
