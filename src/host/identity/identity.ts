@@ -84,6 +84,8 @@ export interface NodeRecord {
   readonly managersAt?: number;
   /** Present while a former manager may have the key of a trusted root. */
   readonly isRootExposed?: true;
+  /** The hash of the key of the root for which that does not hold. */
+  readonly unexposedRoot?: string;
   /** Incarnation of the newest projection that the node has taken; absent before the first one. */
   readonly incarnation?: Incarnation;
 }

@@ -7,7 +7,7 @@ import type { IdentityStore } from "./identity.ts";
 
 /** The managers that a projection names. */
 export interface NamedManagers
-  extends Pick<ReceivedProjection, "managers" | "revision" | "isRootExposed"> {
+  extends Pick<ReceivedProjection, "managers" | "revision" | "isRootExposed" | "unexposedRoot"> {
   /** Incarnation of the cluster to which they belong. */
   readonly projection: Pick<Projection, "generation" | "incarnation">;
 }
@@ -24,6 +24,7 @@ export class KnownIncarnation {
   #managers: readonly ManagerRecord[];
   #givenAddress: string | undefined;
   #isRootExposed: boolean;
+  #unexposedRoot: string | undefined;
   /** Whether this process has written the managers' revision to the record. */
   #isDated = false;
 
@@ -33,7 +34,9 @@ export class KnownIncarnation {
   constructor(store: IdentityStore, onManagers: () => void = () => {}) {
     this.#store = store;
     this.#onManagers = onManagers;
-    const { incarnation, managers, givenAddress, isRootExposed = false } = store.readRecord();
+    const { incarnation, managers, givenAddress, isRootExposed = false, unexposedRoot } = store
+      .readRecord();
+    this.#unexposedRoot = unexposedRoot;
     this.#givenAddress = givenAddress;
     this.#isRootExposed = isRootExposed;
     this.#known = incarnation ?? null;
@@ -58,6 +61,11 @@ export class KnownIncarnation {
   /** Whether a former manager may have the key of a trusted root, as the record says. */
   get isRootExposed(): boolean {
     return this.#isRootExposed;
+  }
+
+  /** The root for which that does not hold. */
+  get unexposedRoot(): string | undefined {
+    return this.#unexposedRoot;
   }
 
   /** For `Header.incarnation`; null before the first projection. */
@@ -128,8 +136,13 @@ export class KnownIncarnation {
    * @returns the managers to ask from now on
    */
   take(
-    { projection: { generation, incarnation }, managers, revision, isRootExposed = false }:
-      NamedManagers,
+    {
+      projection: { generation, incarnation },
+      managers,
+      revision,
+      isRootExposed = false,
+      unexposedRoot,
+    }: NamedManagers,
     leader: "confirmed" | "unconfirmed",
   ): readonly ManagerRecord[] {
     const isNew = this.#known?.generation !== generation || this.#known.id !== incarnation;
@@ -137,11 +150,13 @@ export class KnownIncarnation {
       const named = new Set(managers.map(dialAddressOf));
       return [...managers, ...this.#managers.filter((one) => !named.has(dialAddressOf(one)))];
     }
-    const isSame = JSON.stringify(managers) === JSON.stringify(this.#managers) &&
-      isRootExposed === this.#isRootExposed;
+    const isAsExposed = isRootExposed === this.#isRootExposed &&
+      unexposedRoot === this.#unexposedRoot;
+    const isSame = JSON.stringify(managers) === JSON.stringify(this.#managers) && isAsExposed;
     if (!isNew && isSame && this.#isDated) return managers;
     const known = { generation, id: incarnation };
-    const { isRootExposed: _, givenAddress: given, ...record } = this.#store.readRecord();
+    const { isRootExposed: _, unexposedRoot: _root, givenAddress: given, ...record } = this.#store
+      .readRecord();
     const givenAddress = managers.some(({ address }) => address === given) ? undefined : given;
     try {
       this.#store.writeRecord({
@@ -151,15 +166,17 @@ export class KnownIncarnation {
         ...(givenAddress !== undefined && { givenAddress }),
         incarnation: known,
         ...(isRootExposed && { isRootExposed }),
+        ...(unexposedRoot !== undefined && { unexposedRoot }),
       });
     } catch (error) {
       // The revision and the addresses can wait. So a host with a full disk gets its networks.
-      const canWait = !isNew && isRootExposed === this.#isRootExposed &&
+      const canWait = !isNew && isAsExposed &&
         withoutAddresses(managers) === withoutAddresses(this.#managers);
       if (!canWait || shortageOf(error) === null) throw error;
       return managers;
     }
     this.#isRootExposed = isRootExposed;
+    this.#unexposedRoot = unexposedRoot;
     this.#givenAddress = givenAddress;
     this.#known = known;
     this.#managers = managers;

@@ -12,6 +12,8 @@ export interface ReceivedProjection {
   readonly managers: readonly ManagerRecord[];
   /** Whether a former manager may have the key of a trusted root. */
   readonly isRootExposed?: boolean;
+  /** The root for which that does not hold. */
+  readonly unexposedRoot?: string;
   /** Absent: this host is a worker, or the leader is of a release before 0.6.0. */
   readonly committed?: ProjectionHeader["committed"];
 }
@@ -44,7 +46,7 @@ export class ProjectionAssembly {
   add(frame: Frame): ReceivedProjection | null {
     const { digest, part, parts, revision } = frame.header;
     if (frame.header.managers !== undefined) this.#about = frame.header;
-    const { managers, isRootExposed } = this.#about;
+    const { managers, isRootExposed, unexposedRoot } = this.#about;
     if (part === 0) this.#parts = [];
     if (part !== this.#parts.length || (part !== 0 && digest !== this.#digest)) {
       throw new NodeError(
@@ -77,6 +79,7 @@ export class ProjectionAssembly {
       revision,
       managers,
       isRootExposed: isRootExposed === true,
+      ...(typeof unexposedRoot === "string" && { unexposedRoot }),
       ...(committed && { committed }),
     };
   }

@@ -1,7 +1,7 @@
 import { type Clock, decodeUtf8, type Id, isObject } from "../../base/mod.ts";
 import { isLaterKey, mayLackLinks, type PeerIdentity } from "../../lib/ca/mod.ts";
 import { fetchRootUnverified } from "../../lib/tls/mod.ts";
-import type { ManagerRecord } from "../../model/mod.ts";
+import { type ManagerRecord, RootExposure } from "../../model/mod.ts";
 import { Header } from "../mod.ts";
 
 /** How long a manager may take to show the succession of its keys. */
@@ -96,18 +96,20 @@ export class ManagerKeys {
 
   /**
    * Why a node must send no request to this server; null if it may. A server with an unknown id may have
-   * replaced all managers, or have restored a backup. While the root is exposed, it may also be a former manager.
+   * replaced all managers, or have restored a backup. If an exposed root has signed its certificate, it may also be a former manager.
    * A manager whose links no longer reach back to the record counts as unknown. A forger gains nothing by that,
    * because it could as well invent an id.
    */
   async screen(
-    peer: ShownKey,
+    peer: ShownKey & Pick<PeerIdentity, "rootHash">,
     address: string,
-    { isRootExposed = false }: { readonly isRootExposed?: boolean } = {},
+    { isRootExposed = false, unexposedRoot }: RootExposure = {},
   ): Promise<string | null> {
     const links = await this.#followLinks(peer, address);
     const isUnknown = this.of(peer.id).length === 0 || mayLackLinks(links);
-    if (this.knows(peer) || (isUnknown && !isRootExposed)) return null;
+    const isTrusted = !isRootExposed ||
+      (unexposedRoot !== undefined && peer.rootHash === unexposedRoot);
+    if (this.knows(peer) || (isUnknown && isTrusted)) return null;
     return "this host has no manager with its key on record. If you are sure that it is one: " +
       `agent follow ${address}`;
   }

@@ -42,6 +42,8 @@ export interface PeerIdentity {
   readonly notAfterMs: number;
   /** SHA-256 of the certificate's DER, base64url. */
   readonly fingerprint: string;
+  /** As `spkiHash`, of the trusted root above it; null when that root was replaced. */
+  readonly rootHash: string | null;
 }
 
 const DEFAULT_CAPACITY = 1024;
@@ -179,6 +181,7 @@ function verifyUndated(
     equalBytes(subject, leaf.issuer) && isSignedBy(leaf, spki)
   );
   const authorities = isReplaced ? [] : findPath(leaf, anchors, chain);
+  const root = authorities.find((one) => anchors.roots.includes(one));
   const identity = {
     ...memberOf(leaf, anchors.clusterId),
     serial: leaf.serial,
@@ -186,6 +189,7 @@ function verifyUndated(
     notBeforeMs: leaf.notBeforeMs,
     notAfterMs: leaf.notAfterMs,
     fingerprint: encodeBase64url(sha256(der)),
+    rootHash: root === undefined ? null : encodeBase64url(sha256(root.spki)),
   };
   if (!isReplaced) return { authorities, identity };
   const message = "Its certificate is from a root CA that the cluster has replaced";

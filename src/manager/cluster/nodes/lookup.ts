@@ -1,5 +1,6 @@
-import type { Id } from "../../../base/mod.ts";
-import type { ManagerRecord } from "../../../model/mod.ts";
+import { decodeBase64url, type Id } from "../../../base/mod.ts";
+import { spkiHashOf } from "../../../lib/ca/mod.ts";
+import { type ManagerRecord, RootExposure } from "../../../model/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 
 /** Where the managers of the cluster listen, and their keys. */
@@ -19,11 +20,13 @@ export function hostnameOf(state: ClusterState, nodeId: Id): string {
 }
 
 /**
- * Whether a former manager may have the key of a trusted root. The managers that a recovery has discarded count only
- * when the cluster has several managers again: until then a person may restore a backup once more.
+ * Whether a former manager may have the key of a trusted root. During a rotation, that holds for the earlier roots. The managers that
+ * a recovery has discarded count only when the cluster has several managers again: until then a person may restore a backup once more.
  */
-export function isRootExposed(state: ClusterState): boolean {
-  const { rootHistory: { knownTo, isDue }, authority, generation } = state;
-  if (isDue || authority.roots.length > 1) return true;
-  return knownTo.length > 0 && (generation === 0 || managerAddresses(state).length > 1);
+export function rootExposureOf(state: ClusterState): RootExposure {
+  const { rootHistory: { knownTo, isDue }, authority: { roots: [root = "", ...earlier] } } = state;
+  const isKnown = knownTo.length > 0 && (state.generation === 0 || state.managers().length > 1);
+  if (isDue || isKnown) return { isRootExposed: true };
+  if (earlier.length === 0) return { isRootExposed: false };
+  return { isRootExposed: true, unexposedRoot: spkiHashOf(decodeBase64url(root)) };
 }

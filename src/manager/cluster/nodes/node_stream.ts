@@ -9,11 +9,12 @@ import {
   scheduleTimeout,
   untilBeatMs,
 } from "../../../base/mod.ts";
-import type {
-  HeartbeatHeader,
-  OrderOf,
-  ProjectionHeader,
-  QuestionKind,
+import {
+  type HeartbeatHeader,
+  type OrderOf,
+  type ProjectionHeader,
+  type QuestionKind,
+  RootExposure,
 } from "../../../model/mod.ts";
 import { type HostPace, QUESTIONS, QUICK_PACE, StreamFrame } from "../../../protocol/mod.ts";
 import { type PiecedProjection, project } from "../../state/mod.ts";
@@ -28,7 +29,7 @@ const PART_BYTES = 512 * 1024;
 export type Urgency = "urgent" | "patient";
 
 /** What is sent with each projection, and is not part of its digest. */
-export type AboutManagers = Required<Pick<ProjectionHeader, "managers" | "isRootExposed">>;
+export type AboutManagers = Required<Pick<ProjectionHeader, "managers">> & RootExposure;
 
 /**
  * One stream to a node, with a window of one: the next projection is sent when the node has acknowledged

@@ -7,7 +7,7 @@ import type {
   InstalledSource,
   PiecedProjection,
 } from "../../state/mod.ts";
-import { isRootExposed, managerAddresses } from "./lookup.ts";
+import { managerAddresses, rootExposureOf } from "./lookup.ts";
 import { type AboutManagers, NodeStream, type Urgency } from "./node_stream.ts";
 
 /** Maximum number of streams to a node: an old one, and the new one that replaces it. */
@@ -154,7 +154,7 @@ export class NodeStreams {
     const state = this.#options.state();
     const before = this.#about;
     if (before?.revision === state.revision) return before.value;
-    const now = { managers: managerAddresses(state), isRootExposed: isRootExposed(state) };
+    const now = { managers: managerAddresses(state), ...rootExposureOf(state) };
     const isSame = before !== null && JSON.stringify(before.value) === JSON.stringify(now);
     const value = isSame ? before.value : now;
     this.#about = { revision: state.revision, value };
