@@ -80,8 +80,17 @@ groups:
           summary: "The newest key of {{ $labels.network }} has not reached {{ $value }} of its hosts"
           description: "Packets go on with the key before it, for a day at most."
           command: "agent network inspect {{ $labels.network }}"
+      - alert: AgentSpokeDown
+        expr: agent_site_nodes{kind="spoke",state="silent"} > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Hosts of the spoke {{ $labels.site }} are unreachable: {{ $value }}"
+          description: "If they run, their packets go on, but changes do not reach them."
+          command: "agent site inspect {{ $labels.site }}"
       - alert: AgentFault
-        expr: agent_notices{tone="bad"} > 0
+        expr: agent_notices{tone="bad",subject!="spokes"} > 0
         for: 5m
         labels:
           severity: critical
@@ -90,7 +99,7 @@ groups:
           description: "The command says what it is, and what to do."
           command: "ssh {{ $labels.instance | stripPort }} agent doctor"
       - alert: AgentWarning
-        expr: agent_notices{tone="warn"} > 0
+        expr: agent_notices{tone="warn",subject!="spokes"} > 0
         for: 1h
         labels:
           severity: warning

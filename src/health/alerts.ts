@@ -59,8 +59,24 @@ export function alerts(): readonly Alert[] {
       "10m",
       say.keyMissing(NETWORK, "{{ $value }} of its hosts"),
     ],
-    ["Fault", 'agent_notices{tone="bad"} > 0', "5m", say.seeDoctor("bad", HOST, SUBJECT)],
-    ["Warning", 'agent_notices{tone="warn"} > 0', "1h", say.seeDoctor("warn", HOST, SUBJECT)],
+    [
+      "SpokeDown",
+      'agent_site_nodes{kind="spoke",state="silent"} > 0',
+      "5m",
+      say.spokeDown("{{ $labels.site }}", "{{ $value }}"),
+    ],
+    [
+      "Fault",
+      'agent_notices{tone="bad",subject!="spokes"} > 0',
+      "5m",
+      say.seeDoctor("bad", HOST, SUBJECT),
+    ],
+    [
+      "Warning",
+      'agent_notices{tone="warn",subject!="spokes"} > 0',
+      "1h",
+      say.seeDoctor("warn", HOST, SUBJECT),
+    ],
   ];
   return table.map(([name, condition, patience, notice]) => (
     { name: `Agent${name}`, condition, patience, notice }

@@ -4,6 +4,7 @@ import { family, type Sample } from "./exposition.ts";
 import { MAX_NETWORKS, type Measurements } from "./measurements.ts";
 import { MAX_PATH_PEERS, ofPaths } from "./path_families.ts";
 import { ofServices, ofStandbys } from "./service_families.ts";
+import { ofSites } from "./site_families.ts";
 
 /** All metrics of an agent. */
 export function formatMetrics(measurements: Measurements): string {
@@ -21,6 +22,7 @@ export function formatMetrics(measurements: Measurements): string {
     ...ofProcess(measurements),
     ...ofRaft(observation.host),
     ...ofCluster(observation),
+    ...ofSites(observation),
   ].join("");
 }
 
