@@ -66,8 +66,8 @@ export class Lookout {
 
   constructor(source: DashboardSource, clock: Clock) {
     const lengthOf = (list: readonly unknown[] = []) => list.length;
-    const sizeOf = ({ nodes, networks, routes }: Observation) =>
-      lengthOf(nodes) + lengthOf(networks) + lengthOf(routes);
+    const sizeOf = ({ nodes, sites, networks, routes }: Observation) =>
+      lengthOf(nodes) + lengthOf(sites) + lengthOf(networks) + lengthOf(routes);
     this.#clock = clock;
     this.#source = {
       observe: paced(clock, () => source.observe(), sizeOf),

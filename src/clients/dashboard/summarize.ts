@@ -5,6 +5,7 @@ import type { Sight } from "./lookout.ts";
 import { networkCards, ownCards } from "./network_cards.ts";
 import { ownPathRows, pathRows } from "./path_rows.ts";
 import { find, type Matcher, matcherOf } from "./search.ts";
+import { siteRows } from "./site_rows.ts";
 import type { Summary } from "./summary.ts";
 import { talkMap } from "./talk_map.ts";
 import { clipped, counted, excerptOf, formatCount, pastTime } from "./words.ts";
@@ -12,7 +13,7 @@ import { clipped, counted, excerptOf, formatCount, pastTime } from "./words.ts";
 /** Maximum number of rows of each kind. */
 const MAX_ROWS = { notices: 20, hosts: 12, events: 6 };
 
-type Parts = Pick<Summary, "lead" | "map" | "hosts" | "paths" | "networks" | "events">;
+type Parts = Pick<Summary, "lead" | "map" | "hosts" | "sites" | "paths" | "networks" | "events">;
 
 /** Makes the page's content. Its size does not grow with the cluster. Pure. */
 export function summarize(sight: Sight, search: string): Summary {
@@ -39,11 +40,13 @@ function clusterParts(sight: Sight & Required<Pick<Sight, "details">>, search: s
   const result = find(sight, search);
   const rows = hostRows(sight);
   const hosts = result.nodes.flatMap(({ id }) => rows.get(id) ?? []).sort(compareHosts);
+  const sites = siteRows(sight, matches);
   const events = details.events.filter(({ text }) => matches(text)).reverse();
   return {
     lead: leadOf(sight),
     map: talkMap(result, details.traffic, rows),
     hosts: excerptOf(hosts, MAX_ROWS.hosts, (row) => row),
+    ...(sites && { sites }),
     ...(details.paths && { paths: pathRows(details.paths, result.nodes, result.hostnameOf) }),
     networks: networkCards(result, nowMs),
     events: excerptOf(events, MAX_ROWS.events, ({ revision, text, at }) => (
@@ -66,7 +69,7 @@ function ownParts(sight: Sight, matches: Matcher): Parts {
   };
 }
 
-function leadOf({ nodes = [], networks = [], managers, details }: Sight): string {
+function leadOf({ nodes = [], networks = [], managers, details, waitingHosts }: Sight): string {
   const alive = nodes.filter((node) => node.alive).length;
   const { items = [], mayLose = 0 } = managers ?? {};
   return [
@@ -79,6 +82,9 @@ function leadOf({ nodes = [], networks = [], managers, details }: Sight): string
     items.length > 1
       ? `${mayLose} of ${items.length} managers may fail.`
       : "There is only one manager: while it is down, nothing can be changed.",
+    ...(waitingHosts
+      ? [`Waiting for an approval: ${counted(waitingHosts, "host")}, see \`agent site ls --new\`.`]
+      : []),
   ].join(" ");
 }
 

@@ -113,6 +113,14 @@ export interface TalkMap {
   readonly talks: Excerpt<Talk>;
 }
 
+export interface SiteRow {
+  readonly name: string;
+  readonly kind: string;
+  readonly state: Remark;
+  /** Null while one of its hosts answers, and when it is not known. */
+  readonly lastContact: ShownTime | null;
+}
+
 /** The path between two hosts of different sites. */
 export interface PathRow {
   /** `host1 and host2` */
@@ -145,6 +153,8 @@ export interface Summary {
   readonly map?: TalkMap;
   readonly hosts?: Excerpt<HostRow>;
   /** Absent in a cluster with one site. */
+  readonly sites?: Excerpt<SiteRow>;
+  /** The same. */
   readonly paths?: Excerpt<PathRow>;
   readonly networks?: Excerpt<NetworkCard>;
   readonly events?: Excerpt<EventRow>;

@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import type { Summary } from "../summary.ts";
 import { type Contact, redeemLink, useSummary } from "./connection.ts";
 import { Dot, IsSearched, Prose, SetSearch } from "./parts.tsx";
-import { Events, Hosts, Networks, Notices, Paths } from "./sections.tsx";
+import { Events, Hosts, Networks, Notices, Paths, Sites } from "./sections.tsx";
 import { Talks } from "./talks.tsx";
 
 type Head = Pick<Summary, "headline" | "lead">;
@@ -76,6 +76,7 @@ function Page() {
         <IsSearched.Provider value={Boolean(summary?.found)}>
           {summary?.map && <Talks {...summary.map} />}
           {summary?.hosts && <Hosts {...summary.hosts} />}
+          {summary?.sites && <Sites {...summary.sites} />}
           {summary?.paths && <Paths {...summary.paths} />}
           {summary?.networks && <Networks {...summary.networks} />}
           {summary?.events && <Events {...summary.events} />}

@@ -1,4 +1,12 @@
-import type { EventRow, Excerpt, HostRow, NetworkCard, NoticeRow, PathRow } from "../summary.ts";
+import type {
+  EventRow,
+  Excerpt,
+  HostRow,
+  NetworkCard,
+  NoticeRow,
+  PathRow,
+  SiteRow,
+} from "../summary.ts";
 import {
   colourClass,
   Command,
@@ -85,6 +93,29 @@ export function Hosts(hosts: Excerpt<HostRow>) {
         </tbody>
       </table>
       <More list={hosts} />
+    </Section>
+  );
+}
+
+export function Sites(sites: Excerpt<SiteRow>) {
+  return (
+    <Section title="Sites" total={sites.total} empty="No site to show.">
+      <ul class="card rows">
+        {sites.items.map(({ name, kind, state, lastContact }) => (
+          <li key={name} class="dotted">
+            <Dot kind={state.tone} />
+            <span class="split">
+              <Name name={name} />{" "}
+              <small>
+                {`${kind}, ${state.text}`}
+                {lastContact && ", last heard "}
+                {lastContact && <When {...lastContact} />}
+              </small>
+            </span>
+          </li>
+        ))}
+      </ul>
+      <More list={sites} />
     </Section>
   );
 }
