@@ -56,6 +56,16 @@ export function parseSpecFile(
     checked(json, (pointer) => documents.lineOf(at, pointer), respell)
   );
   const file = joined(parts);
+  const firstAt = new Map<string, number>();
+  for (const [at, { name }] of file.sites?.entries() ?? []) {
+    const otherAt = firstAt.getOrInsert(name, at);
+    if (otherAt === at) continue;
+    const otherLine = file.lineOf(`/sites/${otherAt}`);
+    throw new SpecFileError(
+      file.lineOf(`/sites/${at}`),
+      `The site ${name} is also in line ${otherLine}`,
+    );
+  }
   const clash = findClash(file.networks);
   if (clash === null) return file;
   throw new SpecFileError(
@@ -98,13 +108,16 @@ function joined(parts: readonly ParsedSpecFile[]): ParsedSpecFile {
   if (places.length > MAX_FILE_NETWORKS) {
     throw new SpecFileError(null, `It has more than ${MAX_FILE_NETWORKS} networks`);
   }
+  const sites = parts.flatMap(({ sites = [] }) => sites);
+  const sitePlaces = parts.flatMap((part) => (part.sites ?? []).map((_, at) => ({ part, at })));
   return {
     ...first,
+    ...(sites.length > 0 && { sites }),
     networks: parts.flatMap(({ networks }) => networks),
     lineOf: (pointer) => {
-      const [, index, rest] = /^\/networks\/(\d+)(.*)/s.exec(pointer) ?? [];
-      const place = places[Number(index)];
-      return place ? place.part.lineOf(`/networks/${place.at}${rest}`) : first.lineOf(pointer);
+      const [, list, index, rest] = /^\/(networks|sites)\/(\d+)(.*)/s.exec(pointer) ?? [];
+      const place = (list === "sites" ? sitePlaces : places)[Number(index)];
+      return place ? place.part.lineOf(`/${list}/${place.at}${rest}`) : first.lineOf(pointer);
     },
   };
 }
@@ -117,7 +130,7 @@ export function formatSpecFile(file: SpecFile): string {
       list.flow = list.items.every(isScalar);
     },
     Map: (key, map) => {
-      map.flow = typeof key === "number" && !map.has("name");
+      map.flow = typeof key === "number" && (!map.has("name") || map.has("isSpoke"));
     },
     Scalar: (_, scalar) => {
       // The terminal gets control characters as escapes, which count only in double quotes.

@@ -6,6 +6,7 @@ import { addressText, endpointName, id, listOf, name, reference, wholeNumber } f
 import { ruleFields } from "./rule.ts";
 import { serviceFields } from "./service.ts";
 import { modelShape, named, shape } from "./shape.ts";
+import { siteRequest } from "./site.ts";
 
 const rule = shape(ruleFields);
 export type RuleSpec = z.output<typeof rule>;
@@ -114,10 +115,17 @@ export type SpecChange = z.output<typeof specChange>;
 /** Maximum number of networks in a file. */
 export const MAX_FILE_NETWORKS = 10_000;
 
+/** Maximum number of sites in a file: one for each worker. */
+const MAX_FILE_SITES = 10_000;
+
 /** What `agent export` writes, and `agent apply` reads. */
 export const specFile = shape({
   $schema: [z.string().optional(), "For editors. It has no effect."],
   set: [name.optional(), SET],
+  sites: [
+    listOf(siteRequest, 0, MAX_FILE_SITES).optional(),
+    "Spokes and confirmed hubs. A site that is left out stays as it is.",
+  ],
   networks: [
     listOf(networkSpec, 0, MAX_FILE_NETWORKS),
     "A field that is left out stays as it is. A new network gets its default.",

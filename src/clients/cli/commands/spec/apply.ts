@@ -4,6 +4,7 @@
  * 1. The file is read, and its networks are compared with each other.
  * 2. The leader tries each network. The networks to prune must have no endpoints.
  * 3. Only then each network is written, unless it has changed since its trial. Those to prune go last.
+ * 4. The sites of the file are made or converted.
  */
 import { messageOf } from "../../../../base/mod.ts";
 import type { NetworkSpec } from "../../../../protocol/schema/mod.ts";
@@ -20,6 +21,7 @@ import { note, print } from "../../print.ts";
 import { placeOf, warnOfRules } from "../network/rule.ts";
 import { adviseOn, formatAdvice, readComposeFile } from "./compose.ts";
 import { formatDifference, formatSummary, type NetworkDifference } from "./difference_text.ts";
+import { compareSites, formatSiteDifference, putSite } from "./site_steps.ts";
 import { respell } from "./spellings.ts";
 
 /** Maximum size of a file. */
@@ -44,7 +46,7 @@ interface Job {
 
 /** `agent apply` */
 export const apply = command("apply", {
-  brief: "Make and change networks as a file says.",
+  brief: "Make and change networks and sites as a file says.",
   description:
     "Checks the whole file, and then changes each network in one step, with its rules, routes and services. A field that " +
     "the file leaves out stays as it is. Repeating the command changes nothing. For a file of Compose, it makes the networks, and prints the edits that the file needs.",
@@ -84,6 +86,7 @@ export const apply = command("apply", {
       );
     }
     const job: Job = { ports, agent: await clusterClient(ports, runDir), path, file, force };
+    const sites = await compareSites(job.agent, file.sites ?? []);
     const deletions = prune ? await planDeletions(job) : [];
     const steps = [...await planPuts(job), ...deletions];
     const due = steps.filter(({ difference }) => difference.action !== "unchanged");
@@ -101,19 +104,37 @@ export const apply = command("apply", {
       }
       if (format === "text") ports.process.stdout.write(formatDifference(difference));
     }
+    // A spoke is only on networks that admit it, so those come first.
+    const dueSites = sites.filter(({ action }) => action !== "unchanged");
+    for (const site of dueSites) {
+      if (!isDryRun) {
+        await putSite(job.agent, site).catch((error) => {
+          note(ports, `Stopped at the site ${site.name}. All networks are applied.`);
+          throw error;
+        });
+      }
+      if (format === "text") ports.process.stdout.write(formatSiteDifference(site));
+    }
+    const changes = due.length + dueSites.length;
     const items = steps.map(({ difference }) => difference);
     const advice = compose && await adviseOn(job.agent, compose);
     print(
       ports,
       format,
-      { changed: due.length > 0, dryRun: isDryRun, items, ...advice },
+      {
+        changed: changes > 0,
+        dryRun: isDryRun,
+        items,
+        ...(sites.length > 0 && { sites }),
+        ...advice,
+      },
       () => formatSummary(items, { isDryRun }) + (advice ? formatAdvice(advice) : ""),
     );
     for (const { name, kept } of items.filter(({ kept }) => kept.length > 0 && compose === null)) {
       note(ports, `${name} keeps what the file leaves out: ${kept.join(", ")}.`);
     }
     warnOfRules(ports, items.flatMap(({ warnings }) => warnings));
-    return check && due.length + (advice?.edits.length ?? 0) > 0
+    return check && changes + (advice?.edits.length ?? 0) > 0
       ? EXIT_CODES.notAsWanted
       : EXIT_CODES.ok;
   },

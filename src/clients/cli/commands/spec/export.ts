@@ -1,5 +1,6 @@
 import type { NetworkSpec } from "../../../../protocol/schema/mod.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
+import { isUnknownToAgent } from "../../api/version_mismatch.ts";
 import { command, flag, option, severalArguments } from "../../command.ts";
 import { CommandError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
@@ -12,6 +13,7 @@ export const exportNetworks = command("export", {
   brief: "Print networks as a file, for `agent apply`.",
   description:
     "Prints networks with their options, rules, routes and services, in YAML or JSON and always in the same order. " +
+    "With all networks, it also prints the spokes and the confirmed hubs. " +
     "The file has no secret and no id, so it makes the same networks in a different cluster.",
   examples: ["agent export", "agent export shop --json", "agent export --schema"],
   parameters: {
@@ -47,11 +49,22 @@ export const exportNetworks = command("export", {
       const spec = await agent.networkSpec(network);
       specs.set(spec.name, spec);
     }
+    const sites =
+      (named.length > 0 || set !== undefined ? [] : await agent.sites().catch(noneIfOlder))
+        .filter(({ isSpoke, confirmation }) => isSpoke || confirmation === "confirmed")
+        .map(({ name, isSpoke }) => ({ name, isSpoke }));
     const file = {
       set,
+      ...(sites.length > 0 && { sites }),
       networks: [...specs.values()].sort((one, other) => one.name < other.name ? -1 : 1),
     };
     print(ports, format, file, () => formatSpecFile(file));
     return EXIT_CODES.ok;
   },
 });
+
+/** A leader before 0.6.0 lists no sites. */
+function noneIfOlder(error: unknown): never[] {
+  if (isUnknownToAgent(error)) return [];
+  throw error;
+}

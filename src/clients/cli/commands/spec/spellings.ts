@@ -17,6 +17,7 @@ const FIELDS = {
     rotationInterval: "rotationIntervalMs",
     ipv6Subnet: "subnet6",
   },
+  site: { spoke: "isSpoke" },
   rule: { port: "ports", node: "nodes" },
   route: { keepSource: "keepsSource" },
   service: {
@@ -65,6 +66,7 @@ class Reading {
 
   file(document: JsonObject): Json {
     return this.#object(document, "", {}, {
+      sites: this.#list((site, at) => [this.#object(site, at, FIELDS.site, {})]),
       networks: this.#list((network, at) => [this.#network(network, at)]),
     });
   }
