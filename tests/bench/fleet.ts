@@ -7,7 +7,9 @@
  * The cost of a shop is the CPU time of a period in which shops keep coming, less that of an idle one, for each shop. So it
  * includes what a shop causes later, such as checks and the search for paths.
  *
- * Usage: scripts/bench fleet [--shops N,N…] [--period SECONDS]
+ * With `--enrol N`, it measures the enrolment of so many boxes instead.
+ *
+ * Usage: scripts/bench fleet [--shops N,N…] [--period SECONDS] [--enrol N]
  *
  * @module
  */
@@ -15,6 +17,7 @@ import { parseArgs } from "node:util";
 import { type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";
 import { pause } from "../lab/cluster/wait.ts";
 import { memoryOf, withCpuMs } from "./agent_process.ts";
+import { measureEnrolment } from "./fleet/enrolment.ts";
 import { Fleet } from "./fleet/fleet.ts";
 import { say } from "./scale/phases.ts";
 import { underlayAddressOf } from "./scale/places.ts";
@@ -27,10 +30,19 @@ const AFTERMATH_MS = 36_000;
 const { values } = parseArgs({
   options: {
     shops: { type: "string", default: "100,1000" },
+    enrol: { type: "string" },
     // Twice the time after which a host reads its whole kernel again.
     period: { type: "string", default: "60" },
   },
 });
+if (values.enrol !== undefined) {
+  const enrolment = await withHosts(
+    1,
+    (lab, [leader]) => measureEnrolment(lab, leader, Number(values.enrol)),
+  );
+  console.log(JSON.stringify({ bench: "fleet", kernel: Deno.osRelease(), enrolment }));
+  Deno.exit(0);
+}
 const sizes = values.shops.split(",").map(Number);
 const measuredShops = Math.floor(Number(values.period) * 1000 / SHOP_MS);
 const singleShops = measuredShops + AFTERMATH_MS / SHOP_MS;

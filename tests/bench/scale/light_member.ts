@@ -15,10 +15,12 @@ import {
   joinCluster,
   type NodeFiles,
   type RunFiles,
+  untilAnswered,
   type Workloads,
 } from "../../../src/host/mod.ts";
 import { SimulatedOverlay } from "../../../src/host/testing/overlay.ts";
 import { farNetworkToCheck, networkToCheck } from "../../../src/host/underlay/pair_checks.ts";
+import { createKeyAndCsr } from "../../../src/lib/ca/mod.ts";
 import { systemRandom as random } from "../../../src/lib/sys/mod.ts";
 import { Dialer, type DialRequest } from "../../../src/lib/tls/mod.ts";
 import type { CheckOrder, CheckReport, NodeFacts, Projection } from "../../../src/model/mod.ts";
@@ -133,10 +135,10 @@ export class LightMember {
   readonly #clock = ownClock();
 
   /** `place` counts the members from 0. */
-  constructor(place: number) {
+  constructor(place: number, hostname: string = `light${place}`) {
     const vtepAddress = underlayAddressOf(place);
     this.#facts = {
-      hostname: `light${place}`,
+      hostname,
       controlAddress: `${vtepAddress}:7443`,
       vtepAddress,
       underlayMtuBytes: 1500,
@@ -148,19 +150,26 @@ export class LightMember {
     };
   }
 
-  async join(address: string, token: string): Promise<void> {
-    await joiner.run(this.#facts.vtepAddress, () =>
+  /** @param waitMs as `agent join --wait` */
+  async join(address: string, token: string, waitMs = 0): Promise<void> {
+    const [key, clock] = [createKeyAndCsr(), this.#clock];
+    const attempt = () =>
       joinCluster({
         address,
         token,
+        key,
         facts: this.#facts,
         store: new IdentityStore(this.#files),
-        clock: this.#clock,
+        clock,
         random,
         tryEncryption: () => Promise.resolve("ok"),
         onStep: () => {},
         becomeManager: () => Promise.reject(new Error("A light member is a worker")),
-      }));
+      });
+    await joiner.run(
+      this.#facts.vtepAddress,
+      () => untilAnswered({ waitMs, clock, onStep: () => {} }, attempt),
+    );
   }
 
   start(logger: Logger): HostAgent {

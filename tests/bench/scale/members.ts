@@ -114,6 +114,14 @@ export class Members {
     }));
   }
 
+  /** Resolves when all members have joined at once, and are ready. */
+  async enrol(address: string, token: string): Promise<void> {
+    await this.#ask(
+      "enrol",
+      (isOwn) => ({ places: places(this.count).filter(isOwn), address, token }),
+    );
+  }
+
   /** Resolves when the member has its workload. */
   async add(one: Newcomer): Promise<void> {
     await this.#ask("add", (isOwn) => ({ jobs: isOwn(one.place) ? [one] : [] }));

@@ -13,6 +13,9 @@ import { forEach } from "./places.ts";
 /** How often the plugin for Docker asks its agent for the networks. */
 const DOCKER_MS = 3_000;
 
+/** How long a box of an image tries to reach a manager. */
+const ENROL_MS = 600_000;
+
 /** A workload that a member attaches to a network. */
 export interface Job {
   readonly place: number;
@@ -86,6 +89,16 @@ const commands = {
         throw new Error(`The member ${place} has no workload: ${[...troubles.keys()].at(-1)}`);
       }
     }
+  },
+
+  /** Lets members with one hostname join at the same moment. Each starts its agent when it is in. */
+  async enrol(asked: { places: number[]; address: string; token: string }) {
+    await Promise.all(asked.places.map(async (place) => {
+      const member = new LightMember(place, "box");
+      await member.join(asked.address, asked.token, ENROL_MS);
+      members.set(place, member);
+      await member.start(logger).ready;
+    }));
   },
 
   /** The size of these members' projections, and the number of other hosts in them. */
