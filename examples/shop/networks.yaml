@@ -4,7 +4,7 @@ networks:
     encrypted: true
     internal: true
     # Room for 2,000 shops with 32 addresses each. A subnet cannot be changed later.
-    subnet: 10.80.0.0/16
+    subnet: 10.81.0.0/16
     # A token gives hosts this label. A host cannot give it to itself.
     allowedNodes:
       labels: { fleet: sales }
