@@ -59,7 +59,7 @@ export function planEntries(
   checked: CheckedEntries | null = null,
 ): EntryPlan {
   const farRemotes = (far && network.far?.remotes) ?? NO_REMOTES;
-  const scope = checked === null
+  const scope = checked === null || touchesRemote(checked, whole)
     ? { near: walk(network.remotes), far: walk(farRemotes), sandbox: whole }
     : changedSince(checked, network, whole);
   const { sandbox } = scope;
@@ -109,6 +109,14 @@ export function planEntries(
       ): Operation => ({ kind: "replace-neighbour", ...one, device: vxlan })),
     ],
   };
+}
+
+/** Whether a local port has had the MAC address of a remote endpoint. That endpoint need not be among the changes, but keeps its entries. */
+function touchesRemote(
+  { localMacs }: CheckedEntries,
+  { vxlanEntries, farEntries }: Sandbox,
+): boolean {
+  return [...localMacs].some((mac) => vxlanEntries.has(mac) || farEntries.has(mac));
 }
 
 /** All other entries are as the last plan has left them: no two endpoints of a network share an address. */
