@@ -18,7 +18,7 @@ import { hostApp } from "./host_api.ts";
 import { untilUnlocked } from "./locked.ts";
 import { ManagerRole } from "./manager_role.ts";
 import { openMachine, type RunningHost, startHost } from "./running_host.ts";
-import { settleStore } from "./setup/store_exchange.ts";
+import { settleStore } from "../host/machine/mod.ts";
 import { serveOnSocket } from "./socket.ts";
 import { AGENT_VERSION } from "./version.ts";
 

@@ -9,7 +9,6 @@ import { recoverAnyStore, type RecoverStoreOptions } from "../../manager/cluster
 import type { RecoveryReport } from "../../model/mod.ts";
 import { LifecycleError, withHost } from "./lifecycle.ts";
 import { AgentStart } from "./start.ts";
-import { StoreExchange } from "./store_exchange.ts";
 
 /**
  * Makes this manager the only one of its cluster, in a new incarnation. Calls `tell` with what is kept and

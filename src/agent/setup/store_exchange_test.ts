@@ -3,7 +3,7 @@ import { newId } from "../../base/mod.ts";
 import { StateFiles } from "../../host/files/mod.ts";
 import { IdentityStore, type NodeRecord } from "../../host/mod.ts";
 import { systemRandom } from "../../lib/sys/mod.ts";
-import { settleStore, StoreExchange } from "./store_exchange.ts";
+import { settleStore, StoreExchange } from "../../host/machine/mod.ts";
 
 const RECORD: NodeRecord = {
   v: 1,

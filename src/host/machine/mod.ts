@@ -19,3 +19,4 @@ export { LimitWatch } from "./limit_watch.ts";
 export { MachineWorkloads } from "./workloads.ts";
 export { readResources, requireRoom, requireSpareDescriptors } from "./resources.ts";
 export { hardwareMarks, readMachineClaims } from "./claims.ts";
+export { settleStore, StoreExchange } from "./store_exchange.ts";

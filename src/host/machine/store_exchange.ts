@@ -1,6 +1,6 @@
 import { decodeUtf8, encodeUtf8 } from "../../base/mod.ts";
-import { isThere, pathsOf, removeIfThere, StateFiles } from "../../host/files/mod.ts";
-import { IdentityStore, type NodeRecord } from "../../host/mod.ts";
+import { isThere, pathsOf, removeIfThere, StateFiles } from "../files/mod.ts";
+import { IdentityStore, type NodeRecord } from "../mod.ts";
 import { fsyncDirectory } from "../../lib/sys/mod.ts";
 import type { Directories, RecoveryReport } from "../../model/mod.ts";
 
