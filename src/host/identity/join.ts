@@ -23,13 +23,7 @@ import {
   verifyPeer,
 } from "../../lib/ca/mod.ts";
 import { Dialer, type DialResponse, TlsDialError } from "../../lib/tls/mod.ts";
-import {
-  type JoinReply,
-  type JoinRequest,
-  type Labels,
-  MachineClaims,
-  type NodeFacts,
-} from "../../model/mod.ts";
+import type { JoinReply, JoinRequest, Labels, MachineClaims, NodeFacts } from "../../model/mod.ts";
 import { DEFAULT_SETTINGS, hubWarning, Level, siteOf } from "../../protocol/mod.ts";
 import {
   fetchRoots,

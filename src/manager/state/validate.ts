@@ -14,19 +14,19 @@ import {
   parseSocketAddress,
   quote,
 } from "../../base/mod.ts";
-import {
-  type AllowedNodes,
-  type Authority,
-  type CertificateRecord,
-  type ChachaStance,
-  type DefaultAction,
-  type Labels,
-  type LabelsPatch,
+import type {
+  AllowedNodes,
+  Authority,
+  CertificateRecord,
+  ChachaStance,
+  DefaultAction,
+  Labels,
+  LabelsPatch,
   MachineClaims,
-  type Moment,
-  type Multicast,
-  type NodeFacts,
-  type PublishedPort,
+  Moment,
+  Multicast,
+  NodeFacts,
+  PublishedPort,
 } from "../../model/mod.ts";
 import {
   ALL_OF_IPV6,

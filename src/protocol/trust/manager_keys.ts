@@ -1,7 +1,7 @@
 import { type Clock, decodeUtf8, type Id, isObject } from "../../base/mod.ts";
 import { isLaterKey, mayLackLinks, type PeerIdentity } from "../../lib/ca/mod.ts";
 import { fetchRootUnverified } from "../../lib/tls/mod.ts";
-import { type ManagerRecord, RootExposure } from "../../model/mod.ts";
+import type { ManagerRecord, RootExposure } from "../../model/mod.ts";
 import { Header } from "../mod.ts";
 
 /** How long a manager may take to show the succession of its keys. */

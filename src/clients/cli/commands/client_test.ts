@@ -366,7 +366,7 @@ const CASES: readonly Case[] = [
     answers: { "PATCH /v1/nodes/host2": HOST2, [`GET /v1/sites${LIST}`]: page() },
     sends: [
       { line: "PATCH /v1/nodes/host2", body: { labels: {}, ...place } },
-      ...place.newSite ? [{ line: `GET /v1/sites${LIST}`, body: undefined }] : [],
+      ...place.newSite ? [{ line: `GET /v1/sites${LIST}`, body: null }] : [],
     ],
     json: HOST2,
     text: /^Site +default\n/m,

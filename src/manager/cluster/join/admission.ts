@@ -14,15 +14,15 @@ import {
   type Random,
 } from "../../../base/mod.ts";
 import { hashSecret } from "../../../lib/ca/mod.ts";
-import {
+import type {
   Approval,
-  type JoinReply,
-  type JoinRequest,
-  type Node,
+  JoinReply,
+  JoinRequest,
+  Node,
   Outcome,
   RequestOrigin,
   Settings,
-  type Token,
+  Token,
   WaitingHost,
 } from "../../../model/mod.ts";
 import { fingerprintOf, siteOf } from "../../../protocol/mod.ts";

@@ -1,6 +1,6 @@
 import { decodeBase64url, type Id } from "../../../base/mod.ts";
 import { spkiHashOf } from "../../../lib/ca/mod.ts";
-import { type ManagerRecord, RootExposure } from "../../../model/mod.ts";
+import type { ManagerRecord, RootExposure } from "../../../model/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 
 /** Where the managers of the cluster listen, and their keys. */

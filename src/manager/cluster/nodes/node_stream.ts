@@ -9,11 +9,11 @@ import {
   scheduleTimeout,
   untilBeatMs,
 } from "../../../base/mod.ts";
-import {
-  type HeartbeatHeader,
-  type OrderOf,
-  type ProjectionHeader,
-  type QuestionKind,
+import type {
+  HeartbeatHeader,
+  OrderOf,
+  ProjectionHeader,
+  QuestionKind,
   RootExposure,
 } from "../../../model/mod.ts";
 import { type HostPace, QUESTIONS, QUICK_PACE, StreamFrame } from "../../../protocol/mod.ts";

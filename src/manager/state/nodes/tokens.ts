@@ -1,11 +1,5 @@
 import type { Id } from "../../../base/mod.ts";
-import {
-  type CommandBodies,
-  Moment,
-  Rejection,
-  RootHistory,
-  type Token,
-} from "../../../model/mod.ts";
+import type { CommandBodies, Moment, Rejection, RootHistory, Token } from "../../../model/mod.ts";
 import { ageMs } from "../../../protocol/mod.ts";
 import { findOperator, operatorRemainingMs } from "../authority/operators.ts";
 import { isTokenDead } from "../authority/root_history.ts";

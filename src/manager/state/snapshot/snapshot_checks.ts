@@ -1,14 +1,14 @@
 import { isObject } from "../../../base/mod.ts";
 import { SLOTS } from "../../../lib/esp/mod.ts";
-import {
-  type Endpoint,
-  type Network,
-  type Node,
-  type Operator,
-  type Outcome,
-  type RequestRecord,
+import type {
+  Endpoint,
+  Network,
+  Node,
+  Operator,
+  Outcome,
+  RequestRecord,
   Site,
-  type Token,
+  Token,
 } from "../../../model/mod.ts";
 import { OWN_LEVEL, UNNAMED_LEVEL } from "../../../protocol/mod.ts";
 import { rootHistory } from "../authority/root_history.ts";

@@ -1,11 +1,11 @@
 /** What a token, a host and a network must be before a spoke has a part in them. */
-import {
+import type {
   CommandBodies,
-  type Network,
-  type NewNode,
-  type Node,
-  type NodePlace,
-  type Token,
+  Network,
+  NewNode,
+  Node,
+  NodePlace,
+  Token,
 } from "../../../model/mod.ts";
 import { enrolledName, siteOf } from "../../../protocol/mod.ts";
 import { hostnamesOf, SPOKE } from "../levels.ts";
