@@ -1,6 +1,6 @@
 import type { Membership, RecoverOptions, Say } from "../../clients/cli/mod.ts";
 import { pathsOf, StateFiles } from "../../host/files/mod.ts";
-import type { MachineHost } from "../../host/machine/mod.ts";
+import { type MachineHost, StoreExchange } from "../../host/machine/mod.ts";
 import { IdentityStore, type NodeRecord } from "../../host/mod.ts";
 import { changeAddresses } from "../../host/underlay/mod.ts";
 import { LockableFiles } from "../../lib/autolock/mod.ts";
