@@ -78,3 +78,21 @@ tests:
         eval_time: 1h
         exp_samples:
           - { labels: '{alertname="AgentDown",instance="host1"}', value: 1 }
+
+  - name: each shop that is off has its own alert, and none makes a general fault
+    interval: 1m
+    input_series:
+      - series: agent_site_nodes{site="shop3",kind="spoke",state="silent"}
+        values: "1x30"
+      - series: agent_site_nodes{site="shop4",kind="spoke",state="silent"}
+        values: "0x10 1x20"
+      - series: agent_site_nodes{site="shop5",kind="spoke",state="silent"}
+        values: "0x30"
+      - series: agent_notices{subject="spokes",tone="bad"}
+        values: "1x30"
+    promql_expr_test:
+      - expr: count by (alertname, site) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="AgentSpokeDown",site="shop3"}', value: 1 }
+          - { labels: '{alertname="AgentSpokeDown",site="shop4"}', value: 1 }

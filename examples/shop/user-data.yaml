@@ -9,7 +9,7 @@ write_files:
       [Unit]
       Description=Join the cluster
       Wants=network-online.target
-      After=network-online.target
+      After=network-online.target time-sync.target
       ConditionPathExists=!/var/lib/agent/node.json
       StartLimitIntervalSec=0
 

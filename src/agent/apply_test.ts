@@ -227,3 +227,45 @@ Deno.test("a file is warned of what would have no effect, by the network that it
   const routes = "routes: [{ prefix: 192.168.7.0/24, node: host2 }]";
   assert.equal(await warningsOf(`${rules}\n  default: deny\n  egress: count\n  ${routes}`), "");
 });
+
+Deno.test("a file makes spokes and confirms hubs, and an export has them", async () => {
+  await using scene = new Scene();
+  const file =
+    "sites:\n  - { name: shop7, spoke: true }\n  - { name: default, isSpoke: false }\nnetworks: []\n";
+  assert.equal((await scene.run("apply f --check", file)).code, 5);
+  assert.match(
+    await scene.must("apply f", file),
+    /^\+ site shop7: spoke\n~ site default: confirmed hub\n/,
+  );
+  const exported = await scene.must("export");
+  assert.match(
+    exported,
+    /sites:\n  - {name: default, isSpoke: false}\n  - {name: shop7, isSpoke: true}/,
+  );
+  await scene.must("apply f --check", exported);
+  const twice = await scene.run("apply f", file.replace("default", "shop7"));
+  assert.match(twice.stderr, /line 3: The site shop7 is also in line 2/);
+  assert.match(await scene.must("events"), /created site shop7: spoke/);
+});
+
+Deno.test("a command that would make a hub beside spokes warns, and node rm names the tokens of a site", async () => {
+  await using scene = new Scene();
+  const said = async (line: string) => {
+    const { code, stderr } = await scene.run(line);
+    assert.equal(code, 0, stderr);
+    return stderr;
+  };
+  await scene.must("site create shop7 --spoke");
+  assert.match(await said("node update host2 --new-site office"), /office is a hub/);
+  assert.match(await scene.must("site ls"), /office +hub, not confirmed/);
+  const tokenOf = async () =>
+    (await scene.ask("POST", "/v1/tokens", { body: { site: "shop7" } })).json.id;
+  scene.control.nowMs = Date.now();
+  const first = await tokenOf();
+  await scene.must("node update host3 --site shop7");
+  assert.match(await said("node rm host3"), new RegExp(`agent token rm ${first}`));
+  await scene.must("node update host2 --site shop7");
+  assert.match(await said("node rm host2 --revoke-tokens"), new RegExp(`${first} is revoked`));
+  assert.equal(scene.control.state.tokens.has(first), false);
+  assert.match(await scene.must("site ls"), /default +hub .*\nshop7 +spoke +0 /);
+});

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { OWN_LEVEL } from "../../src/protocol/mod.ts";
+import type { SiteSummary } from "../../src/protocol/schema/mod.ts";
 import { AGENT, withHosts } from "../lab/cluster/cluster.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 import { Capture } from "../lab/traffic/capture.ts";
@@ -67,6 +68,13 @@ export async function upgradeTwoSites(
     await cluster.install(manager, AGENT);
     await waitFor("the level to rise", async () => await cluster.level() === OWN_LEVEL);
     assert.deepEqual(await stored(), before);
+    const { items: sites } = await manager.socket.get<{ items: SiteSummary[] }>("/v1/sites");
+    assert.deepEqual(
+      sites.map(({ name, isSpoke, nodeCount }) => [name, isSpoke, nodeCount]),
+      [["default", false, 2], ["far", kind === "spoke", 1]],
+    );
+    // The far host still runs the release.
+    await cluster.must(manager, "site", "rename", "far", "harbour");
     await cluster.must(manager, "network", "rotate", "vault", "--wait");
     await goesOn();
 

@@ -237,3 +237,25 @@ Deno.test("summary: a plain network's line has the weight of its rate", () => {
     0.5,
   ]]);
 });
+
+Deno.test("summary: of 2,000 sites, the one that is down comes first, with its last contact", () => {
+  const sites = Array.from({ length: 2000 }, (_, at) => (
+    {
+      name: `shop${at}`,
+      isSpoke: true,
+      nodeCount: 1,
+      aliveCount: Number(at !== 77),
+      lastSeenAt: new Date(NOW_MS - 7_200_000).toISOString(),
+    }
+  ));
+  const summary = summarize({ ...crowd(3, 1), sites, waitingHosts: 2 }, "");
+  const [first, second] = summary.sites.items;
+  assert.deepEqual([first.name, first.state.tone, first.lastContact.text, second.lastContact], [
+    "shop77",
+    "bad",
+    "2 hours ago",
+    null,
+  ]);
+  assert.deepEqual([summary.sites.items.length, summary.sites.total], [12, 2000]);
+  assert.match(summary.lead, /Waiting for an approval: 2 hosts/);
+});
