@@ -81,8 +81,8 @@ function verdictOf({ text }: Answer): "admitted" | "refused" | "unclear" {
         text,
       )
   ) return "admitted";
-  // The unchanged report refers to none that the leader has.
-  if (text.includes("send a whole one")) return "admitted";
+  // No host waits for an approval.
+  if (/No host with the fingerprint|no waiting host/.test(text)) return "admitted";
   return text === "" || /^HTTP\/1\.1 40[13] /.test(text) ? "refused" : "unclear";
 }
 
