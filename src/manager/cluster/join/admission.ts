@@ -100,6 +100,7 @@ export class MemberAdmission {
     const { role } = token;
     const labelled = labelsAtJoin(token, request);
     const replaced = state.nodes.get(token.replacesNode ?? "");
+    this.#checkClock(request.nowMs);
     const { publicKey, spkiHash } = this.#issuer.readRequest(request.csr);
     // It has lost the answer or was approved, and keeps its place.
     const known = state.nodeBySpki(spkiHash);
@@ -115,7 +116,6 @@ export class MemberAdmission {
       (token.isSpoke
         ? enrolledSite(request, spkiHash, (name) => state.sites.has(name))
         : undefined);
-    this.#checkClock(request.nowMs);
     const joiner = joinerOf(request, peerAddress, state.settings);
     if (token.needsApproval) {
       const { facts: { hostname } } = request;
