@@ -168,7 +168,8 @@ export function leadsSomewhere({ type, destination }: Route): boolean {
  * cover all of Docker's pools.
  *
  * No route is narrower than the prefix of an own address. While its link is down, that prefix is not open yet. A narrower route
- * would hide the link's own, and the kernel would refuse a gateway there until the next round.
+ * would hide the link's own, and the kernel would refuse a gateway there until the next round. The exception is a prefix with a
+ * member in it, which may lie behind the default route.
  *
  * @param addresses the host's
  */
@@ -179,10 +180,12 @@ export function guardRoutes(
 ): readonly NewRoute[] {
   const [isOpen, isClosed] = [prefixFinder(open), prefixFinder(closed)];
   const isAround = (address: IpAddress) => isOpen(new Cidr(address, addressBits(address.family)));
+  const hosts = addresses.map(({ address }) => new Cidr(address, addressBits(address.family)));
+  const hasMember = prefixFinder(subtractPrefixes(open, hosts));
   const own = mergePrefixes(
     addresses.filter(({ address }) => isAround(address))
       .map(({ address, prefixLength }) => Cidr.containing(address, prefixLength))
-      .filter((prefix) => !isSummaryRoute(prefix) && isClosed(prefix)),
+      .filter((prefix) => !isSummaryRoute(prefix) && isClosed(prefix) && !hasMember(prefix)),
     Infinity,
   );
   // A prefix that reaches beyond the subnets is closed by the table alone.
