@@ -165,7 +165,7 @@ function decideAndCommit<Kind extends CommandKind>(
       changed: NOTHING_CHANGED,
     };
   }
-  const revision = ++tables.revision;
+  const revision = decision.keepsRevision ? tables.revision : ++tables.revision;
   const addEvent = beginEvent(tables, kind, checked, entry);
   const { commonChanges } = tables;
   tables.changedSpokes.clear();

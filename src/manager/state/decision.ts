@@ -27,6 +27,8 @@ export type Decision<Kind extends CommandKind> =
     readonly commit: (
       revision: number,
     ) => { readonly value: CommandValues[Kind]; readonly touched: Touched };
+    /** True: as with the time, the state keeps its revision. A program that watches it sees no change. */
+    readonly keepsRevision?: true;
   };
 
 /**

@@ -23,11 +23,14 @@ Deno.test("the last contact outlasts a leader, and costs no write for a heartbea
   };
   const seenAtMs = () => cluster.plane.leader().peek().liveness(box.id).lastSeenAtMs;
   await pass(6, box, awake);
-  const { revision } = cluster.plane.state;
-  await pass(30, box, awake);
+  const [{ revision }, { commitIndex }] = [cluster.plane.state, cluster.store.status()];
+  await pass(24, box, awake);
   const lastMs = clock.nowMs();
-  await pass(30, awake);
-  assert.equal(cluster.plane.state.revision, revision + 1);
+  await pass(24, awake);
+  assert.deepEqual([cluster.plane.state.revision, cluster.store.status().commitIndex], [
+    revision,
+    commitIndex + 1,
+  ]);
   await cluster.restart();
   await pass(150, awake);
   assert.equal(seenAtMs(), lastMs);

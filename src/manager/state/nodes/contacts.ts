@@ -11,6 +11,7 @@ export const setContacts: Decide<"contacts.set"> = ({ nodes, lastContacts }, bod
   const back = body.back.filter((id) => lastContacts.has(id));
   if (silent.length + back.length === 0) return { value: {} };
   return {
+    keepsRevision: true,
     commit: () => {
       for (const id of back) lastContacts.delete(id);
       for (const contact of silent) lastContacts.set(contact.id, contact);
