@@ -120,6 +120,7 @@ export class NodeStream {
       return;
     }
     this.#endRest();
+    const couldWait = this.#due === "patient";
     this.#due = null;
     const state = this.#options.state();
     const { installed, serving, absent } = this.#options;
@@ -134,8 +135,8 @@ export class NodeStream {
     this.#sent = projection;
     this.#sentAbout = about;
     this.#acknowledged = false;
-    // The first one has everything, and says nothing of the next.
-    this.#sentAtMs = before === null ? Infinity : clock.monotonicMs();
+    // A new network takes long, and says nothing of what a further endpoint costs. Neither does the first projection.
+    this.#sentAtMs = couldWait && before !== null ? clock.monotonicMs() : Infinity;
     this.#onSent(projection);
     const committed = state.nodes.get(this.#nodeId)?.role === "manager" &&
       this.#options.committed?.();
