@@ -57,6 +57,8 @@ export class NodeStream {
   #sentAbout: AboutManagers | null = null;
   /** Null: the projection has not changed since the last one was made. */
   #due: Urgency | null = null;
+  /** Only a projection with such a change earns a rest. */
+  #hasPatientChange = false;
   readonly #rest = new StreamRest();
   #cancelRest: Cancel | null = null;
   #sentAtMs = 0;
@@ -105,6 +107,7 @@ export class NodeStream {
   /** The node's projection may have changed. If it has, it is sent when the window is open. */
   refresh(urgency: Urgency = "urgent"): void {
     if (this.#due !== "urgent") this.#due = urgency;
+    this.#hasPatientChange ||= urgency === "patient";
     this.#sendIfDue();
   }
 
@@ -120,7 +123,8 @@ export class NodeStream {
       return;
     }
     this.#endRest();
-    const couldWait = this.#due === "patient";
+    const hasPatientChange = this.#hasPatientChange;
+    this.#hasPatientChange = false;
     this.#due = null;
     const state = this.#options.state();
     const { installed, serving, absent } = this.#options;
@@ -136,7 +140,7 @@ export class NodeStream {
     this.#sentAbout = about;
     this.#acknowledged = false;
     // A new network takes long, and says nothing of what a further endpoint costs. Neither does the first projection.
-    this.#sentAtMs = couldWait && before !== null ? clock.monotonicMs() : Infinity;
+    this.#sentAtMs = hasPatientChange && before !== null ? clock.monotonicMs() : Infinity;
     this.#onSent(projection);
     const committed = state.nodes.get(this.#nodeId)?.role === "manager" &&
       this.#options.committed?.();

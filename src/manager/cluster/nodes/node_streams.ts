@@ -1,4 +1,11 @@
-import { type Bytes, type Clock, type Id, type Piece, Slicer } from "../../../base/mod.ts";
+import {
+  type Bytes,
+  type Cancel,
+  type Clock,
+  type Id,
+  type Piece,
+  Slicer,
+} from "../../../base/mod.ts";
 import type { OrderOf, ProjectionHeader, QuestionKind } from "../../../model/mod.ts";
 import type { HostPace, Spoke } from "../../../protocol/mod.ts";
 import type {
@@ -9,6 +16,7 @@ import type {
 } from "../../state/mod.ts";
 import { managerAddresses, rootExposureOf } from "./lookup.ts";
 import { type AboutManagers, NodeStream, type Urgency } from "./node_stream.ts";
+import { StreamRest } from "./stream_rest.ts";
 
 /** Maximum number of streams to a node: an old one, and the new one that replaces it. */
 const MAX_STREAMS_PER_NODE = 2;
@@ -52,6 +60,11 @@ export class NodeStreams {
   readonly #sends = new Map<Id, Send[]>();
   /** Nodes for which the state has changed, and whose streams have not been refreshed yet. */
   readonly #due = new Map<Id, Urgency>();
+  /** Nodes whose change waits for the next round. */
+  readonly #gathered = new Set<Id>();
+  /** The leader's own. It earns it by each round, whose cost grows with the number of hosts. */
+  readonly #rest = new StreamRest();
+  #cancelRest: Cancel | null = null;
   /** As of a revision: finding the managers takes a walk over all nodes. */
   #about: { readonly revision: number; readonly value: AboutManagers } | null = null;
   #isRefreshing = false;
@@ -90,7 +103,7 @@ export class NodeStreams {
 
   /** Whether the node has yet to get or to acknowledge a projection. */
   isWaiting(nodeId: Id): boolean {
-    return (this.#sends.get(nodeId)?.length ?? 0) > 0 ||
+    return (this.#sends.get(nodeId)?.length ?? 0) > 0 || this.#gathered.has(nodeId) ||
       (this.#streams.get(nodeId)?.values().some(({ isResting }) => isResting) ?? false);
   }
 
@@ -105,7 +118,7 @@ export class NodeStreams {
   refresh(nodeIds: Iterable<Id>, patient?: ReadonlySet<Id>): Promise<void> {
     for (const nodeId of nodeIds) {
       if (patient?.has(nodeId) !== true) this.#due.set(nodeId, "urgent");
-      else if (!this.#due.has(nodeId)) this.#due.set(nodeId, "patient");
+      else if (!this.#due.has(nodeId)) this.#gathered.add(nodeId);
     }
     this.#aboutManagers();
     // A host that waits for its own start does not queue behind its peers.
@@ -118,7 +131,11 @@ export class NodeStreams {
 
   /** Sends an order to a node, if it has a stream. */
   order<Kind extends QuestionKind>(nodeId: Id, kind: Kind, order: OrderOf<Kind>): void {
-    for (const stream of this.#streams.get(nodeId) ?? []) stream.order(kind, order);
+    const isGathered = this.#gathered.delete(nodeId);
+    for (const stream of this.#streams.get(nodeId) ?? []) {
+      if (isGathered) stream.refresh();
+      stream.order(kind, order);
+    }
   }
 
   /** Asks a node to report now. If its machine has rebooted, the answer of its kernel ends the stream. */
@@ -166,13 +183,35 @@ export class NodeStreams {
 
   async #refreshDue(): Promise<void> {
     this.#isRefreshing = true;
-    const slicer = new Slicer(this.#options.clock);
-    // The loop also reaches nodes that are added meanwhile.
-    for (const nodeId of this.#due.keys()) {
-      this.#refreshNow(nodeId);
-      await slicer.pause();
-    }
+    const { clock } = this.#options;
+    const slicer = new Slicer(clock);
+    do {
+      const [beganMs, isRound] = [clock.monotonicMs(), this.#beginRound()];
+      // The loop also reaches nodes that are added meanwhile.
+      for (const nodeId of this.#due.keys()) {
+        this.#refreshNow(nodeId);
+        await slicer.pause();
+      }
+      if (isRound) this.#rest.charge(beganMs, clock.monotonicMs());
+    } while (this.#gathered.size > 0 && this.#cancelRest === null);
     this.#isRefreshing = false;
+  }
+
+  /** Makes the gathered nodes due, unless the leader rests. Then it does so afterwards. */
+  #beginRound(): boolean {
+    if (this.#gathered.size === 0 || this.#cancelRest !== null) return false;
+    const { clock } = this.#options;
+    const waitMs = this.#rest.waitMs(clock.monotonicMs());
+    if (waitMs > 0) {
+      this.#cancelRest = clock.schedule(waitMs, () => {
+        this.#cancelRest = null;
+        void this.refresh([]);
+      });
+      return false;
+    }
+    for (const id of this.#gathered) if (!this.#due.has(id)) this.#due.set(id, "patient");
+    this.#gathered.clear();
+    return true;
   }
 
   #refreshNow(nodeId: Id): void {
@@ -198,6 +237,8 @@ export class NodeStreams {
   }
 
   close(): void {
+    this.#cancelRest?.();
+    this.#gathered.clear();
     for (const nodeId of [...this.#streams.keys()]) this.drop(nodeId);
   }
 }

@@ -1,6 +1,7 @@
 /**
  * Paces the projections of one host by what they cost. The cost is the time until the host acknowledges one, which has the work of
- * both ends and all their waiting. So a slow host, a slow leader and a large network all lengthen the rest.
+ * both ends and all their waiting. So a slow host, a slow leader and a large network all lengthen the rest. The leader paces its rounds
+ * over all hosts in the same way.
  */
 
 /** Maximum time for which a projection costs nothing. So an idle cluster never rests. */
@@ -12,11 +13,11 @@ const OWED_MS = 500;
 /** Maximum time by which a change is put off. */
 const LONGEST_REST_MS = 3_000;
 
-/** The rest that one host has earned. */
+/** The rest that one host, or the leader, has earned. */
 export class StreamRest {
   #endsAtMs = -Infinity;
 
-  /** The host has acknowledged a projection. */
+  /** The host has acknowledged a projection, or the leader has ended a round. */
   charge(sentAtMs: number, nowMs: number): void {
     const restMs = REST_FACTOR * Math.max(0, nowMs - sentAtMs - QUICK_MS);
     // The time of the projection itself is no rest.
