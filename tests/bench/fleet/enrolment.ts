@@ -37,12 +37,20 @@ export async function measureEnrolment(
     while (!await isSo()) await pause(LOOK_MS);
   };
   await leader.must("init");
-  const members = await Members.open(lab, [leader], boxes);
+  const members = await Members.open(lab, [leader], boxes + 1);
   const labels = { role: "shop" };
   await leader.createNetwork(NETWORK, {
     encrypted: true,
     subnet: "10.80.0.0/16",
     allowedNodes: { labels },
+  });
+  // The host of the cloud. The leader's kernel need not be able to encrypt.
+  const address = `${leader.address}:7443`;
+  await members.add({
+    place: boxes,
+    network: NETWORK,
+    address,
+    token: (await leader.createToken({ labels })).token,
   });
   const { token } = await leader.createToken({
     isSpoke: true,
@@ -52,7 +60,7 @@ export async function measureEnrolment(
   });
   const waiting = async () =>
     (await socket.get<{ items: WaitingHostView[] }>("/v1/waiting-hosts")).items;
-  const enrolled = members.enrol(`${leader.address}:7443`, token);
+  const enrolled = members.enrol(address, token, boxes);
   const failed = enrolled.then(() => new Promise(() => {}));
   await phase(
     "all_listed",

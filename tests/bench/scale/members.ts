@@ -114,8 +114,8 @@ export class Members {
     }));
   }
 
-  /** Resolves when all members have joined at once, and are ready. */
-  async enrol(address: string, token: string): Promise<void> {
+  /** Resolves when the first `count` members have joined at once, and are ready. */
+  async enrol(address: string, token: string, count: number): Promise<void> {
     await this.#ask(
       "enrol",
       (isOwn) => ({ places: places(this.count).filter(isOwn), address, token }),
