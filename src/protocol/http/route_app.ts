@@ -168,6 +168,8 @@ export class RouteApp<Context extends object> {
     if (answer.status === 401 || answer.status === 403) {
       this.#logDenial(fields);
     } else if (route.method !== "GET" && route.audit !== "never") {
+      // A host asks for as long as it waits, which may be days.
+      if (answer.code === "approval-needed") return;
       if (route.access === "anyone" && answer.code !== undefined) return this.#logRefusal(fields);
       this.#options.logger.info("A request for a change was answered", fields);
     }

@@ -118,7 +118,7 @@ export class Members {
   async enrol(address: string, token: string, count: number): Promise<void> {
     await this.#ask(
       "enrol",
-      (isOwn) => ({ places: places(this.count).filter(isOwn), address, token }),
+      (isOwn) => ({ places: places(count).filter(isOwn), address, token }),
     );
   }
 
