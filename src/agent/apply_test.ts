@@ -240,7 +240,7 @@ Deno.test("a file makes spokes and confirms hubs, and an export has them", async
   const exported = await scene.must("export");
   assert.match(
     exported,
-    /sites:\n  - {name: default, isSpoke: false}\n  - {name: shop7, isSpoke: true}/,
+    /sites:\n {2}- {name: default, isSpoke: false}\n {2}- {name: shop7, isSpoke: true}/,
   );
   await scene.must("apply f --check", exported);
   const twice = await scene.run("apply f", file.replace("default", "shop7"));
