@@ -380,3 +380,17 @@ Deno.test("a host that is slow to acknowledge rests from other hosts' endpoints,
   await drop(second, last, replicas[1]);
   assert.equal(await takeWithin(0), 2, "the other host has left the network");
 });
+
+Deno.test("a slow projection of the host's own start earns no rest", async () => {
+  const { cluster, clock, member, network, acknowledge } = await setUp();
+  await using _ = cluster;
+  const other = await cluster.member("other");
+  const stream = await TestReader.open(cluster, member.id);
+  await acknowledge((await stream.projection()).digest);
+  await cluster.endpoint(network.id, member.id);
+  const { digest } = await stream.projection();
+  clock.pass(900);
+  await acknowledge(digest);
+  await cluster.endpoint(network.id, other.id);
+  assert.equal(addresses(await stream.projection()), 2);
+});
