@@ -18,6 +18,7 @@ export const walkers: Readonly<Record<string, readonly [walks: number, why: stri
   "src/host/api/host_routes.ts": [1, ON_REQUEST],
   "src/host/liveness/network_echoes.ts": [1, "the groups of replicas, which it only copies"],
   "src/host/names/group_clashes.ts": [1, "the clashes alone"],
+  "src/host/names/server/bypasses.ts": [1, "the clients that get round a service alone"],
   "src/host/names/server/clashes.ts": [1, "the clashes alone"],
   "src/host/offline/kept/grants.ts": [1, "the endpoints that have changed"],
   "src/host/trace/own_world.ts": [1, ON_REQUEST],

@@ -96,6 +96,8 @@ export interface FaultArguments {
   "multicast-rate": "network" | "rate";
   /** The workload that is the subject gets `name` of `network`, and not the different one of the network `hidden`. */
   "name-clash": "name" | "network" | "hidden";
+  /** The subject is a service on `network`, and a plain alias of the same replicas on `other`. The workload `client` is only on that. */
+  "service-bypassed": "network" | "other" | "client";
   /** The alias that is the subject leads to the groups of several jobs of Nomad. `groups`: the aliases that tell them apart. */
   "group-clash": "network" | "groups";
   /** The agent cannot answer in the Podman container that is the subject, which is on a bridge with names, too. */

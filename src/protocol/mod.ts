@@ -255,3 +255,11 @@ export { ageMs, clockSkew, dateMs } from "./time.ts";
 export { formatPiecesHeader, Header, NOT_LEADING, parsePiecesHeader, StreamFrame } from "./wire.ts";
 export { formatSpares } from "./spares.ts";
 export * from "./endpoints/indexes.ts";
+export {
+  findStackService,
+  isSameContainer,
+  type NameScope,
+  type PlacedNames,
+  type StackService,
+  unqualifiedName,
+} from "./endpoints/namesakes.ts";

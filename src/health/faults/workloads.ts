@@ -66,6 +66,17 @@ export const WORKLOAD_FAULTS = {
         "Rename one of the two, or take the workload off one network.",
     }),
   },
+  "service-bypassed": {
+    notice: ({ subject, network, other, client }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `${client} gets round the service ${subject} of ${network}`,
+      text:
+        `It reaches the replicas by ${other}, where the name also leads to those that the service does not use. ` +
+        `Add the same service to ${other}, or connect ${client} to ${network}.`,
+      command: `agent service ls ${network}`,
+    }),
+  },
   "group-clash": {
     notice: ({ host, subject, network, groups }) => ({
       subject: "workloads",

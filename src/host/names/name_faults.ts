@@ -19,6 +19,7 @@ export function nameFaults(
     ...server.clashes().slice(0, MAX_CLASHES).map(({ workload, ...clash }): KnownFault => (
       { code: "name-clash", subject: workload, arguments: clash }
     )),
+    ...server.bypasses().slice(0, MAX_CLASHES),
     ...groupClashes(projection).slice(0, MAX_CLASHES),
   ];
 }

@@ -1,7 +1,15 @@
 /** What the names and addresses in a request stand for. */
 import { Cidr, closestTo, type Id, IpAddress, quote } from "../../base/mod.ts";
 import type { ProjectedRoute, ProjectedService } from "../../model/mod.ts";
-import { chooseBackends, ipv6AddressOf, isReplicaOf, type Spoke, WORKLOAD_DOMAIN } from "../mod.ts";
+import {
+  chooseBackends,
+  findStackService,
+  ipv6AddressOf,
+  isReplicaOf,
+  isSameContainer,
+  type Spoke,
+  WORKLOAD_DOMAIN,
+} from "../mod.ts";
 import { bad, onHost, onManager, type TraceFinding } from "./finding.ts";
 import type { TraceEndpoint, TraceNetwork, TraceWorld } from "./world.ts";
 
@@ -55,10 +63,17 @@ export function findEnds(
   const client = other[0]?.endpoint?.spoke;
   if (address !== null) return endsAt(address, world, client);
   const name = text.toLowerCase().replace(/\.$/, "").replace(`.${WORKLOAD_DOMAIN}`, "");
-  const called = (name: string, networks: readonly TraceNetwork[]): End[] =>
+  const exactly = (name: string, networks: readonly TraceNetwork[]): End[] =>
     other.length === 0
       ? endsCalled(name, networks, world)
       : targetsCalled(name, networks, world, client);
+  const called = (name: string, networks: readonly TraceNetwork[]): End[] => {
+    const ends = exactly(name, networks);
+    return withoutBalanced(
+      ends.length > 0 ? ends : networks.flatMap((one) => inStack(name, one, exactly, world)),
+      other,
+    );
+  };
   const whole = called(name, world.networks);
   if (whole.length > 0) return whole;
   const network = world.networks.find((one) => name.endsWith(`.${one.name}`));
@@ -70,6 +85,36 @@ export function findEnds(
   const nodeId = world.nodeIdOf(bare);
   if (nodeId === undefined) return unknownName(bare, networks, world);
   return unattached(nodeId, (network ?? other[0]?.network)?.name, world);
+}
+
+/** What a name such as `mail_api` or `tasks.mail_api` stands for on one network. */
+function inStack(
+  name: string,
+  network: TraceNetwork,
+  called: (name: string, networks: readonly TraceNetwork[]) => End[],
+  world: TraceWorld,
+): End[] {
+  const bare = name.replace(/^tasks\./, "");
+  const found = findStackService(bare, {
+    name: network.name,
+    knows: (one) => called(one, [network]).length > 0,
+    holdersOf: (one) => network.endpoints.filter((endpoint) => isCalled(endpoint, one)),
+  });
+  if (found === null) return [];
+  const { service, replicas } = found;
+  if (replicas === undefined && bare === name) return called(service, [network]);
+  return endsCalled(service, [network], world)
+    .filter(({ endpoint }) => replicas?.some((one) => one === endpoint) ?? true);
+}
+
+/** A service on one of the client's networks wins over the plain alias of its replicas on the others. */
+function withoutBalanced(ends: End[], clients: readonly End[]): End[] {
+  const replicas = ends.filter(({ network }) => clients.some((one) => one.network === network))
+    .flatMap(({ virtual }) => virtual ? [...virtual.backends, ...virtual.idle] : [])
+    .flatMap(({ endpoint }) => endpoint ?? []);
+  return ends.filter(({ endpoint }) =>
+    !replicas.some((one) => endpoint && isSameContainer(one, endpoint))
+  );
 }
 
 /** As the name server has it: a service wins over its replicas, and `tasks.NAME` stands for all of them. */

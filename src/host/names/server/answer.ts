@@ -85,30 +85,41 @@ function findAddresses(
   if (named === undefined) return findFirst(name, networks, asking);
   const short = name.slice(0, dot);
   // Only this network counts, so that an alias `db.bank` elsewhere cannot stand in for `db` on `bank`.
-  const found = findFirst(short, [named], asking) ?? findFirst(name, [named], asking);
+  const found = findFirst(short, [named], asking, networks) ??
+    findFirst(name, [named], asking, networks);
   // Many names of networks are top-level domains, too. Their owners must not get the clients of `web.shop`.
   if (found !== null || !short.includes(".")) return found ?? [];
   // A spoke's name comes last, and only with its site and network. So it hides no other.
   return findFirst(name, networks, asking) ?? named.addressesInSpoke(short);
 }
 
+/** @param all all networks of the client. A service on any of them decides among its replicas. */
 function findFirst(
   name: string,
   networks: readonly NamedNetwork[],
   asking: readonly Id[],
+  all: readonly NamedNetwork[] = networks,
 ): readonly AnswerRecord[] | null {
+  const addressesOn = (network: NamedNetwork, alias: string): readonly AnswerRecord[] => {
+    const balancer = network.balancerOf(alias, all) ?? network;
+    return networks.includes(balancer)
+      ? balancer.addressesOf(alias, asking)
+      : network.backendAddressesOf(alias, balancer, asking);
+  };
   const ofSpoke = networks.find((network) => network.hasInSpoke(name));
-  if (ofSpoke !== undefined) return ofSpoke.addressesOf(name, asking);
+  if (ofSpoke !== undefined) return addressesOn(ofSpoke, name);
   let isFormer = false;
   for (const network of networks) {
-    if (network.has(name)) return network.addressesOf(name, asking);
+    if (network.has(name)) return addressesOn(network, name);
     const goneForMs = network.goneForMs(name);
     if (goneForMs === null) continue;
     if (goneForMs < PRECEDENCE_MS) return [];
     isFormer = true;
   }
   for (const network of networks) {
-    const derived = network.derivedAddressesOf(name, asking);
+    const alias = network.stackAliasOf(name);
+    if (alias !== undefined) return addressesOn(network, alias);
+    const derived = network.derivedAddressesOf(name);
     if (derived !== null) return derived;
   }
   return isFormer ? [] : null;

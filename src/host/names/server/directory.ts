@@ -18,12 +18,16 @@ import {
   BY_NAME,
   BY_SPOKE,
   chooseBackends,
+  findStackService,
   ipv6AddressOf,
   isReplicaOf,
+  isSameContainer,
   nameServerIn,
   namesOf,
   readinessIn,
   type ReadinessOf,
+  replicasOf,
+  type StackService,
 } from "../../../protocol/mod.ts";
 import { TYPE_A, TYPE_AAAA } from "./constants.ts";
 import type { FormerNames } from "./former_names.ts";
@@ -220,6 +224,11 @@ export class NamedNetwork {
     return nameServerIn(this.#subnet).toString();
   }
 
+  /** Ordered by id. */
+  get endpoints(): Table<NamedEndpoint> {
+    return this.#endpoints;
+  }
+
   /** The endpoints of each name and alias. */
   get holders(): Table<TableGroup<NamedEndpoint>> {
     return BY_NAME.all(this.#endpoints);
@@ -260,15 +269,62 @@ export class NamedNetwork {
    */
   addressesOf(name: string, asking: readonly Id[] = []): readonly AnswerRecord[] {
     if (!this.has(name)) return [];
-    const isReplica = this.holdersOf(name).some(({ id }) => asking.includes(id));
-    if (isReplica && this.#serviceOf(name)?.failsClosed !== true) return this.#allOf(name);
+    if (this.#asksForPeers(name, asking)) return this.#allOf(name);
     const records = this.#addresses.get(name) ?? this.#choose(name);
     this.#addresses.set(name, records);
     return records;
   }
 
-  /** The records of `tasks.NAME`, of `STACK_SERVICE`, and of a name such as `10-64-0-7`. Null: it is no such name of this network. */
-  derivedAddressesOf(name: string, asking: readonly Id[] = []): readonly AnswerRecord[] | null {
+  /** The one of these networks on which a plain alias of this network is a service of the same containers. */
+  balancerOf(name: string, networks: readonly NamedNetwork[]): NamedNetwork | undefined {
+    if (this.#serviceOf(name) !== undefined) return undefined;
+    return networks.find((other) =>
+      other.replicasOf(name).some((replica) => this.twinOf(replica, name) !== undefined)
+    );
+  }
+
+  /** The records, on this network, of the containers that the service of a different network uses. */
+  backendAddressesOf(
+    name: string,
+    balancer: NamedNetwork,
+    asking: readonly Id[],
+  ): readonly AnswerRecord[] {
+    if (balancer.#asksForPeers(name, asking)) return this.#allOf(name);
+    return chooseBackends(
+      balancer.replicasOf(name),
+      this.#choice.readinessOf,
+      balancer.#serviceOf(name),
+    )
+      .flatMap((replica) => this.twinOf(replica, name) ?? []).flatMap(({ ip }) =>
+        this.recordsOf(ip)
+      );
+  }
+
+  /** None if the name is no service. */
+  replicasOf(name: string): readonly NamedEndpoint[] {
+    const service = this.#serviceOf(name);
+    return service === undefined ? [] : replicasOf(service, this.#endpoints);
+  }
+
+  /** Whether the name is a service that has a check of its own, or fails closed. */
+  isSelective(name: string): boolean {
+    const service = this.#serviceOf(name);
+    return service?.check !== undefined || service?.failsClosed === true;
+  }
+
+  /** The endpoint with this name that the container of a different network's endpoint has here. */
+  twinOf(other: NamedEndpoint, name: string): NamedEndpoint | undefined {
+    return this.holdersOf(name).find((one) => isSameContainer(one, other));
+  }
+
+  /** `api` for `mail_api`, if both names lead to the same replicas. */
+  stackAliasOf(name: string): string | undefined {
+    const found = this.#inStack(name);
+    return found?.replicas === undefined ? found?.service : undefined;
+  }
+
+  /** The records of `tasks.NAME`, of a `STACK_SERVICE` that shares its alias with other stacks, and of a name such as `10-64-0-7`. Null: it is no such name of this network. */
+  derivedAddressesOf(name: string): readonly AnswerRecord[] | null {
     if (name.startsWith(TASKS)) {
       const shared = name.slice(TASKS.length);
       if (this.#knows(shared)) return this.#allOf(shared);
@@ -281,7 +337,6 @@ export class NamedNetwork {
         this.recordsOf(ip)
       );
     }
-    if (found !== null) return this.addressesOf(found.service, asking);
     if (!/^\d+(-\d+){3}$/.test(name)) return null;
     const ip = name.replaceAll("-", ".");
     return BY_IP.of(this.#endpoints, ip).length > 0 ? this.recordsOf(ip) : null;
@@ -328,31 +383,21 @@ export class NamedNetwork {
     return itemOf(this.#endpoints, endpointId);
   }
 
+  #asksForPeers(name: string, asking: readonly Id[]): boolean {
+    return this.#serviceOf(name)?.failsClosed !== true &&
+      this.holdersOf(name).some(({ id }) => asking.includes(id));
+  }
+
   #knows(name: string): boolean {
     return this.has(name) || this.goneForMs(name) !== null;
   }
 
-  /**
-   * Swarm calls the service `api` of the stack `mail` also `mail_api`. On a network of that stack, such as `mail_default`, both names
-   * are the same. On any other, the names that Compose gives to containers tell whose they are: `mail-api-1`, or `mail_api_1`.
-   *
-   * @returns `replicas` only if other stacks have the same service here
-   */
-  #inStack(
-    name: string,
-  ): { readonly service: string; readonly replicas?: readonly NamedEndpoint[] } | null {
-    for (const { index } of name.matchAll(/_/g)) {
-      const [stack, service] = [name.slice(0, index), name.slice(index + 1)];
-      if (this.name.startsWith(`${stack}_`) && this.#knows(service)) return { service };
-      const all = this.#nearestOf(service);
-      const replicas = all.filter((one) =>
-        [`${stack}-${service}`, name].includes(one.name?.replace(/[-_]\d+$/, "") ?? "")
-      );
-      if (replicas.length > 0) {
-        return replicas.length === all.length ? { service } : { service, replicas };
-      }
-    }
-    return null;
+  #inStack(name: string): StackService<NamedEndpoint> | null {
+    return findStackService(name, {
+      name: this.name,
+      knows: (one) => this.#knows(one),
+      holdersOf: (one) => this.#nearestOf(one),
+    });
   }
 
   /** The address that has the same place in the IPv4 subnet; null: there is none. */

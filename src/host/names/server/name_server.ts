@@ -1,8 +1,9 @@
 import type { Bytes, Clock, Id, Random } from "../../../base/mod.ts";
 import type { NameGate } from "../../../kernel/mod.ts";
-import type { LocalEndpoint } from "../../../model/mod.ts";
+import type { KnownFault, LocalEndpoint } from "../../../model/mod.ts";
 import { egressOf } from "../../../protocol/mod.ts";
 import { answerQuestion, type NameAnswer } from "./answer.ts";
+import { ServiceBypasses } from "./bypasses.ts";
 import { type Clash, findClashes, HiddenNames } from "./clashes.ts";
 import { BADVERS, CLASS_IN, NOERROR, NXDOMAIN, REFUSED, TYPE_A, TYPE_AAAA } from "./constants.ts";
 import { addressRecord, type ClusterNames, Directory, type NameClient } from "./directory.ts";
@@ -82,6 +83,7 @@ export class NameServer {
   /** By the path of a container's namespace. */
   readonly #runtimes = new Map<string, RuntimeNames>();
   #names: readonly [ClusterNames, readonly LocalEndpoint[]] = [{ networks: [] }, []];
+  readonly #bypasses = new ServiceBypasses();
   readonly #hiddenNames = new HiddenNames();
   #madeDirectory: Directory | null = null;
 
@@ -197,6 +199,11 @@ export class NameServer {
     return workloads.flatMap(([path, client]) =>
       findClashes(client, this.#runtimes.get(path)?.neighbours() ?? [], this.#hiddenNames)
     );
+  }
+
+  /** The services of this host's workloads that some clients get round. */
+  bypasses(): readonly KnownFault[] {
+    return this.#bypasses.find([...this.#directory.clients.values()]);
   }
 
   #find(query: DnsQuery, client: NameClient): NameAnswer | null {
