@@ -23,6 +23,7 @@ import {
   Found,
   submit,
 } from "../cluster_context.ts";
+import { GivenNames } from "./given_names.ts";
 import { viewOfCounts } from "./refused_connections.ts";
 import { RuleSubjects } from "./rule_subjects.ts";
 
@@ -158,9 +159,10 @@ async function change(
 ): Promise<RuleChangeView> {
   const view = await call.context.control.leader().read();
   const found = new Found(view, call);
-  const { id: networkId } = found.network(call.param, IN_PATH);
+  const { id: networkId, object } = found.network(call.param, IN_PATH);
+  const names = new GivenNames(view.state, object);
   const { rules, defaultAction } = call.body;
-  const add = rules.map((rule, at) => termsOf(rule, found, `${list}/${at}`));
+  const add = rules.map((rule, at) => names.inRule(termsOf(rule, found, `${list}/${at}`)));
   const body = {
     networkId,
     add,

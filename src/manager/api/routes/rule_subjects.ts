@@ -10,6 +10,7 @@ import type {
 } from "../../../model/mod.ts";
 import {
   directionOf,
+  findStackService,
   formatRuleEnd,
   formatRulePorts,
   hostRuleNamesOf,
@@ -222,6 +223,14 @@ export class RuleSubjects {
     // In DNS, the network's name follows that of the workload.
     const [short = name] = `${name}.`.split(`.${this.#network?.name}.`);
     if (this.#workloads.has(short)) return ` Did you mean ${short}?`;
+    const inStack = findStackService(short, {
+      name: this.#network?.name ?? "",
+      knows: (one) => this.#workloads.has(one),
+      holdersOf: (one) => this.#workloads.get(one) ?? [],
+    });
+    if (inStack !== null) {
+      return ` Write ${inStack.service}, which covers all projects on the network, or give the containers the alias ${short}.`;
+    }
     const meant = this.#guessesLeft-- > 0
       ? closestTo(name, [...this.#workloads.keys()])
       : undefined;

@@ -42,6 +42,7 @@ import {
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
 import { pageOf, type PageQuery } from "../page.ts";
+import { GivenNames } from "./given_names.ts";
 
 const IN_PATH = { in: "path", field: "network" } as const;
 
@@ -69,10 +70,12 @@ const setService = clusterRoute({
   reply: serviceView,
   handle: async (call) => {
     const found = new Found(await call.context.control.leader().read(), call);
-    const { id: networkId } = found.must(found.network(call.param, IN_PATH).object);
+    const network = found.must(found.network(call.param, IN_PATH).object);
+    const networkId = network.id;
+    const terms = new GivenNames(found.view.state, network).inService(termsOf(call.body));
     const value = await submit(call, {
       kind: "service.set",
-      body: { networkId, ...termsOf(call.body), ...found.tagAsked() },
+      body: { networkId, ...terms, ...found.tagAsked() },
     }, {
       fieldOf: (field) => field === "/networkId" ? null : field,
     });
@@ -133,11 +136,9 @@ const deleteService = clusterRoute({
   reply: nothing,
   handle: async (call) => {
     const found = new Found(await call.context.control.leader().read(), call);
-    const body = {
-      networkId: found.network(call.param, IN_PATH).id,
-      name: call.query.name,
-      ...found.tagAsked(),
-    };
+    const { id: networkId, object } = found.network(call.param, IN_PATH);
+    const { name } = new GivenNames(found.view.state, object).inService(call.query);
+    const body = { networkId, name, ...found.tagAsked() };
     await submit(call, { kind: "service.delete", body }, { found, fieldOf: () => null });
     return { body: undefined };
   },

@@ -12,6 +12,7 @@ import type { NetworkSpec, RuleSpec } from "../../../protocol/schema/mod.ts";
 import { clusterPrefixOf } from "../../state/mod.ts";
 import type { Found } from "../cluster_context.ts";
 import type { View } from "../control.ts";
+import { GivenNames } from "../routes/given_names.ts";
 import { termsOf as ruleTermsOf } from "../routes/rule_routes.ts";
 import { termsOf as serviceTermsOf } from "../routes/service_routes.ts";
 import { allowedNodesOf, kubernetesOf, multicastOf, withNodeIds } from "./network_request.ts";
@@ -67,6 +68,8 @@ export function specOf(
 export function putOf(spec: NetworkSpec, found: Found): Omit<NetworkPut, "newId"> {
   const { name, kubernetes, multicast, allowedNodes, rules, routes, services, ...same } =
     withNodeIds(spec, found);
+  const { state } = found.view;
+  const names = new GivenNames(state, state.networkByName(name));
   const routerOf = (
     { node, via = null }: { readonly node: string; readonly via?: string | null | undefined },
     at: string,
@@ -78,7 +81,7 @@ export function putOf(spec: NetworkSpec, found: Found): Omit<NetworkPut, "newId"
       kubernetes: kubernetes && kubernetesOf({ name, kubernetes }).kubernetes,
       multicast: multicast && multicastOf(multicast),
       allowedNodes: allowedNodes && allowedNodesOf(allowedNodes),
-      rules: rules?.map((rule, at) => ruleTermsOf(rule, found, `/rules/${at}`)),
+      rules: rules?.map((rule, at) => names.inRule(ruleTermsOf(rule, found, `/rules/${at}`))),
       routes: routes?.map((route, at) => ({
         prefix: route.prefix,
         ...routerOf(route, `/routes/${at}`),
@@ -91,7 +94,9 @@ export function putOf(spec: NetworkSpec, found: Found): Omit<NetworkPut, "newId"
         ...(route.keepsSource && { keepsSource: true }),
         ...(route.to !== undefined && { to: route.to }),
       })),
-      services: services?.map((service, at) => serviceTermsOf(service, `/services/${at}`)),
+      services: services?.map((service, at) =>
+        names.inService(serviceTermsOf(service, `/services/${at}`), `/services/${at}`)
+      ),
     }),
   };
 }
