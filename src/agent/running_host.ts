@@ -238,7 +238,7 @@ export async function startHost(
     addresses: addressWatch,
     check: (order, projection) => checkAsOrdered(checkPorts, order, projection),
     findUses,
-    replicaUse: (networkId, ip) => overlay.replicaUse(networkId, ip),
+    replicaUse: (...order) => overlay.replicaUse(...order),
     verdicts: () => readiness.verdicts,
     liveness: () => peerWatch.liveness,
     trace: (task) => tracer.obey(task),

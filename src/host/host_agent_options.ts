@@ -5,6 +5,7 @@ import type {
   CheckOrder,
   CheckReport,
   ClosingPrefix,
+  DrainOrder,
   HostRate,
   NodeFacts,
   PeerLiveness,
@@ -89,7 +90,11 @@ export interface HostAgentOptions {
   /** What the host would lose if these prefixes were closed; absent: nothing. */
   readonly findUses?: (prefixes: readonly ClosingPrefix[]) => Promise<readonly PrefixUse[]>;
   /** Whether the kernel still uses the replica with this address; absent or null: the host cannot tell. */
-  readonly replicaUse?: (networkId: Id, ip: string) => Promise<ReplicaUse | null>;
+  readonly replicaUse?: (
+    networkId: Id,
+    ip: string,
+    options?: Pick<DrainOrder, "resets">,
+  ) => Promise<ReplicaUse | null>;
   /** What it has found of its workloads, as the same object until it changes; absent: none. */
   readonly verdicts?: () => readonly WorkloadVerdict[];
   /** What the host knows of its peers by packets, as the same object until it changes; absent: nothing. */

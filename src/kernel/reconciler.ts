@@ -7,7 +7,7 @@ import {
   shortageOf,
   untilBeatMs,
 } from "../base/mod.ts";
-import type { Fault, ReplicaUse, RuleCounts } from "../model/mod.ts";
+import type { DrainOrder, Fault, ReplicaUse, RuleCounts } from "../model/mod.ts";
 import type { Host } from "./access/mod.ts";
 import type { BorderFile, NameGate } from "./border/mod.ts";
 import { HostKernel } from "./host_kernel.ts";
@@ -170,8 +170,12 @@ export class Reconciler {
   }
 
   /** Whether the kernel still uses the replica with this address; null: it cannot tell now. */
-  replicaUse(networkId: Id, ip: string): Promise<ReplicaUse | null> {
-    return this.#kernel.services.readUse(networkId, ip);
+  replicaUse(
+    networkId: Id,
+    ip: string,
+    options?: Pick<DrainOrder, "resets">,
+  ): Promise<ReplicaUse | null> {
+    return this.#kernel.services.readUse(networkId, ip, options);
   }
 
   /**

@@ -139,6 +139,8 @@ export interface DrainOrder {
   readonly networkId: Id;
   /** The replica's address. */
   readonly ip: string;
+  /** True: the host first resets the connections that it has passed to the replica. A host before 0.6.0 ignores this. */
+  readonly resets?: boolean;
 }
 
 /** A host's answer. */

@@ -71,7 +71,7 @@ export const QUESTIONS: { readonly [Kind in QuestionKind]: QuestionWay<Kind> } =
     frame: StreamFrame.drain,
     path: "/v1/self/drains",
     reportMs: 8_000,
-    whileBehind: { subjectOf: ({ ip }) => ip },
+    whileBehind: { subjectOf: ({ ip, resets }) => `${ip} ${resets}` },
     idOf: ({ orderId }) => orderId,
   },
   trace: {

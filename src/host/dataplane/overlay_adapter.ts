@@ -9,6 +9,7 @@ import {
   type ReconcilerOptions,
 } from "../../kernel/mod.ts";
 import type {
+  DrainOrder,
   KnownFault,
   LocalEndpoint,
   Projection,
@@ -129,8 +130,12 @@ export class ReconciledOverlay implements Overlay {
   }
 
   /** Whether the kernel still uses a replica. */
-  replicaUse(networkId: Id, ip: string): Promise<ReplicaUse | null> {
-    return this.#reconciler.replicaUse(networkId, ip);
+  replicaUse(
+    networkId: Id,
+    ip: string,
+    options?: Pick<DrainOrder, "resets">,
+  ): Promise<ReplicaUse | null> {
+    return this.#reconciler.replicaUse(networkId, ip, options);
   }
 
   /** Figures of the reconciler since the start. */

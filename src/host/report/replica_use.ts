@@ -9,14 +9,14 @@ interface Ports extends Pick<HostAgentOptions, "replicaUse" | "logger"> {
 
 /** Tells the leader whether this host still uses a replica, as a frame has ordered. Never rejects. */
 export async function reportReplicaUse(
-  { orderId, networkId, ip }: Frame["header"],
+  { orderId, networkId, ip, resets }: Frame["header"],
   ports: Ports,
 ): Promise<void> {
   if (typeof orderId !== "string" || typeof networkId !== "string" || typeof ip !== "string") {
     return;
   }
   try {
-    const use = await ports.replicaUse?.(networkId, ip) ?? null;
+    const use = await ports.replicaUse?.(networkId, ip, { resets: resets === true }) ?? null;
     await answerOrder(ports.link, "drain", { v: 1, orderId, use });
   } catch (error) {
     ports.logger.warn("The leader was not told whether this host uses a replica", {

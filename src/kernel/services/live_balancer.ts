@@ -169,6 +169,25 @@ export class LiveBalancer {
     }
   }
 
+  /** Resets the TCP connections that a virtual IP has led to the replica with this IPv4 address. */
+  async resetConnections(balancer: DesiredBalancer, ip: string): Promise<void> {
+    const { host, namespace } = this.#options;
+    const connection = new Connection(host.openNftTransport(namespace));
+    try {
+      for (const { version: family, addressOf } of familiesOf(balancer)) {
+        const address = addressOf(ip);
+        await this.#forget(
+          connection,
+          { family, protocol: IPPROTO.tcp },
+          ({ destination, answeredBy }) =>
+            answeredBy.equals(address) && !destination.equals(address),
+        );
+      }
+    } finally {
+      connection.close();
+    }
+  }
+
   /** The kernel goes on. */
   close(): void {
     for (
@@ -256,19 +275,26 @@ export class LiveBalancer {
       for (const protocol of ["udp", "tcp"] as const) {
         const [key, answerers] = [`${protocol}${family.version}`, answerersOf(family, protocol)];
         if (mayHaveStale(this.#answerers.get(key) ?? new Map(), answerers)) {
-          await this.#forget({ family: family.version, protocol: IPPROTO[protocol] }, answerers);
+          await this.#forget(this.#tables.connection, {
+            family: family.version,
+            protocol: IPPROTO[protocol],
+          }, (flow) => isStale(flow, answerers));
         }
         this.#answerers.set(key, answerers);
       }
     }
   }
 
-  async #forget(kind: FlowFilter, answerers: Answerers): Promise<void> {
-    const [{ slicer }, { connection }] = [this.#options, this.#tables];
+  async #forget(
+    connection: Connection,
+    kind: FlowFilter,
+    isUnwanted: (flow: Flow) => boolean,
+  ): Promise<void> {
+    const { slicer } = this.#options;
     const findStale = async (filter: FlowFilter): Promise<Flow[]> => {
       const asked = dumpFlows({ ...filter, isOpen: true });
       const flows = await connection.dumpInParts(asked, () => slicer.pause());
-      return flows.filter((flow) => isStale(flow, answerers));
+      return flows.filter(isUnwanted);
     };
     const stale = await findStale(kind);
     if (stale.length === 0) return;

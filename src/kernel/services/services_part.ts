@@ -13,7 +13,7 @@
  */
 import { type Id, messageOf, type Slicer } from "../../base/mod.ts";
 import { Connection, deleteLink, deleteNftTable, hasNftTable } from "../../lib/netlink/mod.ts";
-import type { KnownFault, ReplicaUse } from "../../model/mod.ts";
+import type { DrainOrder, KnownFault, ReplicaUse } from "../../model/mod.ts";
 import { createOwned, findTableLack, type Host, type Namespace, readMark } from "../access/mod.ts";
 import type { LiveSandbox, Sandboxes } from "../networks/mod.ts";
 import {
@@ -137,10 +137,15 @@ export class ServicesPart implements KernelPart {
   }
 
   /** Whether this host's kernel still uses the replica with this IPv4 address. Null: it cannot tell now. */
-  async readUse(networkId: Id, ip: string): Promise<ReplicaUse | null> {
+  async readUse(
+    networkId: Id,
+    ip: string,
+    { resets }: Pick<DrainOrder, "resets"> = {},
+  ): Promise<ReplicaUse | null> {
     const [, live] =
       [...this.#balancers].find(([one]) => this.#options.sandboxes.owner(one) === networkId) ?? [];
     if (!live?.installed) return null;
+    if (resets) await live.resetConnections(live.installed, ip);
     return {
       isChosen: live.installed.services.some(({ shares }) =>
         shares.some((one) => one.includes(ip))

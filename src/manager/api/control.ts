@@ -7,6 +7,7 @@ import type {
   CertifyRequest,
   ClosingPrefix,
   DirectionVerdict,
+  DrainOrder,
   Endpoint,
   ExternalRoot,
   JoinReply,
@@ -125,7 +126,10 @@ export interface LeaderControl {
     prefixesFor: (nodeId: Id) => readonly ClosingPrefix[],
   ): Promise<readonly HostUse[]>;
   /** Asks the hosts of its network whether they still use a replica, and waits some seconds at most. */
-  findUsers(replica: Endpoint): Promise<Omit<DrainView, "isDrained">>;
+  findUsers(
+    replica: Endpoint,
+    options?: Pick<DrainOrder, "resets">,
+  ): Promise<Omit<DrainView, "isDrained">>;
   /** Receives a node's answer to a question of the leader. */
   answered<Kind extends QuestionKind>(nodeId: Id, kind: Kind, report: ReportOf<Kind>): void;
   /**

@@ -14,6 +14,7 @@ import type {
   CertifyReply,
   CertifyRequest,
   ClosingPrefix,
+  DrainOrder,
   Endpoint,
   ExternalRoot,
   JoinReply,
@@ -424,17 +425,25 @@ export class Leader implements LeaderControl {
     }, prefixesFor);
   }
 
-  findUsers(replica: Endpoint): ReturnType<typeof findUsers> {
+  findUsers(replica: Endpoint, options?: Pick<DrainOrder, "resets">): ReturnType<typeof findUsers> {
     const { state } = this.#log;
     // The ingress ports lose a drained replica before its drain is called complete.
     this.#readiness.lookAtPorts();
-    return findUsers({
-      random: this.#options.random,
-      nodes: state.nodesOfNetwork(replica.networkId).flatMap((id) => state.nodes.get(id) ?? []),
-      isReachable: (nodeId) => this.#isReachable(nodeId),
-      questions: this.#questions,
-      isDead: (node) => this.#presence.isDead(node),
-    }, replica);
+    return findUsers(
+      {
+        random: this.#options.random,
+        // Without a service, no host has a balancer that could tell.
+        nodes:
+          (state.services(replica.networkId).length > 0
+            ? state.nodesOfNetwork(replica.networkId)
+            : []).flatMap((id) => state.nodes.get(id) ?? []),
+        isReachable: (nodeId) => this.#isReachable(nodeId),
+        questions: this.#questions,
+        isDead: (node) => this.#presence.isDead(node),
+      },
+      replica,
+      options,
+    );
   }
 
   async openStream(

@@ -195,6 +195,10 @@ export const drainRequest = named(
   "DrainRequest",
   shape({
     isDrained: [z.boolean(), "False gives the replica new connections again."],
+    resets: [
+      z.boolean().optional(),
+      "True also resets the TCP connections that virtual IPs have led to a drained replica.",
+    ],
   }),
 );
 

@@ -325,7 +325,10 @@ export class AgentClient extends ApiCaller {
   }
 
   /** `POST /v1/endpoints/{endpoint}/drain` */
-  async setDrain(endpointId: string, body: Pick<DrainView, "isDrained">): Promise<void> {
+  async setDrain(
+    endpointId: string,
+    body: Pick<DrainView, "isDrained"> & { readonly resets?: true },
+  ): Promise<void> {
     await this.request({ method: "POST", target: `/v1/endpoints/${endpointId}/drain`, body });
   }
 

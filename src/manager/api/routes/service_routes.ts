@@ -160,8 +160,12 @@ const setDrain = clusterRoute({
     const found = new Found(await call.context.control.leader().read(), call);
     const { id, object } = found.byId("endpoint", found.view.state.endpoints, call.param);
     if (object !== undefined) assertOwn(call.context.principal, object.nodeId, "drain a replica");
-    const body = { id, ...call.body, ...found.revisionAsked() };
+    const { isDrained, resets } = call.body;
+    const body = { id, isDrained, ...found.revisionAsked() };
     await submit(call, { kind: "endpoint.drain", body }, { found, fieldOf: idFromPath });
+    if (isDrained && resets && object !== undefined) {
+      await call.context.control.leader().findUsers(object, { resets });
+    }
     return { body: undefined };
   },
 });

@@ -1,5 +1,5 @@
 import { type Id, newId } from "../../../base/mod.ts";
-import type { Endpoint, Node, ReplicaUse } from "../../../model/mod.ts";
+import type { DrainOrder, Endpoint, Node, ReplicaUse } from "../../../model/mod.ts";
 import { knowEachOther, Level, spokeOf } from "../../../protocol/mod.ts";
 import type { DrainView } from "../../../protocol/schema/mod.ts";
 import { patienceForAll } from "./host_questions.ts";
@@ -14,6 +14,7 @@ export async function findUsers(
     readonly isDead: (node: Node) => boolean;
   },
   { networkId, ip, spoke }: Endpoint,
+  options: Pick<DrainOrder, "resets"> = {},
 ): Promise<Omit<DrainView, "isDrained">> {
   const { true: dead = [], false: all = [] } = Object.groupBy(
     [...nodes].filter((node) => knowEachOther(spoke, spokeOf(node))),
@@ -26,7 +27,7 @@ export async function findUsers(
   const orderId = newId(random);
   await questions.ask("drain", {
     nodeIds: asked.map(({ id }) => id),
-    orderFor: () => ({ orderId, networkId, ip }),
+    orderFor: () => ({ orderId, networkId, ip, ...options }),
     patienceMs: patienceForAll(asked.length),
     onReport: (nodeId, { use }) => uses.set(nodeId, use),
   });

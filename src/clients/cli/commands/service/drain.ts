@@ -1,7 +1,6 @@
-import { type Id, quote } from "../../../../base/mod.ts";
+import type { Id } from "../../../../base/mod.ts";
 import { listed } from "../../../../health/mod.ts";
 import type { DrainView, ServiceView } from "../../../../protocol/schema/mod.ts";
-import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import { isAway, pause, poll } from "../../api/poll.ts";
 import { argument, command, flag, option } from "../../command.ts";
@@ -10,12 +9,16 @@ import { CommandError, RefusedError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { client, duration, text } from "../../options.ts";
 import { note, print } from "../../print.ts";
-import { type Names, namesOf } from "../network/endpoint_rows.ts";
+import type { Names } from "../network/endpoint_rows.ts";
+import { findReplica, readReplicas } from "./replicas.ts";
 
 /** How long a drain waits by default. */
 const TIMEOUT_MS = 30_000;
 /** How long to wait before the next look, beside the pause of `poll`. Each look has every host read its connections. */
 const LOOK_MS = 500;
+
+/** How long the hosts get to confirm a reset. */
+const RESET_MS = 5_000;
 
 /** `agent service drain` */
 export const drain = command("drain", {
@@ -25,24 +28,28 @@ export const drain = command("drain", {
     "and names what is left. The replica stays drained until it stops, is renamed, or gets --undo. A worker can drain its own replicas.",
   examples: [
     "agent service drain web-1.shop",
-    "agent service drain web-1.shop --timeout 5m",
+    "agent service drain web-1.shop --timeout 5m --reset",
     "agent service drain web-1.shop --undo",
   ],
   parameters: {
     ...client,
     replica: argument(
       text("REPLICA"),
-      "The replica's name, NAME.NETWORK, its address, or the id of its endpoint.",
+      "A name of DNS that only this replica has, its address, or the id of its endpoint. A container is drained on all its networks.",
     ),
     timeoutMs: option("--timeout", duration, "How long to wait; by default 30s."),
+    resets: flag("--reset", "At the deadline, reset the connections that are left."),
     undo: flag("--undo", "Give it connections again."),
   },
-  run: async (ports, { runDir, format, replica, timeoutMs = TIMEOUT_MS, undo }) => {
+  run: async (ports, { runDir, format, replica, timeoutMs = TIMEOUT_MS, undo, resets }) => {
+    if (undo && resets) {
+      throw new CommandError(EXIT_CODES.usage, "--reset contradicts --undo: give only one");
+    }
     const agent = await clusterClient(ports, runDir);
-    const known = await readKnown(agent);
+    const known = await readReplicas(agent);
     const { services, names } = known;
-    const id = findReplica(known, replica);
-    await agent.setDrain(id, { isDrained: !undo });
+    const ids = findReplica(known, replica).map(({ id }) => id);
+    for (const id of ids) await agent.setDrain(id, { isDrained: !undo });
     if (undo) {
       print(
         ports,
@@ -52,17 +59,16 @@ export const drain = command("drain", {
       );
       return EXIT_CODES.ok;
     }
-    for (const { name } of services.filter((one) => isLastBackend(one, id))) {
+    for (const { name } of services.filter((one) => ids.some((id) => isLastBackend(one, id)))) {
       note(ports, `No other replica of ${name} is ready, so its clients may be refused.`);
     }
-    const deadlineMs = performance.now() + timeoutMs;
-    let silentNodes: readonly Id[] = [];
-    const look = async (): Promise<string> => {
+    const silent = new Map<Id, readonly Id[]>();
+    const look = async (id: Id): Promise<string> => {
       const view = await agent.drain(id);
-      silentNodes = view.silentNodes ?? [];
+      silent.set(id, view.silentNodes ?? []);
       if (view.isDrained) return formatUsers(view.hosts, names);
-      const { replicas } = await readKnown(agent);
-      if (replicas.some((one) => one.endpointId === id)) {
+      const { endpoints } = await readReplicas(agent);
+      if (endpoints.some((one) => one.id === id)) {
         throw new CommandError(
           EXIT_CODES.failed,
           `The drain of ${replica} was undone, or the replica has started again`,
@@ -70,19 +76,31 @@ export const drain = command("drain", {
       }
       return "";
     };
-    const left = await poll(ports, replica, async (say) => {
-      const users = await look().catch(usersAfter);
-      if (users === "" || performance.now() >= deadlineMs) return users;
-      say(users);
-      await pause(LOOK_MS);
-      return null;
-    });
+    const waitUntil = (deadlineMs: number): Promise<string> =>
+      poll(ports, replica, async (say) => {
+        const all = await Promise.all(ids.map((id) => look(id).catch(usersAfter)));
+        const users = [...new Set(all)].filter(Boolean).join(", ");
+        if (users === "" || performance.now() >= deadlineMs) return users;
+        say(users);
+        await pause(LOOK_MS);
+        return null;
+      });
+    let left = await waitUntil(performance.now() + timeoutMs);
+    if (left !== "" && resets) {
+      note(ports, `Resetting what is left: ${left}.`);
+      for (const id of ids) await agent.setDrain(id, { isDrained: true, resets }).catch(usersAfter);
+      left = await waitUntil(performance.now() + RESET_MS);
+    }
+    const silentNodes = [...new Set([...silent.values()].flat())];
     if (left !== "") {
       throw new CommandError(
         EXIT_CODES.failed,
         `${replica} is still in use after ${
           formatDurationMs(timeoutMs)
-        }: ${left}. It stays drained: repeat the command to wait longer, or add --undo`,
+        }: ${left}. It stays drained: repeat the command to wait longer, or add --undo. ` +
+          (resets
+            ? "A reset spares direct connections to the replica's address, and those of hosts before 0.6.0"
+            : "--reset ends the connections"),
       );
     }
     if (silentNodes.length > 0) {
@@ -112,83 +130,6 @@ function usersAfter(error: unknown): string {
 function isLastBackend({ replicas }: ServiceView, id: Id): boolean {
   return replicas.filter(({ isBackend }) => isBackend).map(({ endpointId }) => endpointId)
     .join() === id;
-}
-
-/** What the caller can see of the replicas. */
-interface Known {
-  readonly services: readonly ServiceView[];
-  readonly names: Names;
-  readonly replicas: readonly {
-    readonly endpointId: Id;
-    readonly ip: string;
-    readonly name: string | null;
-    readonly network: string | undefined;
-    readonly host: string | undefined;
-  }[];
-  /** For a replica that is not among them. */
-  readonly lack: (wanted: string) => string;
-}
-
-/** A worker may not list services. It knows its own workloads. */
-async function readKnown(agent: AgentClient): Promise<Known> {
-  try {
-    return await readCluster(agent);
-  } catch (error) {
-    if (!(error instanceof RefusedError) || error.problem.code !== "not-permitted") throw error;
-    return await readOwn(agent);
-  }
-}
-
-async function readCluster(agent: AgentClient): Promise<Known> {
-  const [services, networks, nodes] = await Promise.all([
-    agent.services(),
-    agent.networks(),
-    agent.nodes(),
-  ]);
-  const names = namesOf(networks, nodes);
-  const replicas = services.flatMap(({ networkId, replicas }) =>
-    replicas.map((one) => ({ ...one, network: names.get(networkId), host: names.get(one.nodeId) }))
-  );
-  const lack = (wanted: string): string =>
-    `No service has a replica ${wanted}: see \`agent service ls\``;
-  return { services, names, replicas, lack };
-}
-
-async function readOwn(agent: AgentClient): Promise<Known> {
-  const [{ nodeId, hostname }, attachments] = await Promise.all([
-    agent.status(),
-    agent.attachments(),
-  ]);
-  const replicas = attachments.flatMap(({ name, interfaces }) =>
-    interfaces.map(({ endpointId, ip, networkName }) => ({
-      endpointId,
-      ip,
-      name,
-      network: networkName,
-      host: hostname,
-    }))
-  );
-  const lack = (wanted: string): string =>
-    `${hostname} has no workload ${wanted}, and a worker drains only its own: run the command on the replica's host, or on a manager`;
-  return { services: [], names: new Map([[nodeId, hostname]]), replicas, lack };
-}
-
-function findReplica({ replicas, lack }: Known, wanted: string): Id {
-  const found = new Map(
-    replicas.filter(({ endpointId, ip, name, network }) =>
-      [endpointId, ip, name, name && `${name}.${network}`].includes(wanted)
-    ).map(({ endpointId, ip, host }) => [endpointId, `${ip} on ${host}`]),
-  );
-  const [id] = found.keys();
-  if (id !== undefined && found.size === 1) return id;
-  throw new CommandError(
-    EXIT_CODES.failed,
-    id === undefined
-      ? lack(quote(wanted))
-      : `Several replicas are called ${wanted}. Name one by its address: ${
-        [...found.values()].join(", ")
-      }`,
-  );
 }
 
 function formatUsers(hosts: DrainView["hosts"], names: Names): string {
