@@ -8,6 +8,7 @@ import {
   deleteForwardRule,
   dumpForwardChains,
   dumpForwardRules,
+  dumpJumps,
   dumpNftCounters,
   type ForwardChain,
   type ForwardRule,
@@ -27,6 +28,9 @@ import type { ObservedHost } from "./ways_out.ts";
 /** Begins the names of all tables that the agent has in the host's namespace. */
 const OWN_TABLES = "agent_";
 
+/** The chain in which Docker expects the host's own rules, such as the bans of fail2ban. */
+const USER_CHAIN = "DOCKER-USER";
+
 /** How long dropped connections are remembered after the last one. */
 const REMEMBERED_MS = 60_000;
 
@@ -45,6 +49,8 @@ interface ForeignChain extends ForwardChain {
   readonly wish: FirewallWish;
   /** Those of its rules that accept the agent's packets. */
   readonly accepting: readonly InstalledForwardRule[];
+  /** The handles of its rules up to the jump to {@linkcode USER_CHAIN}, which the agent's rules follow. Empty: it has no such jump. */
+  readonly leading: readonly bigint[];
 }
 
 /** The losses of one {@linkcode Opener}. */
@@ -98,7 +104,14 @@ export class Firewalls {
       connection.dump(dumpForwardChains(wish.hook, wish.families))
         .filter(({ table }) => !table.name.startsWith(OWN_TABLES))
         .map((chain) => (
-          { ...chain, wish, accepting: connection.dump(dumpForwardRules(chain, wish.known)) }
+          {
+            ...chain,
+            wish,
+            accepting: connection.dump(dumpForwardRules(chain, wish.known)),
+            leading: wish.position === "first" && chain.drops
+              ? leadingRulesOf(connection, chain)
+              : [],
+          }
         ))
     );
     const changes = chains.flatMap((chain): Step[] => {
@@ -195,15 +208,26 @@ export function linksOf(share: HostShare | null | undefined): readonly string[] 
   return [...new Set([...share?.openings?.input ?? [], ...share?.openings?.forward ?? []])];
 }
 
+function leadingRulesOf(connection: Connection, chain: ForwardChain): readonly bigint[] {
+  const rules = connection.dump(dumpJumps(chain, USER_CHAIN));
+  return rules.slice(0, rules.findIndex(({ isJump }) => isJump) + 1).map(({ handle }) => handle);
+}
+
 function planChain(chain: ForeignChain): readonly Request[] {
   const wanted = chain.drops ? chain.wish.wanted : [];
   const isIn = (rules: readonly ForwardRule[], { from, to }: ForwardRule) =>
     rules.some((rule) => rule.from === from && rule.to === to);
+  const kept = chain.accepting.filter((rule) =>
+    isIn(wanted, rule) && !chain.leading.includes(rule.handle)
+  );
+  const after = chain.leading.at(-1);
   return [
-    ...chain.accepting.filter((rule) => !isIn(wanted, rule))
+    ...chain.accepting.filter((rule) => !kept.includes(rule))
       .map((rule) => deleteForwardRule(chain, rule)),
-    ...wanted.filter((rule) => !isIn(chain.accepting, rule))
-      .map((rule) => insertForwardRule(chain, rule, chain.wish.position)),
+    ...wanted.filter((rule) => !isIn(kept, rule))
+      .map((rule) =>
+        insertForwardRule(chain, rule, after === undefined ? chain.wish.position : { after })
+      ),
   ];
 }
 
@@ -217,7 +241,7 @@ function describeDrops(
   { where, firewalldRemedy }: WatchedConnections,
   chains: readonly ForeignChain[],
   ofLegacy: readonly FirewallWish[],
-): string {
+): string | null {
   const others = chains.filter(({ accepting, wish }) =>
     accepting.length === 0 || wish.position === "last"
   );
@@ -226,6 +250,8 @@ function describeDrops(
     ...others.map(({ table, name }) => `chain ${name} of table ${table.family} ${table.name}`),
     ...ofLegacy.map(({ hook }) => `chain ${hook.toUpperCase()} of ${legacy}`),
   ]);
+  // Only the user's own chain can have dropped them. A ban is no fault.
+  if (names.size === 0 && chains.some(({ leading }) => leading.length === 1)) return null;
   const culprits = names.size > 0 ? [...names].join(" or ") : "the rules of a different program";
   const remedy = others.some(({ table }) => table.name === FIREWALLD.name)
     ? `run: ${firewalldRemedy}`

@@ -163,6 +163,7 @@ export {
   deleteForwardRule,
   dumpForwardChains,
   dumpForwardRules,
+  dumpJumps,
   dumpRulesWith,
   type ForwardChain,
   type ForwardRule,

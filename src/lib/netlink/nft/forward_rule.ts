@@ -86,21 +86,22 @@ export function dumpForwardChains(
 const HOOKS = { input: 1, forward: 2 } as const;
 
 /**
- * Inserts a rule before or after all others of a chain, in the form in which `iptables -I FORWARD -i FROM -o TO -j ACCEPT` makes
+ * Inserts a rule at one end of a chain or after the rule with a handle, in the form in which `iptables -I FORWARD -i FROM -o TO -j ACCEPT` makes
  * it. With rules in other forms, `iptables` can no longer list its own table.
  */
 export function insertForwardRule(
   { table, name }: ForwardChain,
   rule: ForwardRule,
-  place: "first" | "last" = "first",
+  place: "first" | "last" | { readonly after: bigint } = "first",
 ): Request {
+  const writer = new AttributeWriter(encodeNfgenmsg(table.family))
+    .string(c.NFTA_RULE_TABLE, table.name).string(c.NFTA_RULE_CHAIN, name);
+  if (typeof place === "object") writer.bytes(c.NFTA_RULE_POSITION, encodeHandle(place.after));
   return {
     describe: () => `insert ${describeRule(rule)} into chain ${name} of ${describeTable(table)}`,
     type: c.NFT_MSG_NEWRULE,
-    flags: NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE | (place === "last" ? NLM_F_APPEND : 0),
-    payload: new AttributeWriter(encodeNfgenmsg(table.family))
-      .string(c.NFTA_RULE_TABLE, table.name).string(c.NFTA_RULE_CHAIN, name)
-      .raw(encodeExpressions(rule)).finish(),
+    flags: NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE | (place === "first" ? 0 : NLM_F_APPEND),
+    payload: writer.raw(encodeExpressions(rule)).finish(),
   };
 }
 
@@ -109,15 +110,13 @@ export function deleteForwardRule(
   { table, name }: ForwardChain,
   rule: InstalledForwardRule,
 ): Request {
-  const handle = new DataView(new ArrayBuffer(8));
-  handle.setBigUint64(0, rule.handle);
   return {
     describe: () => `delete ${describeRule(rule)} from chain ${name} of ${describeTable(table)}`,
     type: c.NFT_MSG_DELRULE,
     flags: NLM_F_REQUEST | NLM_F_ACK,
     payload: new AttributeWriter(encodeNfgenmsg(table.family))
       .string(c.NFTA_RULE_TABLE, table.name).string(c.NFTA_RULE_CHAIN, name)
-      .bytes(c.NFTA_RULE_HANDLE, new Uint8Array(handle.buffer)).finish(),
+      .bytes(c.NFTA_RULE_HANDLE, encodeHandle(rule.handle)).finish(),
   };
 }
 
@@ -157,6 +156,23 @@ export function dumpRulesWith(table: NftTableId, names: readonly string[]): Dump
       return names.every((name) => expressions.includes(`\0${name}\0`)) ? chain : null;
     },
   };
+}
+
+/** Asks for all rules of a chain in their order, and whether each names a second chain. */
+export function dumpJumps(
+  { table, name }: ForwardChain,
+  target: string,
+): Dump<{ readonly handle: bigint; readonly isJump: boolean }> {
+  return dumpChain(table, name, (message) => ({
+    handle: decodeHandle(message),
+    isJump: latin1.decode(message.payload).includes(`\0${target}\0`),
+  }));
+}
+
+function encodeHandle(handle: bigint): Uint8Array {
+  const bytes = new Uint8Array(8);
+  new DataView(bytes.buffer).setBigUint64(0, handle);
+  return bytes;
 }
 
 const latin1 = new TextDecoder("latin1");
