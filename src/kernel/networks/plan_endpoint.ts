@@ -22,6 +22,9 @@ import {
 import { deviceOf, floodingOf, isRightPort, linkChanges } from "./plan.ts";
 import { planBridgeEntry } from "./plan_entries.ts";
 
+/** Minimum MTU of a link with IPv6 (RFC 8200, section 5). Below it, the kernel takes the addresses away. */
+const IPV6_MIN_MTU = 1280;
+
 /** What to do for one endpoint, and its state afterwards. */
 export type EndpointPlan =
   | { readonly kind: "attached"; readonly operations: readonly Operation[] }
@@ -64,6 +67,7 @@ export function planEndpoint(
   const isRenamed = endpoint.target.kind === "host" && inside?.name !== endpoint.interfaceName;
   if (port !== null && inside !== null && !isRenamed) {
     return attached([
+      ...planHigherMtu(endpoint, port, inside),
       ...planPort(endpoint, sandbox, port, bridge),
       ...planInterface(endpoint, workload, inside),
     ]);
@@ -102,8 +106,9 @@ function planHandover(
     const { workload } = found;
     const inside = peerOf(port, workload);
     if (inside === null) return attached(operations);
+    operations.unshift(...planHigherMtu(endpoint, port, inside));
     const changes: DeviceChanges = {
-      ...(inside.mtuBytes !== mtuBytes && { mtuBytes }),
+      ...(inside.mtuBytes > mtuBytes && { mtuBytes }),
       ...(inside.address !== mac && { address: mac }),
     };
     if (Object.keys(changes).length > 0) {
@@ -190,6 +195,21 @@ function planPort(
   return operations;
 }
 
+/**
+ * A workload may choose an MTU below the network's. The port still has the network's former MTU, so an interface with the same has made
+ * no such choice. That is why this comes before the port's change. A host's interface belongs to the agent.
+ */
+function planHigherMtu(
+  { target, mtuBytes, ip6 }: DesiredEndpoint,
+  port: Link,
+  inside: Link,
+): Operation[] {
+  const losesIpv6 = ip6 !== undefined && inside.mtuBytes < IPV6_MIN_MTU;
+  const isChosen = inside.mtuBytes !== port.mtuBytes && target.kind !== "host" && !losesIpv6;
+  if (isChosen || inside.mtuBytes >= mtuBytes) return [];
+  return [{ kind: "set-interface", target, device: deviceOf(inside), changes: { mtuBytes } }];
+}
+
 function planInterface(
   endpoint: DesiredEndpoint,
   workload: WorkloadNamespace,
@@ -201,7 +221,7 @@ function planInterface(
   // The group belongs to the workload: it is not a mark of ours there.
   const { group: _, ...changes } = linkChanges(inside, {
     alias: endpointAlias(endpoint.id),
-    mtuBytes: endpoint.mtuBytes,
+    mtuBytes: Math.min(endpoint.mtuBytes, inside.mtuBytes),
   });
   const all: DeviceChanges = inside.address === mac ? changes : { ...changes, address: mac };
   if (Object.keys(all).length > 0) {
