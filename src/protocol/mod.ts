@@ -263,3 +263,4 @@ export {
   type StackService,
   unqualifiedName,
 } from "./endpoints/namesakes.ts";
+export { ipv4OnlyAliasOf, isIpv4Only } from "./endpoints/ipv4_only.ts";

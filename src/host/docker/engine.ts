@@ -39,6 +39,7 @@ const endpoint = z.object({
   GwPriority: z.number().optional(),
 });
 const container = z.object({
+  Id: z.string(),
   Name: z.string(),
   State: z.object({
     Error: z.string(),
@@ -55,7 +56,11 @@ const container = z.object({
     StopTimeout: z.number().nullish(),
   }),
   Mounts: z.array(z.object({ Type: z.string().optional(), RW: z.boolean().optional() })).nullish(),
-  HostConfig: z.object({ Dns: names, RestartPolicy: z.object({ Name: z.string() }) }),
+  HostConfig: z.object({
+    Dns: names,
+    Sysctls: texts,
+    RestartPolicy: z.object({ Name: z.string() }),
+  }),
   NetworkSettings: z.object({
     SandboxKey: z.string().nullish(),
     Networks: z.record(z.string(), endpoint).nullish(),

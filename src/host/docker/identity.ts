@@ -1,7 +1,7 @@
 /** The names of a container's endpoint. They decide about its address, too: the leader remembers that by the name. */
 import { containerNames } from "../../base/mod.ts";
 import type { EndpointNames } from "../../model/mod.ts";
-import { oneOffAliasOf } from "../../protocol/mod.ts";
+import { ipv4OnlyAliasOf, oneOffAliasOf } from "../../protocol/mod.ts";
 import type { DockerContainer, DockerEndpoint } from "./engine.ts";
 
 /** Compose gives it to each container of a service. */
@@ -31,8 +31,8 @@ export function serviceAliasOf(labels: DockerLabels): Pick<KnownContainer, "serv
 /** All names of a running container on one network. One compose file gives the same name on each host, so that is shared. */
 export function endpointNames(
   name: string,
-  { Config }: DockerContainer,
-  { Aliases, DNSNames }: DockerEndpoint,
+  { Id, Config, HostConfig }: DockerContainer,
+  { Aliases, DNSNames, DriverOpts }: DockerEndpoint,
 ): EndpointNames {
   const { serviceAlias } = Config.Labels?.[ONE_OFF_LABEL] === "True"
     ? serviceAliasOf(Config.Labels)
@@ -40,6 +40,7 @@ export function endpointNames(
   return containerNames(name, [
     ...COMPOSE_LABEL in (Config.Labels ?? {}) ? [name] : [],
     ...serviceAlias === undefined ? [] : [serviceAlias],
+    ...disablesIpv6(HostConfig, DriverOpts) ? [ipv4OnlyAliasOf(Id.slice(0, 12))] : [],
     ...Aliases ?? [],
     ...DNSNames?.filter((one) => one !== name) ?? [],
   ]);
@@ -57,4 +58,13 @@ export function firstNames(container: KnownContainer | null): readonly EndpointN
   if (!container.isShared) return [{ name, aliases: [] }, shared];
   if (container.serviceAlias === undefined) return [shared];
   return [containerNames(name, [name, container.serviceAlias]), shared];
+}
+
+/** Docker sets the same switches by itself where a network has no IPv6, so only the container's declared settings tell the user's choice. */
+function disablesIpv6(
+  { Sysctls }: DockerContainer["HostConfig"],
+  options: DockerEndpoint["DriverOpts"],
+): boolean {
+  return Sysctls?.["net.ipv6.conf.all.disable_ipv6"] === "1" ||
+    /\.disable_ipv6=1\b/.test(options?.["com.docker.network.endpoint.sysctls"] ?? "");
 }

@@ -1,10 +1,11 @@
-import { Cidr, type Id, itemOf } from "../../base/mod.ts";
+import { Cidr, type Id, isContainerId, itemOf, MAX_ALIASES } from "../../base/mod.ts";
 import type { LocalEndpoint, ProjectedNetwork, Projection } from "../../model/mod.ts";
 import {
   defaultMac,
   FAR_PREFIX,
   hasFailoverGroups,
   ipv6AddressOf,
+  isIpv4Only,
   nameServerIn,
   projectedOptionsOf,
   reachIn,
@@ -107,10 +108,14 @@ function buildEndpoint(
     : allRoutes.filter(({ prefix }) => !behind.some((own) => own.prefix === prefix));
   const { multicast } = network;
   // The host's own multicast belongs to its LAN.
-  const routes = multicast === undefined || target.kind === "host"
+  const ofBoth = multicast === undefined || target.kind === "host"
     ? toOthers
     : [...toOthers, ...multicastRoutes(network)];
-  const ip6 = ipv6AddressOf(network, endpoint.ip);
+  const declines = isIpv4Only(endpoint);
+  const routes = declines ? ofBoth.filter(({ prefix }) => !prefix.includes(":")) : ofBoth;
+  const ip6 = declines ? undefined : ipv6AddressOf(network, endpoint.ip);
+  const mayDeclineIpv6 = ip6 !== undefined && target.kind === "handover" && isContainer &&
+    endpoint.aliases.length < MAX_ALIASES && !endpoint.aliases.some(isContainerId);
   return {
     id: endpointId,
     networkId,
@@ -122,6 +127,7 @@ function buildEndpoint(
     mtuBytes: network.mtuBytes,
     nameServer,
     ...(ip6 !== undefined && { ip6 }),
+    ...(mayDeclineIpv6 && { mayDeclineIpv6 }),
     ...(isContainer !== undefined && { isContainer }),
     ...(network.internal && { isInternal: true }),
     ...(multicast && { multicast }),

@@ -114,7 +114,11 @@ function planHandover(
     if (Object.keys(changes).length > 0) {
       operations.push({ kind: "set-interface", target, device: deviceOf(inside), changes });
     }
-    if (inside.up && hasAddress(workload.addresses, inside, endpoint)) {
+    const mayBeOff = endpoint.mayDeclineIpv6 &&
+      !workload.addresses.some(({ index, address }) =>
+        index === inside.index && address.family === 6
+      );
+    if (inside.up && hasAddress(workload.addresses, inside, endpoint) && !mayBeOff) {
       operations.push(
         ...planIpv6(endpoint, workload, inside),
         ...planRoutes(endpoint, workload, inside),

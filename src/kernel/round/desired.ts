@@ -186,6 +186,8 @@ export interface DesiredEndpoint {
   readonly prefixLength: number;
   /** Its address in the network's /64. Absent: the network has only IPv4. */
   readonly ip6?: string;
+  /** Docker has not told the container's settings yet. They come with the alias that is its id. */
+  readonly mayDeclineIpv6?: true;
   /** The network's. */
   readonly multicast?: Multicast;
   /** Its Ethernet address. */

@@ -1,5 +1,6 @@
 /** Which of a workload's names a rule should have, so that it also holds for the next replica. */
 import type { EndpointNames } from "../../model/mod.ts";
+import { isIpv4Only } from "../endpoints/ipv4_only.ts";
 import { ruleNamesOf } from "../rules.ts";
 import { spokeRuleName } from "../spokes/spokes.ts";
 
@@ -28,7 +29,9 @@ export function lastingNameOf(
     return plain && spokeRuleName(plain);
   }
   const names = ruleNamesOf(endpoint);
-  const aliases = names.filter((one) => one !== name && !SHORT_ID.test(one));
+  const aliases = names.filter((one) =>
+    one !== name && !SHORT_ID.test(one) && !isIpv4Only({ aliases: [one] })
+  );
   const services = name === null || RANDOM_NAME.test(name)
     ? aliases
     : aliases.filter((alias) => wordsOf(name).includes(wordsOf(alias)));

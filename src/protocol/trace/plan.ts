@@ -5,6 +5,7 @@ import {
   findServicePort,
   formatTraceCommand,
   ipv6AddressOf,
+  isIpv4Only,
   knowEachOther,
   mapAddress,
 } from "../mod.ts";
@@ -65,7 +66,12 @@ export function planTrace(request: TraceRequest, world: TraceWorld): FirstPlan |
   const name = nameOf(request.to, pair);
   const first = planAddress({ request, world, name }, pair, family);
   if ("outcome" in first) return first;
-  const families: readonly IpFamily[] = name !== null && family === 4 ? [4, 6] : [family];
+  const declinesIpv6 = [pair.from, ...pair.replicas].some(({ endpoint }) =>
+    endpoint && isIpv4Only(endpoint)
+  );
+  const families: readonly IpFamily[] = name !== null && family === 4 && !declinesIpv6
+    ? [4, 6]
+    : [family];
   const others = families.flatMap((one) =>
     pair.replicas.map((to) => planAddress({ request, world, name }, { ...pair, to }, one))
   );

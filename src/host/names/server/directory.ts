@@ -20,6 +20,7 @@ import {
   chooseBackends,
   findStackService,
   ipv6AddressOf,
+  isIpv4Only,
   isReplicaOf,
   isSameContainer,
   nameServerIn,
@@ -344,7 +345,10 @@ export class NamedNetwork {
 
   /** The records, of both families, of the endpoint with this IPv4 address. */
   recordsOf(ip: string): readonly AnswerRecord[] {
-    return [ip, ipv6AddressOf(this.#subnets, ip) ?? []].flat().map(addressRecord);
+    const ip6 = ipv6AddressOf(this.#subnets, ip);
+    const declines = (one: NamedEndpoint): boolean => isIpv4Only(one.givenNames ?? one);
+    return (ip6 === undefined || BY_IP.of(this.#endpoints, ip).some(declines) ? [ip] : [ip, ip6])
+      .map(addressRecord);
   }
 
   /** How long ago a workload with this name has ended; null when none is remembered. */
@@ -413,7 +417,11 @@ export class NamedNetwork {
     if (service?.addresses !== undefined) {
       return (lacksVirtualIps ? service.addresses : [service.ip]).map(addressRecord);
     }
-    if (service !== undefined && !lacksVirtualIps) return this.recordsOf(service.ip);
+    if (service !== undefined && !lacksVirtualIps) {
+      return this.replicasOf(name).some(isIpv4Only)
+        ? [addressRecord(service.ip)]
+        : this.recordsOf(service.ip);
+    }
     return chooseBackends(
       service === undefined ? this.#nearestOf(name) : this.holdersOf(name),
       readinessOf,
