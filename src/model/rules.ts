@@ -25,7 +25,7 @@ export interface OutsideEnd {
   readonly kind: "outside";
   /** Of either family. */
   readonly prefix?: string;
-  /** A name of DNS, or `*.` and a domain. Only a destination can have one. */
+  /** A name of DNS, `*.` and a domain, or `public` for the internet. Only a destination can have one. */
   readonly name?: string;
 }
 
@@ -124,6 +124,8 @@ export interface RefusedConnections {
   readonly name?: string;
   /** At the border: how a rule would name the workload. Its address may have passed on. */
   readonly workload?: string;
+  /** The destination looks public, and is on a link of the workload's host. */
+  readonly isOnLan?: boolean;
 }
 
 /** What one host has counted on one network. Each connection counts on one host only. */
@@ -150,6 +152,8 @@ export interface CountOrder {
   readonly orderId: Id;
   /** Whether the leader takes the field `workload`. */
   readonly takesWorkloads?: boolean;
+  /** Whether it takes the fields `isOnLan` and `countedForMs`. */
+  readonly takesAge?: boolean;
   /** The network. */
   readonly networkId: Id;
 }

@@ -12,6 +12,12 @@ const RESERVED: readonly string[] = [
   ...["0.0.0.0/8", "192.0.0.0/24", "198.18.0.0/15", "224.0.0.0/3"],
 ];
 
+/** What `outside:public` leaves out on every host. A local translator of NAT64 (RFC 8215) can lead to private addresses. */
+export const NOT_PUBLIC: readonly string[] = [
+  ...PRIVATE,
+  ...["0.0.0.0/8", "192.0.0.0/24", "198.18.0.0/15", "224.0.0.0/3", "64:ff9b:1::/48", "ff00::/8"],
+];
+
 let parsed: readonly (readonly [Cidr, "private" | "reserved"])[] | undefined;
 
 /** Whether an IP address is of a private network, of the internet, or of neither. */

@@ -96,7 +96,8 @@ export const Level = {
    * - A service with an option that 0.4 would ignore is refused beside such a host.
    * - Sites are stored, and so is the last contact with a silent node. A host of a spoke can move to a different spoke.
    * - A token can make each host a spoke of its own, and can need approval. A join has claims about the machine.
-   * - A rule can name the interfaces of the spokes' hosts.
+   * - A rule can name the interfaces of the spokes' hosts, and the internet. A network can ban clients.
+   * - A host says since when it has counted, and whether an outside address is on one of its links.
    */
   fleets: 12,
 } as const;

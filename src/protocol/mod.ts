@@ -61,7 +61,7 @@ export {
   resourceFaults,
   singleFaultsOf,
 } from "./faults.ts";
-export { scopeOf } from "./address_scope.ts";
+export { NOT_PUBLIC, scopeOf } from "./address_scope.ts";
 export { Level, OWN_LEVEL, UNNAMED_LEVEL } from "./levels.ts";
 export { isDialable, isManagerList } from "./manager_list.ts";
 export {
@@ -173,6 +173,7 @@ export {
   isOutsideName,
   isSingleLabel,
   OUTSIDE,
+  PUBLIC,
   spellOutsideName,
   UNKNOWN_ADDRESS,
 } from "./border/ends.ts";

@@ -1,7 +1,8 @@
 /** Whether a rule fits a connection. The kernel decides that by itself: this is for telling people. */
 import { Cidr, type Id, type IpAddress } from "../base/mod.ts";
 import type { RuleEnd, RuleTerms } from "../model/mod.ts";
-import { coversName, UNKNOWN_ADDRESS } from "./border/ends.ts";
+import { NOT_PUBLIC } from "./address_scope.ts";
+import { coversName, PUBLIC, UNKNOWN_ADDRESS } from "./border/ends.ts";
 
 /** One end of a connection, as rules see it. */
 export interface RuleParty {
@@ -11,6 +12,8 @@ export interface RuleParty {
   readonly names: readonly string[];
   /** It lies beyond the border. Its names are then those of DNS. */
   readonly isOutside?: boolean;
+  /** It is outside, and on a link of the workload's host. */
+  readonly isOnLan?: boolean;
   /** Absent: the address has no endpoint. */
   readonly endpoint?: { readonly nodeId: Id; readonly isHost?: boolean } | undefined;
 }
@@ -53,6 +56,12 @@ function sideMatcherOf(end: RuleEnd): (party: RuleParty) => boolean {
   switch (end.kind) {
     case "outside": {
       const { name, prefix } = end;
+      if (name === PUBLIC) {
+        const others = NOT_PUBLIC.map(Cidr.parse);
+        return ({ address, isOnLan }) =>
+          `${address}` === UNKNOWN_ADDRESS ||
+          !(isOnLan || others.some((one) => one.contains(address)));
+      }
       if (prefix === undefined) {
         return ({ names }) => !name || names.some((one) => coversName(name, one));
       }

@@ -7,7 +7,7 @@ import type { LeaderLink } from "./leader_link.ts";
 
 /** Tells the leader what the rules of a network have counted, as a frame has ordered. Never rejects. */
 export async function reportRuleCounts(
-  { orderId, networkId, takesWorkloads }: Frame["header"],
+  { orderId, networkId, takesWorkloads, takesAge }: Frame["header"],
   ports: { readonly overlay: Overlay; readonly link: LeaderLink; readonly logger: Logger },
 ): Promise<void> {
   if (typeof orderId !== "string" || typeof networkId !== "string") return;
@@ -16,8 +16,9 @@ export async function reportRuleCounts(
     const refused = (all?.refused ?? [])
       .filter(({ name = "" }) => takesWorkloads === true || !isSingleLabel(name))
       .slice(0, MAX_RULES.refusedKinds)
-      .map(({ workload, ...kind }) => ({
+      .map(({ workload, isOnLan, ...kind }) => ({
         ...kind,
+        ...(takesAge === true && isOnLan && { isOnLan }),
         ...(takesWorkloads === true && workload && { workload }),
       }));
     const counts = all && { ...all, refused };

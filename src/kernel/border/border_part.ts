@@ -5,7 +5,7 @@
  * `desired.ts` finds a workload's rules, `table.ts` and `lookups.ts` show the table, `places.ts` says where it stands, and
  * `name_gate.ts` opens the addresses of names.
  */
-import { type Clock, type Id, type IpAddress, isSameJson, type Slicer } from "../../base/mod.ts";
+import { type Clock, type Id, IpAddress, isSameJson, type Slicer } from "../../base/mod.ts";
 import { Connection, dumpAddresses } from "../../lib/netlink/mod.ts";
 import type { KnownFault, RuleCounts } from "../../model/mod.ts";
 import type { Host, Namespace } from "../access/mod.ts";
@@ -14,6 +14,7 @@ import type { Desired, DesiredEndpoint, GuardedWorkload, KernelPart, Round } fro
 import { BorderCounts, type CountedKind, sumOfCounts } from "./counts.ts";
 import { isDenying, isOfDocker, NO_BORDER } from "./desired.ts";
 import { PORTS_TABLE, SENDERS } from "./docker_tables.ts";
+import { HostLans } from "./host_lans.ts";
 import type { LiveBorder } from "./live_border.ts";
 import { BorderNames } from "./name_gate.ts";
 import { type BorderPlace, DockerPlace, GatewayPlace } from "./places.ts";
@@ -61,6 +62,7 @@ export class BorderPart implements KernelPart {
   readonly #docker: DockerPlace;
   readonly #names = new WorkloadNames();
   readonly #counts = new BorderCounts();
+  readonly #lans: HostLans;
   #file: BorderFile | null = null;
   /** The reading of flows that is under way. */
   #reading: Promise<unknown> = Promise.resolve();
@@ -77,7 +79,9 @@ export class BorderPart implements KernelPart {
     const { host, clock } = this.#options = options;
     const names = this.#names;
     const isOfHost = (address: IpAddress): boolean => this.#isOfHost(address);
+    const lans = this.#lans = new HostLans(options, () => this.#wantRound());
     const ofPlace = {
+      lans,
       host,
       clock,
       names,
@@ -198,6 +202,18 @@ export class BorderPart implements KernelPart {
 
   /** Adds what was counted at the border of a network to the counts of its inside. */
   async addCounts(networkId: Id, inside: RuleCounts | null): Promise<RuleCounts | null> {
+    const counts = await this.#sum(networkId, inside);
+    if (counts === null) return null;
+    const lans = this.#lans.for(this.#desired?.border ?? NO_BORDER) ?? [];
+    const refused = counts.refused.map((kind) =>
+      lans.some((lan) => lan.contains(IpAddress.parse(kind.destination)))
+        ? { ...kind, isOnLan: true }
+        : kind
+    );
+    return { ...counts, refused };
+  }
+
+  async #sum(networkId: Id, inside: RuleCounts | null): Promise<RuleCounts | null> {
     if (this.#desired?.border?.names[networkId] === undefined) {
       return sumOfCounts([inside, this.#counts.of(networkId)]);
     }
@@ -213,7 +229,7 @@ export class BorderPart implements KernelPart {
   close(): void {
     if (this.#desired !== null && (!this.#names.isEmpty || this.#counts.hasChanged)) this.#save();
     this.#desired = null;
-    const close = () => this.#places.forEach((place) => place.close());
+    const close = () => [...this.#places, this.#lans].forEach((one) => one.close());
     if (this.#turns === 0) close();
     else void this.#inTurn(close);
   }

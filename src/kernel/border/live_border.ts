@@ -24,6 +24,7 @@ import { type BorderCounts, kindsOf, takeQueries } from "./counts.ts";
 import type { DesiredBorder, GuardedWorkload } from "../round/mod.ts";
 import { PORTS_TABLE } from "./docker_tables.ts";
 import { readFlows } from "./flows.ts";
+import type { HostLans } from "./host_lans.ts";
 import { BorderLookups, permitsOfName, resolvedMap, type Subject } from "./lookups.ts";
 import {
   MAX_TTL_SECONDS,
@@ -47,6 +48,7 @@ export interface LiveBorderOptions {
   /** Gets what the tables count. */
   readonly counts?: BorderCounts;
   readonly isOfHost?: (address: IpAddress) => boolean;
+  readonly lans?: Pick<HostLans, "for">;
   /** Called when a different program has changed the tables, or may have. */
   readonly onNews: () => void;
 }

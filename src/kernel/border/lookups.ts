@@ -30,7 +30,7 @@ import {
   packetField,
 } from "../../lib/netlink/mod.ts";
 import type { BorderDirection } from "../../model/mod.ts";
-import { BORDER_DIRECTIONS, coversName } from "../../protocol/mod.ts";
+import { BORDER_DIRECTIONS, coversName, NOT_PUBLIC, PUBLIC } from "../../protocol/mod.ts";
 import { Numbers, serviceFieldsOf, type ServiceMap, servicesOf } from "../rules/mod.ts";
 import type { BorderPolicy, DesiredBorder, GuardedWorkload, Permit } from "../round/mod.ts";
 
@@ -73,7 +73,8 @@ interface GroupMap extends NftSetId {
 
 interface PermitSet extends NftSetId {
   readonly direction: BorderDirection;
-  readonly hasPrefix: boolean;
+  /** The outside addresses for which it is asked. */
+  readonly reach: "any" | "prefix" | "public";
   readonly fields: readonly NftField[];
   /** Those of its ports. */
   readonly protocols: Set<NftValue>;
@@ -137,23 +138,23 @@ export class BorderLookups {
   }
 
   /**
-   * @param proxies sources that stand in for a client. No prefix covers them, because it would cover every such client.
+   * `proxies` are sources that stand in for a client. No prefix covers them, because it would cover every such client.
+   * `lans` are the prefixes of the host's links. They are not public, whatever their addresses.
+   *
    * @param onAllowed for each packet that a rule allows
    */
   chains(
     direction: BorderDirection,
-    proxies: readonly Cidr[],
+    { proxies, lans = [] }: { readonly proxies: readonly Cidr[]; readonly lans?: readonly Cidr[] },
     onAllowed: readonly NftRule[],
   ): readonly NftChain[] {
     const own = [...this.#sets.values()].filter((set) => set.direction === direction);
-    const [anywhere, prefixes] = [
-      own.filter((set) => !set.hasPrefix),
-      own.filter((set) => set.hasPrefix),
-    ];
+    const { any: anywhere = [], prefix: prefixes = [], public: internet = [] } = Object.groupBy(
+      own,
+      ({ reach }) => reach,
+    );
     const allow = (set: PermitSet) => lookUp(set, set, [{ jump: `${direction}_allowed` }]);
-    const skips = proxies.map((
-      is,
-    ): NftRule => [{ field: ENDS.ingress.outer[is.family], is }, "return"]);
+    const skip = (is: Cidr): NftRule => [{ field: ENDS[direction].outer[is.family], is }, "return"];
     return [{
       name: `find_${direction}`,
       rules: [...this.#maps.values()].filter((map) => map.direction === direction).map(({ rule }) =>
@@ -163,15 +164,17 @@ export class BorderLookups {
       name: `${direction}_of_group`,
       rules: [
         ...anywhere.flatMap(allow),
-        ...direction === "ingress" ? skips : [],
+        ...direction === "ingress" ? proxies.map(skip) : [],
         ...prefixes.flatMap(allow),
+        ...internet.length === 0 ? [] : [...NOT_PUBLIC.map(Cidr.parse), ...lans].map(skip),
+        ...internet.flatMap(allow),
       ],
     }, {
       name: `${direction}_allowed`,
       rules: [
         ...onAllowed,
         [{ field: packetField.ctStatus, hasAnyOf: conntrackStatus.confirmed }, CLEAR, "accept"],
-        ...[...anywhere, ...prefixes].flatMap((set) =>
+        ...[...anywhere, ...prefixes, ...internet].flatMap((set) =>
           lookUp(set, counterOf(set), [CLEAR, "accept"])
         ),
       ],
@@ -219,12 +222,17 @@ export class BorderLookups {
   /** The rules for one name are a group of their own, which may go to any address. Only `resolved…` leads to it. */
   #addGroup(direction: BorderDirection, key: string): number {
     for (const permit of this.#groups[key] ?? []) {
-      const { name, prefix: text } = permit.end;
+      const [isPublic, text] = [permit.end.name === PUBLIC, permit.end.prefix];
+      const name = isPublic ? undefined : permit.end.name;
       const group = this.#number(name === undefined ? key : `${key} ${name}`);
       if (name !== undefined) this.patterns.set(group, name);
       const prefix = text === undefined ? null : Cidr.parse(text);
       for (const { map: service, values } of servicesOf(permit)) {
-        const { elements, protocols } = this.#setOf(direction, prefix, service);
+        const { elements, protocols } = this.#setOf(
+          direction,
+          prefix ?? (isPublic ? "public" : "any"),
+          service,
+        );
         const element = [group, ...prefix === null ? [] : [prefix.address], ...values];
         if (!elements.has(element.join(" "))) {
           elements.set(element.join(" "), { key: element, permit });
@@ -235,20 +243,26 @@ export class BorderLookups {
     return this.#number(key);
   }
 
-  #setOf(direction: BorderDirection, prefix: Cidr | null, service: ServiceMap): PermitSet {
+  #setOf(
+    direction: BorderDirection,
+    prefix: Cidr | "any" | "public",
+    service: ServiceMap,
+  ): PermitSet {
     const name = `${direction}_${
-      prefix === null ? "any" : `ip${prefix.family}_${prefix.prefixLength}`
+      typeof prefix === "string" ? prefix : `ip${prefix.family}_${prefix.prefixLength}`
     }_${service.name}`;
     const known = this.#sets.get(name);
     if (known !== undefined) return known;
     const { outer, port } = ENDS[direction];
-    const address = prefix === null ? [] : [{ ...outer[prefix.family], mask: netmask(prefix) }];
+    const address = typeof prefix === "string"
+      ? []
+      : [{ ...outer[prefix.family], mask: netmask(prefix) }];
     const fields = [metaPriority, ...address, ...serviceFieldsOf(service, port)];
     const set: PermitSet = {
       name,
       key: fields.map(({ type }) => type),
       direction,
-      hasPrefix: prefix !== null,
+      reach: typeof prefix === "string" ? prefix : "prefix",
       fields,
       protocols: new Set(),
       elements: new Map(),

@@ -1,5 +1,5 @@
 import { type Clock, type Id, pause } from "../../base/mod.ts";
-import { coversName, isOutsideName, spellOutsideName } from "../../protocol/mod.ts";
+import { coversName, isOutsideName, PUBLIC, spellOutsideName } from "../../protocol/mod.ts";
 import type { DesiredBorder, GuardedWorkload } from "../round/mod.ts";
 import { isOfDocker, NO_BORDER } from "./desired.ts";
 import type { LiveBorder } from "./live_border.ts";
@@ -115,11 +115,14 @@ export class BorderNames implements NameGate {
     const origins = this.#options.names.of(workload).originsOf(name, nowMs);
     if (origins.some((one) => permitsOfName(groups, egress, one).length > 0)) return true;
     // Who may go everywhere on some port needs all names for that.
-    const isEverywhere = (key: string) => groups[key]?.some(({ end }) => !end.name && !end.prefix);
+    const isEverywhere = (key: string) =>
+      groups[key]?.some(({ end }) => (end.name ?? PUBLIC) === PUBLIC && !end.prefix);
     if (egress.groups.some(isEverywhere)) return true;
     const isNew = isOfDocker(workload) && nowMs - sinceMs < NAMING_MS;
     const hasRule = (id: Id) =>
-      names[id]?.some((pattern) => origins.some((one) => coversName(pattern, one)));
+      names[id]?.some((pattern) =>
+        pattern === PUBLIC || origins.some((one) => coversName(pattern, one))
+      );
     return isNew && egress.networkIds.some(hasRule) ? "unnamed" : false;
   }
 }

@@ -30,7 +30,7 @@ export abstract class BorderPlace {
     try {
       const live = this.#open(desired);
       if (live !== null) this.prepare?.(desired, live);
-      const scene = live && this.look(desired, live);
+      const scene = live && this.#sceneOf(desired, live);
       const { groups } = desired.border ?? NO_BORDER;
       await this.beforeChange?.(scene);
       if (scene === null) await live?.delete();
@@ -50,7 +50,7 @@ export abstract class BorderPlace {
   async plan(desired: Desired): Promise<readonly string[]> {
     const live = this.#open(desired);
     if (live === null) return [];
-    const scene = this.look(desired, live);
+    const scene = this.#sceneOf(desired, live);
     if (scene !== null && await live.has((desired.border ?? NO_BORDER).groups, scene)) return [];
     return [`${this.title}: ${scene === null ? "delete" : "set"} the rules of the border`];
   }
@@ -76,6 +76,14 @@ export abstract class BorderPlace {
 
   protected hasRemains(live: LiveBorder): boolean {
     return live.exists;
+  }
+
+  #sceneOf(desired: Desired, live: LiveBorder): BorderScene | null {
+    const [scene, lans] = [
+      this.look(desired, live),
+      this.options.lans?.for(desired.border ?? NO_BORDER),
+    ];
+    return scene && lans ? { ...scene, lans } : scene;
   }
 
   #open(desired: Desired): LiveBorder | null {

@@ -41,6 +41,8 @@ export interface BorderScene {
   readonly closed: readonly IpAddress[];
   /** Sources that stand in for the clients of published ports. */
   readonly proxies: readonly Cidr[];
+  /** The prefixes of the host's links that look public. Absent: no rule needs them. */
+  readonly lans?: readonly Cidr[];
   /** Bridges whose ports reach each other. Bridge netfilter shows the table those frames, too. */
   readonly openBridges?: readonly string[];
   /** Whether it is the gateway. On the host, the marks of connections belong to other programs. */
@@ -90,9 +92,7 @@ export function planBorderTable(
       ...scene.chains,
       ...baseChainsOf(scene, mark),
       ...BORDER_DIRECTIONS.flatMap(chainsOf),
-      ...BORDER_DIRECTIONS.flatMap((direction) =>
-        lookups.chains(direction, scene.proxies, marking)
-      ),
+      ...BORDER_DIRECTIONS.flatMap((direction) => lookups.chains(direction, scene, marking)),
     ],
   };
 }

@@ -27,6 +27,7 @@ import {
   NETWORK_OPTIONS,
   type NetworkOption,
   OPTION_NAMES,
+  PUBLIC,
   splitSpokeRuleName,
   UNNAMED_LEVEL,
   type WithOptions,
@@ -132,6 +133,13 @@ const SPOKE_HOSTS_RULE: Feature = { level: Level.fleets, what: "A rule for the h
 
 function namesHosts({ from, to }: RuleTerms): boolean {
   return [from, to].some(namesSpokeHosts);
+}
+
+/** An older host takes it for a name that nobody asks for, so it allows less. */
+const PUBLIC_RULE: Feature = { level: Level.fleets, what: "A rule for outside:public" };
+
+function namesPublic({ to }: RuleTerms): boolean {
+  return to.kind === "outside" && to.name === PUBLIC;
 }
 
 const SINGLE_LABEL: Feature = { level: Level.spokes, what: "A rule for a name without a domain" };
@@ -313,6 +321,7 @@ const COMMAND_FEATURES: {
     { ...MANY_ROUTES, isIn: ({ routes = [] }) => routes.length > FORMER_MAX_ROUTES },
     { ...SPOKE_RULE, isIn: ({ rules = [] }) => rules.some(namesSpoke) },
     { ...SPOKE_HOSTS_RULE, isIn: ({ rules = [] }) => rules.some(namesHosts) },
+    { ...PUBLIC_RULE, isIn: ({ rules = [] }) => rules.some(namesPublic) },
     { ...SINGLE_LABEL, isIn: ({ rules = [] }) => rules.some(namesSingleLabel) },
     { ...SERVICE_OPTION, isIn: ({ services = [] }) => services.some(hasLaterOptions) },
   ],
@@ -335,6 +344,7 @@ const COMMAND_FEATURES: {
     },
     { ...SPOKE_RULE, isIn: ({ add }) => add.some(namesSpoke) },
     { ...SPOKE_HOSTS_RULE, isIn: ({ add }) => add.some(namesHosts) },
+    { ...PUBLIC_RULE, isIn: ({ add }) => add.some(namesPublic) },
     { ...SINGLE_LABEL, isIn: ({ add }) => add.some(namesSingleLabel) },
   ],
   "service.set": [...SERVICE, { ...SERVICE_OPTION, isIn: hasLaterOptions }],

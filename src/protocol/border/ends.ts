@@ -5,6 +5,11 @@ import type { BorderDirection, RuleTerms } from "../../model/mod.ts";
 /** What the text of such an end begins with. */
 export const OUTSIDE = "outside:";
 
+/**
+ * The name of the end that stands for the internet. No name of DNS is spelled like it, so a host before 0.6.0 allows nothing by such a rule.
+ */
+export const PUBLIC = "public";
+
 /** In counts, stands for an address that the host does not know. */
 export const UNKNOWN_ADDRESS = "0.0.0.0";
 
@@ -24,9 +29,9 @@ export function isOutsideName(name: string): boolean {
     labels.every((label) => LABEL.test(label)) && /[a-z]/.test(labels.at(-1) ?? "");
 }
 
-/** The same, but its first label may be `*`. */
+/** The same, but its first label may be `*`, and it may be {@linkcode PUBLIC}. */
 export function isNamePattern(pattern: string): boolean {
-  return isOutsideName(pattern.replace(/^\*\.(?=.)/, "x."));
+  return pattern === PUBLIC || isOutsideName(pattern.replace(/^\*\.(?=.)/, "x."));
 }
 
 /** A name of DNS as rules have it. The dot of `nas.` keeps a slip such as `outside:all` from passing for a name. */
@@ -68,6 +73,6 @@ function mistakeIn(text: string): string {
       (isNamePattern(meant) ? OUTSIDE + meant : `${OUTSIDE}*.example.com, or ${OUTSIDE}any`);
   }
   if (isOutsideName(host)) return `is spelled differently in DNS: write ${OUTSIDE}${host}`;
-  return `is not an address, a prefix, any, or a name with its domain such as ${OUTSIDE}api.example.com` +
+  return `is not an address, a prefix, any, public, or a name with its domain such as ${OUTSIDE}api.example.com` +
     (isOutsideName(`${text}.`) ? `. For a name without a domain, write ${OUTSIDE}${text}.` : "");
 }

@@ -203,6 +203,7 @@ export const countReport: z.ZodType<CountReport> = modelShape("CountReport", {
         protocol: z.int().min(0).max(255),
         port: z.int().min(0).max(65535).nullable(),
         count: wholeNumber,
+        isOnLan: z.boolean().exactOptional(),
         direction: direction.exactOptional(),
         name: z.string().refine(isOutsideName, { error: "This is no name of DNS" }).exactOptional(),
         workload: z.string().max(400).refine(isRuleName, { error: "This is no name of a workload" })

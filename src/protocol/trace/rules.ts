@@ -7,6 +7,7 @@ import {
   formatRuleCommand,
   hostRuleNamesOf,
   matcherOf,
+  PUBLIC,
   ruleNamesOf,
   type RuleParty,
   spellRule,
@@ -36,7 +37,21 @@ export function judgeRules(plan: TracePlan): RulesVerdict {
   if (to.kind === "virtual") return allowed("they judge the connection to the replica");
   const { rule, distrusting } = findRule(plan, projected.rules);
   if (rule !== undefined) {
-    return allowed(`allowed by "${formatRule(spellRule(rule, world.hostnameOf))}"`);
+    const verdict = allowed(`allowed by "${formatRule(spellRule(rule, world.hostnameOf))}"`);
+    if (rule.to.kind !== "outside" || rule.to.name !== PUBLIC) return verdict;
+    // Only the workload's host knows whether the address is on one of its links.
+    const refusal = refusalOf(plan, undefined);
+    const step = {
+      ...verdict.step,
+      text: `${verdict.step.text}, unless the address is on the host's LAN`,
+    };
+    return {
+      step,
+      refusal: {
+        ...refusal,
+        summary: `${refusal.summary} outside:public leaves out the host's own LAN.`,
+      },
+    };
   }
   const refusal = refusalOf(plan, distrusting);
   if (isOutside && projected.rules.some(({ to }) => to.kind === "outside" && to.name)) {

@@ -59,7 +59,7 @@ export function viewOfCounts(
       ? outsider(kind.source)
       : asCounted(partyOf(kind.source), kind);
     const to = kind.direction === "egress"
-      ? outsider(kind.destination, kind.name)
+      ? { ...outsider(kind.destination, kind.name), isOnLan: kind.isOnLan ?? false }
       : asCounted(partyOf(kind.destination), kind);
     const service = { protocol: PROTOCOLS.get(kind.protocol), port: kind.port };
     const fitting = rules.filter(({ rule, fits }) =>

@@ -18,6 +18,7 @@ import {
   knowEachOther,
   Level,
   namesSpokeHosts,
+  PUBLIC,
   ruleNamesOf,
   spellRule,
 } from "../../../protocol/mod.ts";
@@ -149,11 +150,15 @@ export class RuleSubjects {
     }.`;
   }
 
-  #outsideWarning({ prefix }: OutsideEnd, direction: BorderDirection): string | null {
+  #outsideWarning(
+    { prefix, name: pattern }: OutsideEnd,
+    direction: BorderDirection,
+  ): string | null {
     const { name, internal } = this.#network ?? {};
     if (internal && direction === "egress") {
       return `${name} is internal, so no rule gives it egress.`;
     }
+    if (pattern === PUBLIC) return this.#olderHostsWarning();
     const range = prefix === undefined ? null : Cidr.parse(prefix);
     const covers = (one: Cidr): boolean =>
       range !== null && one.overlaps(range) && one.prefixLength <= range.prefixLength;

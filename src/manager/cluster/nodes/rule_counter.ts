@@ -82,7 +82,7 @@ export class RuleCounter {
     const { random, state, isReachable, questions } = this.#options;
     const nodeIds = asked.filter(isReachable);
     const tally = new Tally(state().rules(networkId).map(({ id }) => id), hosts);
-    const order = { orderId: newId(random), networkId, takesWorkloads: true };
+    const order = { orderId: newId(random), networkId, takesWorkloads: true, takesAge: true };
     await questions.ask("count", {
       nodeIds,
       orderFor: () => order,

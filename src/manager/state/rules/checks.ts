@@ -14,6 +14,7 @@ import {
   knowEachOther,
   MAX_RULES,
   namesSpokeHosts,
+  PUBLIC,
   RULE_ID,
   splitSpokeRuleName,
 } from "../../../protocol/mod.ts";
@@ -118,7 +119,9 @@ function requireOneCrossing({ from, to }: RuleTerms, at: string): void {
   if (from.kind === "outside" && from.name !== undefined) {
     rejectValue(
       `${at}/from`,
-      "A client has no name that a rule could check: write its address or prefix, such as outside:203.0.113.0/24",
+      from.name === PUBLIC
+        ? "Only a destination can be outside:public: write outside:any, or the prefix of the clients"
+        : "A client has no name that a rule could check: write its address or prefix, such as outside:203.0.113.0/24",
     );
   }
   if (to.kind === "outside" && to.name !== undefined && to.prefix !== undefined) {

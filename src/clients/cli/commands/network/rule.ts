@@ -37,7 +37,11 @@ const terms = {
     ruleEnd,
     "Who begins the connection: a workload's name or alias, host:HOSTNAME, a subnet, or any. Beyond the border: outside:PREFIX or outside:any.",
   ),
-  to: option("--to", ruleEnd, "To whom, in the same way, or outside:NAME, or outside:*.DOMAIN."),
+  to: option(
+    "--to",
+    ruleEnd,
+    "To whom, in the same way, or outside:NAME, outside:*.DOMAIN, or outside:public for the internet without any LAN.",
+  ),
   ports: repeatedOption("--port", rulePorts, "5432, 8000-8100 or 53/udp. By default all."),
   protocol: option(
     "--protocol",
