@@ -136,6 +136,8 @@ export interface RuleCounts {
   readonly refused: readonly RefusedConnections[];
   /** All that no rule has allowed, also those that are not listed. */
   readonly refusedCount: number;
+  /** For how long the host has counted. Absent: it does not tell. */
+  readonly countedForMs?: number;
 }
 
 /** The sum of what the hosts of a network have counted. `allowed` has every rule. */
@@ -144,6 +146,8 @@ export interface NetworkCounts extends RuleCounts {
   readonly refused: readonly (RefusedConnections & { readonly isOld?: true })[];
   /** The nodes whose counts it lacks. */
   readonly uncounted: readonly Id[];
+  /** Since when each node has counted, by the leader's clock. Null: the node does not tell. */
+  readonly sinceMs?: Readonly<Record<Id, number | null>>;
 }
 
 /** The leader asks a host what the rules of a network have counted. */

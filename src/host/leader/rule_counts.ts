@@ -21,7 +21,14 @@ export async function reportRuleCounts(
         ...(takesAge === true && isOnLan && { isOnLan }),
         ...(takesWorkloads === true && workload && { workload }),
       }));
-    const counts = all && { ...all, refused };
+    const countedForMs = takesAge === true ? all?.countedForMs : undefined;
+    const counts = all &&
+      {
+        allowed: all.allowed,
+        refused,
+        refusedCount: all.refusedCount,
+        ...(countedForMs !== undefined && { countedForMs }),
+      };
     const report: CountReport = { v: 1, orderId, counts };
     await answerOrder(ports.link, "count", report);
   } catch (error) {

@@ -11,6 +11,7 @@ import type { KnownFault, RuleCounts } from "../../model/mod.ts";
 import type { Host, Namespace } from "../access/mod.ts";
 import type { DesiredGateway } from "../gateway/mod.ts";
 import type { Desired, DesiredEndpoint, GuardedWorkload, KernelPart, Round } from "../round/mod.ts";
+import { type CountingStarts, CountingTimes } from "./counting_times.ts";
 import { BorderCounts, type CountedKind, sumOfCounts } from "./counts.ts";
 import { isDenying, isOfDocker, NO_BORDER } from "./desired.ts";
 import { PORTS_TABLE, SENDERS } from "./docker_tables.ts";
@@ -43,6 +44,8 @@ interface Saved {
   readonly v: 1;
   readonly names: ReturnType<WorkloadNames["save"]>;
   readonly counts: readonly CountedKind[];
+  /** Absent before 0.6.0. */
+  readonly starts?: readonly (readonly [Id, CountingStarts])[];
 }
 
 /** How often counts are taken and saved, and each workload is searched for side doors. */
@@ -62,6 +65,7 @@ export class BorderPart implements KernelPart {
   readonly #docker: DockerPlace;
   readonly #names = new WorkloadNames();
   readonly #counts = new BorderCounts();
+  readonly #times = new CountingTimes();
   readonly #lans: HostLans;
   #file: BorderFile | null = null;
   /** The reading of flows that is under way. */
@@ -102,11 +106,12 @@ export class BorderPart implements KernelPart {
   useFile(file: BorderFile): void {
     this.#file = file;
     // Without the file, the kernel still has what is open.
-    file.tryRead(({ v, names, counts }) => {
+    file.tryRead(({ v, names, counts, starts = [] }) => {
       if (v !== 1) return;
       for (const [id, saved] of names) {
         this.#names.of({ id }).restore(saved, this.#options.clock.monotonicMs());
       }
+      for (const [id, saved] of starts) this.#times.starts.set(id, saved);
       this.#counts.add(counts);
       this.#counts.hasChanged = false;
     });
@@ -152,6 +157,10 @@ export class BorderPart implements KernelPart {
     this.hasWork = false;
     for (const place of this.#places) await this.#apply(place, round);
     const { networks, border = NO_BORDER } = round.desired;
+    const hasCounts = (id: Id): boolean => this.#counts.has(id);
+    if (this.#times.update(round.desired, this.#options.clock.nowMs(), hasCounts)) {
+      this.#counts.hasChanged = true;
+    }
     if (this.#counts.isEmpty) return;
     const open = new Set(
       networks.map(({ id }) => id).filter((id) => border.names[id] === undefined),
@@ -210,7 +219,8 @@ export class BorderPart implements KernelPart {
         ? { ...kind, isOnLan: true }
         : kind
     );
-    return { ...counts, refused };
+    const countedForMs = this.#times.ageMsOf(networkId, this.#options.clock.nowMs());
+    return { ...counts, refused, ...(countedForMs !== undefined && { countedForMs }) };
   }
 
   async #sum(networkId: Id, inside: RuleCounts | null): Promise<RuleCounts | null> {
@@ -286,7 +296,12 @@ export class BorderPart implements KernelPart {
   #save(only?: readonly GuardedWorkload[]): void {
     const names = this.#names.save(this.#options.clock.monotonicMs(), only);
     this.#counts.hasChanged = false;
-    this.#file?.tryWrite({ v: 1, names, counts: this.#counts.all });
+    this.#file?.tryWrite({
+      v: 1,
+      names,
+      counts: this.#counts.all,
+      starts: [...this.#times.starts],
+    });
   }
 
   #followDocker(): void {

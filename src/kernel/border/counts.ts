@@ -62,6 +62,10 @@ export class BorderCounts {
     }
   }
 
+  has(networkId: Id): boolean {
+    return this.#kinds.values().some(([id]) => id === networkId);
+  }
+
   /** Null: there is nothing. */
   of(networkId: Id): RuleCounts | null {
     const refused = this.all.flatMap(([id, kind]) => id === networkId ? [kind] : []);

@@ -9,6 +9,7 @@ import type {
   WorkloadTarget,
 } from "../../model/mod.ts";
 import {
+  BORDER_DIRECTIONS,
   BY_RULE_NAME,
   directionOf,
   egressOf,
@@ -64,6 +65,12 @@ export function buildBorder(
     ],
     groups: groups.used,
     names: Object.fromEntries(networks.filter(hasBorder).map((one) => [one.id, namesOf(one)])),
+    directions: Object.fromEntries(
+      networks.filter(hasBorder).map((one) => [
+        one.id,
+        BORDER_DIRECTIONS.filter((way) => (one[way] ?? "allow") !== "allow"),
+      ]),
+    ),
     faults: all.flatMap(findUndoing),
   };
 }

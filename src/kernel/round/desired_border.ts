@@ -1,5 +1,6 @@
 import type { Id } from "../../base/mod.ts";
 import type {
+  BorderDirection,
   DefaultAction,
   KnownFault,
   OutsideEnd,
@@ -60,6 +61,8 @@ export interface DesiredBorder {
   readonly groups: Readonly<Record<string, readonly Permit[]>>;
   /** For each network with a border, the names that any of its rules allows; `*`: all. */
   readonly names: Readonly<Record<Id, readonly string[]>>;
+  /** For each network with a border, the directions that it judges. */
+  readonly directions?: Readonly<Record<Id, readonly BorderDirection[]>>;
   /** The workloads for which a second network undoes a `deny`. */
   readonly faults: readonly KnownFault[];
 }

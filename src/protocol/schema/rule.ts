@@ -2,7 +2,16 @@ import * as z from "zod";
 import { IpAddress } from "../../base/mod.ts";
 import type { CountReport } from "../../model/mod.ts";
 import { isOutsideName, isRuleName, MAX_RULES, RULE_ID } from "../mod.ts";
-import { id, labels, lineOfText, listOf, recordOf, reference, wholeNumber } from "./parts.ts";
+import {
+  id,
+  labels,
+  lineOfText,
+  listOf,
+  recordOf,
+  reference,
+  timestamp,
+  wholeNumber,
+} from "./parts.ts";
 import { modelShape, named, shape } from "./shape.ts";
 import { takingBack } from "./write_back.ts";
 
@@ -177,6 +186,13 @@ export const ruleCountsView = shape({
     z.array(z.string()),
     "Hostnames of the network's hosts that have sent no counts.",
   ],
+  countedSince: [
+    z.array(shape({
+      node: [z.string(), "Its hostname."],
+      since: [timestamp.nullable(), "Null: its agent is older than 0.6.0."],
+    })).optional(),
+    "Since when each host has counted, the latest first. A boot empties a host's counts.",
+  ],
 });
 export type RuleCountsView = z.output<typeof ruleCountsView>;
 
@@ -213,5 +229,6 @@ export const countReport: z.ZodType<CountReport> = modelShape("CountReport", {
       MAX_RULES.refusedKinds,
     ),
     refusedCount: wholeNumber,
+    countedForMs: wholeNumber.exactOptional(),
   }).nullable(),
 });

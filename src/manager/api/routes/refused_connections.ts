@@ -15,6 +15,7 @@ import {
   UNKNOWN_ADDRESS,
 } from "../../../protocol/mod.ts";
 import type { RefusedView, RuleCountsView } from "../../../protocol/schema/mod.ts";
+import { formatTime } from "../../../protocol/schema/parts.ts";
 import type { View } from "../control.ts";
 import { isLinkLocal, namesOf, RuleSubjects } from "./rule_subjects.ts";
 
@@ -95,6 +96,15 @@ export function viewOfCounts(
       .slice(0, MAX_KINDS.shown),
     refusedCount: Math.max(0, refusedCount),
     uncountedNodes: counts.uncounted.map(subjects.hostnameOf).sort(),
+    ...(counts.sinceMs && {
+      countedSince: Object.entries(counts.sinceMs).sort(([, one], [, other]) =>
+        (other ?? 0) - (one ?? 0)
+      )
+        .map(([id, ms]) => ({
+          node: subjects.hostnameOf(id),
+          since: ms === null ? null : formatTime(ms),
+        })),
+    }),
   };
 }
 

@@ -87,7 +87,7 @@ export class RuleCounter {
       nodeIds,
       orderFor: () => order,
       patienceMs: patienceForAll(nodeIds.length),
-      onReport: (nodeId, { counts }) => tally.add(nodeId, counts),
+      onReport: (nodeId, { counts }) => tally.add(nodeId, counts, this.#options.clock.nowMs()),
     });
     return this.#withAges(networkId, tally.sum());
   }
@@ -121,6 +121,7 @@ class Tally {
   readonly #uncounted: Set<Id>;
   readonly #allowed: Map<string, number>;
   readonly #refused = new Map<string, RefusedConnections>();
+  readonly #sinceMs: Record<Id, number | null> = {};
   #refusedCount = 0;
 
   constructor(ruleIds: readonly string[], hosts: readonly Id[]) {
@@ -128,9 +129,12 @@ class Tally {
     this.#uncounted = new Set(hosts);
   }
 
-  add(nodeId: Id, counts: RuleCounts | null): void {
+  add(nodeId: Id, counts: RuleCounts | null, nowMs: number): void {
     if (counts === null) return;
     this.#uncounted.delete(nodeId);
+    this.#sinceMs[nodeId] = counts.countedForMs === undefined
+      ? null
+      : Math.max(0, nowMs - counts.countedForMs);
     for (const [id, count] of Object.entries(counts.allowed)) {
       const before = this.#allowed.get(id);
       if (before !== undefined) this.#allowed.set(id, plus(before, count));
@@ -150,6 +154,7 @@ class Tally {
       refused: [...this.#refused.values()].sort((one, other) => other.count - one.count),
       refusedCount: this.#refusedCount,
       uncounted: [...this.#uncounted],
+      sinceMs: this.#sinceMs,
     };
   }
 }

@@ -21,7 +21,7 @@ import { note, print } from "../../print.ts";
 import { removeEach } from "../../remove.ts";
 import { formatRuleFile, parseRuleFile, type RuleFile, RuleFileError } from "./rule_file.ts";
 import { requestsOf, ruleEnd, ruleNodes, rulePorts, ruleProtocol } from "./rule_terms.ts";
-import { formatChange, formatListing, formatRules } from "./rule_text.ts";
+import { formatChange, formatCountedSince, formatListing, formatRules } from "./rule_text.ts";
 
 /** Maximum number of warnings about single rules that a command prints. */
 const MAX_WARNINGS = 10;
@@ -128,6 +128,9 @@ const ls = command("ls", {
     const { allowed, ...rest } = counts;
     const items = rules.items.map((rule) => ({ ...rule, connections: allowed[rule.id] ?? 0 }));
     print(ports, format, { ...rules, items, ...rest }, () => formatListing(rules, counts));
+    if (format === "text" && counts.countedSince?.length) {
+      note(ports, formatCountedSince(counts.countedSince));
+    }
     if (counts.uncountedNodes.length > 0) {
       note(
         ports,

@@ -9,6 +9,9 @@ import type {
 import { formatLabels, formatTable } from "../../table.ts";
 import { ACTION_WORDS } from "./rule_file.ts";
 
+/** Maximum number of hosts whose time of counting is printed. */
+const MAX_HOSTS = 8;
+
 /** A table of rules, in the order of their file. With `connections`, it has a column for what each has let through. */
 export function formatRules(
   rules: readonly RuleView[],
@@ -64,6 +67,19 @@ export function formatListing(view: RulesView, counts: RuleCountsView): string {
     `${heading}\n${tableOf(kinds)}`
   );
   return `${rules}\n${tables.join("\n")}${more}`;
+}
+
+/** The hosts that have counted for the shortest time come first. */
+export function formatCountedSince(hosts: NonNullable<RuleCountsView["countedSince"]>): string {
+  const shown = hosts.slice(0, MAX_HOSTS).map(({ node, since }) =>
+    `${node} since ${
+      since === null ? "its boot at most" : `${since.slice(0, 16).replace("T", " ")} UTC`
+    }`
+  );
+  const more = hosts.length > MAX_HOSTS
+    ? `. --json has ${hosts.length - MAX_HOSTS} more hosts`
+    : "";
+  return `Counted by ${shown.join(", ")}${more}. A boot empties a host's counts.`;
 }
 
 /** The lines of the file that come and go, as a diff has them. */
