@@ -19,6 +19,8 @@ export interface ProjectedOptions extends BorderActions {
   readonly compose?: boolean;
   /** Its border also holds on Docker's own bridges. It gets this with its first border, so an upgrade alone cuts nothing off. */
   readonly guardsBridges?: boolean;
+  /** The prefixes of outside clients that no published port lets in, whatever the rules say. Ordered. Absent: none. */
+  readonly banned?: readonly string[];
 }
 
 /** What a network can have beyond open IPv4 unicast. It has no field for an option that it does not have. */

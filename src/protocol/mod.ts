@@ -153,6 +153,7 @@ export {
   type NamedEnd,
   oneOffAliasOf,
   parseRuleEnd,
+  parseRulePrefix,
   RULE_ID,
   ruleNamesOf,
   shellWord,

@@ -1,4 +1,5 @@
 /** The options of a network pass from a request to a host by these functions, so no step on the way names them. */
+import { isSameJson } from "../base/mod.ts";
 import type {
   Network,
   NetworkOptionChanges,
@@ -18,7 +19,7 @@ export interface NetworkOption {
   /** Whether a host below that level must not get the network, because it would let more pass than it should. */
   readonly isRestriction: boolean;
   /** The value that means the same as none. It is not stored, so it needs no format level. */
-  readonly absent?: string | number | boolean;
+  readonly absent?: string | number | boolean | readonly [];
 }
 
 /** Each option. The compiler asks for a row. */
@@ -57,6 +58,7 @@ export const NETWORK_OPTIONS: { readonly [Name in keyof NetworkOptions]-?: Netwo
     isRestriction: false,
     absent: false,
   },
+  banned: { level: Level.fleets, what: "A ban", isRestriction: true, absent: [] },
 };
 
 /** Their names, in that order. */
@@ -77,7 +79,7 @@ export function optionChangesOf(source: WithOptions): NetworkOptionChanges {
 /** The options that the source has. */
 export function optionsOf(source: WithOptions): NetworkOptions {
   const present = OPTION_NAMES.filter((name) =>
-    (source[name] ?? null) !== null && source[name] !== NETWORK_OPTIONS[name].absent
+    (source[name] ?? null) !== null && !isSameJson(source[name], NETWORK_OPTIONS[name].absent)
   );
   return Object.fromEntries(present.map((name) => [name, source[name]]));
 }
@@ -137,5 +139,6 @@ export function settingsOf(
     ipRange: network.ipRange ?? null,
     compose: network.compose ?? false,
     guardsBridges: network.guardsBridges ?? false,
+    banned: network.banned ?? [],
   };
 }

@@ -31,6 +31,8 @@ export const MAX_RULES = {
   hosts: 64,
   /** Different choices of trusted hosts in a network. Each is looked up for all its members when an endpoint changes. */
   trusts: 64,
+  /** Banned prefixes of a network. */
+  bans: 1000,
   /** Kinds of refused connections that a host reports of a network. */
   refusedKinds: 1024,
 } as const;
@@ -92,7 +94,9 @@ export function parseRuleEnd(given: string): NamedEnd {
   if (/^host:./.test(text)) return { kind: "host", node: given.slice("host:".length) };
   if (text.startsWith(SPOKE_PREFIX)) return { kind: "name", name: parseSpokeName(text) };
   const name = text.replace(/^name:/, "");
-  if (name === text && isLikeAddress(text)) return { kind: "subnet", prefix: parsePrefix(text) };
+  if (name === text && isLikeAddress(text)) {
+    return { kind: "subnet", prefix: parseRulePrefix(text) };
+  }
   if (isAlias(name)) return { kind: "name", name };
   if (text.includes("://")) parseNamePattern(text);
   const hint = isNamePattern(text) && text.split(".").length > 2
@@ -192,7 +196,7 @@ function parseSpokeName(text: string): string {
 
 function parseOutside(text: string): OutsideEnd {
   if (text === "any") return { kind: "outside" };
-  if (isLikeAddress(text)) return { kind: "outside", prefix: parsePrefix(text) };
+  if (isLikeAddress(text)) return { kind: "outside", prefix: parseRulePrefix(text) };
   return { kind: "outside", name: parseNamePattern(text) };
 }
 
@@ -201,7 +205,8 @@ function isLikeAddress(text: string): boolean {
   return /^[0-9]+\.[0-9.]*(-[0-9.]+)?$|^[0-9.]+\/|^[0-9a-f]*:[0-9a-f]*:/.test(text);
 }
 
-function parsePrefix(text: string): string {
+/** Reads an address or a prefix. @throws {SyntaxError} with what to type */
+export function parseRulePrefix(text: string): string {
   const [host = "", length, ...rest] = text.split("/");
   let prefix: Cidr;
   let address: IpAddress;

@@ -54,6 +54,7 @@ export function buildBorder(
     return network === undefined || endpoint.target.kind === "host" ? [] : [{ endpoint, network }];
   });
   const all = [...Map.groupBy(members, ({ endpoint }) => workloadKey(endpoint)).values()];
+  const bans = networks.flatMap(({ id, banned }) => banned ? [[id, banned] as const] : []);
   const groups = new Groups(networks, node.id);
   const namesOf = ({ border }: ProjectedNetwork) =>
     border?.rules.flatMap(({ to }) => to.kind === "outside" && !to.prefix ? to.name ?? "*" : []) ??
@@ -71,6 +72,7 @@ export function buildBorder(
         BORDER_DIRECTIONS.filter((way) => (one[way] ?? "allow") !== "allow"),
       ]),
     ),
+    ...(bans.length > 0 && { bans: Object.fromEntries(bans) }),
     faults: all.flatMap(findUndoing),
   };
 }
@@ -107,7 +109,9 @@ function buildWorkload(members: readonly Member[], groups: Groups): GuardedWorkl
   const endpoints = members.map((member): GuardedEndpoint => {
     const { id, networkId, ip } = member.endpoint;
     // A port of Docker belongs to no endpoint.
-    const ingress = buildIngress(isOfDocker(first) ? members : [member], groups);
+    const judges = isOfDocker(first) ? members : [member];
+    const ingress = buildIngress(judges, groups);
+    const bannedBy = judges.flatMap(({ network }) => network.banned ? network.id : []);
     const ruleName = ruleNameOf(member);
     return {
       id,
@@ -116,9 +120,12 @@ function buildWorkload(members: readonly Member[], groups: Groups): GuardedWorkl
       ...(ruleName && { ruleName }),
       addresses: routedAddressesOf(member.endpoint),
       ingress,
+      ...(bannedBy.length > 0 && { bannedBy }),
     };
   });
-  if (egress === null && endpoints.every(({ ingress }) => ingress === null)) return null;
+  if (
+    egress === null && endpoints.every(({ ingress, bannedBy }) => ingress === null && !bannedBy)
+  ) return null;
   const guardsBridges = isOfDocker(first) &&
     members.some(({ network }) => hasBorder(network) && network.guardsBridges);
   return {
@@ -155,13 +162,23 @@ function buildServices(
   network: ProjectedNetwork | undefined,
   groups: Groups,
 ): readonly GuardedWorkload[] {
-  const { ingress: action = "allow", services = [] } = network ?? {};
-  if (action === "allow") return [];
+  const { ingress: action = "allow", services = [], banned } = network ?? {};
+  if (action === "allow" && !banned) return [];
   return services.filter(({ ip }) => addresses.includes(ip)).map(({ name, ip }) => {
     const both = [ip, (network && ipv6AddressOf(network, ip)) ?? []].flat();
     const parties = both.map((one) => ({ address: IpAddress.parse(one), names: [name] }));
-    const ingress = { action, networkIds: [id], groups: groups.ofParties(id, parties, "ingress") };
-    const endpoints = [{ id, networkId: id, ip, ruleName: name, addresses: both, ingress }];
+    const ingress = action === "allow"
+      ? null
+      : { action, networkIds: [id], groups: groups.ofParties(id, parties, "ingress") };
+    const endpoints = [{
+      id,
+      networkId: id,
+      ip,
+      ruleName: name,
+      addresses: both,
+      ingress,
+      ...(banned && { bannedBy: [id] }),
+    }];
     return { id, title: name, target, endpoints, egress: null, isService: true };
   });
 }

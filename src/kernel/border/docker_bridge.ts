@@ -343,6 +343,6 @@ function readSender(inside: Connection, { name, linkIndex }: Link): NftKey | nul
 function subjectOf(workload: GuardedWorkload, sender: NftKey | undefined): readonly Subject[] {
   const address = sender?.[2];
   if (!(address instanceof IpAddress)) return [];
-  const ingress = workload.endpoints[0]?.ingress ?? null;
-  return [{ workload, address, egress: workload.egress, ingress }];
+  const { ingress = null, bannedBy } = workload.endpoints[0] ?? {};
+  return [{ workload, address, egress: workload.egress, ingress, bannedBy }];
 }

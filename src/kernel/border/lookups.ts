@@ -38,6 +38,8 @@ import type { BorderPolicy, DesiredBorder, GuardedWorkload, Permit } from "../ro
 export interface Subject extends Readonly<Record<BorderDirection, BorderPolicy | null>> {
   readonly workload: GuardedWorkload;
   readonly address: IpAddress;
+  /** The networks whose bans hold for it. */
+  readonly bannedBy?: readonly Id[] | undefined;
 }
 
 /** An element, and the map that it belongs into. */

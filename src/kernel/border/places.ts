@@ -79,11 +79,13 @@ export abstract class BorderPlace {
   }
 
   #sceneOf(desired: Desired, live: LiveBorder): BorderScene | null {
-    const [scene, lans] = [
+    const { border = NO_BORDER } = desired;
+    const [scene, lans, { bans }] = [
       this.look(desired, live),
-      this.options.lans?.for(desired.border ?? NO_BORDER),
+      this.options.lans?.for(border),
+      border,
     ];
-    return scene && lans ? { ...scene, lans } : scene;
+    return scene && { ...scene, ...(lans && { lans }), ...(bans && { bans }) };
   }
 
   #open(desired: Desired): LiveBorder | null {
@@ -145,9 +147,9 @@ export class GatewayPlace extends BorderPlace {
 
   protected look(desired: Desired, live: LiveBorder): BorderScene | null {
     const subjects = this.workloadsOf(desired).flatMap((workload) =>
-      workload.endpoints.flatMap(({ addresses, ingress }) =>
+      workload.endpoints.flatMap(({ addresses, ingress, bannedBy }) =>
         addresses.map((one) => (
-          { workload, address: IpAddress.parse(one), egress: workload.egress, ingress }
+          { workload, address: IpAddress.parse(one), egress: workload.egress, ingress, bannedBy }
         ))
       )
     );

@@ -27,7 +27,8 @@ import { BORDER_DIRECTIONS } from "../../protocol/mod.ts";
 import { HAS_VERDICT, VERDICT_MARKS } from "../gateway/mod.ts";
 import { from, to } from "../host_namespace/mod.ts";
 import { IS_FIRST, kindsSet } from "../rules/mod.ts";
-import type { BorderPolicy } from "../round/mod.ts";
+import type { BorderPolicy, DesiredBorder } from "../round/mod.ts";
+import { planBans } from "./bans.ts";
 import { type BorderLookups, CLEAR, ENDS, type Subject } from "./lookups.ts";
 
 /** The same in the gateway's namespace and in the host's. */
@@ -43,6 +44,7 @@ export interface BorderScene {
   readonly proxies: readonly Cidr[];
   /** The prefixes of the host's links that look public. Absent: no rule needs them. */
   readonly lans?: readonly Cidr[];
+  readonly bans?: DesiredBorder["bans"];
   /** Bridges whose ports reach each other. Bridge netfilter shows the table those frames, too. */
   readonly openBridges?: readonly string[];
   /** Whether it is the gateway. On the host, the marks of connections belong to other programs. */
@@ -82,15 +84,17 @@ export function planBorderTable(
   // A connection through a tunnel keeps the mark of its peer.
   const marking = (scene.keepsVerdicts ? [HAS_VERDICT, { field: ctMark, is: 0 }] : [])
     .map((isFree): NftRule => [isFree, { set: ctMark, to: mark }]);
+  const bans = planBans(scene.subjects, scene.bans);
   return {
     ...BORDER_TABLE,
     sets: [
       ...BORDER_DIRECTIONS.flatMap((direction) => setsOf(scene, direction)),
       ...lookups.sets,
+      ...bans.sets,
     ],
     chains: [
       ...scene.chains,
-      ...baseChainsOf(scene, mark),
+      ...baseChainsOf(scene, mark, bans.rules),
       ...BORDER_DIRECTIONS.flatMap(chainsOf),
       ...BORDER_DIRECTIONS.flatMap((direction) => lookups.chains(direction, scene, marking)),
     ],
@@ -110,10 +114,14 @@ function setsOf({ subjects, closed }: BorderScene, direction: BorderDirection): 
   ]);
 }
 
-function baseChainsOf(scene: BorderScene, mark: number): readonly NftChain[] {
+function baseChainsOf(
+  scene: BorderScene,
+  mark: number,
+  bans: readonly NftRule[],
+): readonly NftChain[] {
   const parts = BORDER_DIRECTIONS.map((direction) => ({
     direction,
-    rules: entryRules(scene, direction),
+    rules: [...direction === "ingress" ? bans : [], ...entryRules(scene, direction)],
   }));
   const known: NftRule = [{ field: ctMark, is: mark }, {
     field: ctState,

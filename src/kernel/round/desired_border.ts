@@ -36,6 +36,8 @@ export interface GuardedEndpoint {
   readonly addresses: readonly string[];
   /** Null: everybody may come in. All endpoints of a container of Docker have the same. */
   readonly ingress: BorderPolicy | null;
+  /** The networks whose bans hold for it. Absent: none. */
+  readonly bannedBy?: readonly Id[];
 }
 
 /** A workload that is judged in at least one direction. */
@@ -63,6 +65,8 @@ export interface DesiredBorder {
   readonly names: Readonly<Record<Id, readonly string[]>>;
   /** For each network with a border, the directions that it judges. */
   readonly directions?: Readonly<Record<Id, readonly BorderDirection[]>>;
+  /** The banned prefixes of each network that has any. */
+  readonly bans?: Readonly<Record<Id, readonly string[]>>;
   /** The workloads for which a second network undoes a `deny`. */
   readonly faults: readonly KnownFault[];
 }

@@ -1,5 +1,10 @@
 /** Which networks of a workload judge its connections across the border. */
-import type { BorderActions, BorderDirection, DefaultAction } from "../../model/mod.ts";
+import type {
+  BorderActions,
+  BorderDirection,
+  DefaultAction,
+  ProjectedOptions,
+} from "../../model/mod.ts";
 
 /** Both, in the order in which people read them. */
 export const BORDER_DIRECTIONS: readonly BorderDirection[] = ["egress", "ingress"];
@@ -22,8 +27,8 @@ export function restrictionsOf(
 }
 
 /** Whether hosts have to guard the border of a network. */
-export function hasBorder(network: BorderActions): boolean {
-  return restrictionsOf(borderActionsOf(network)).length > 0;
+export function hasBorder(network: BorderActions & Pick<ProjectedOptions, "banned">): boolean {
+  return (network.banned ?? []).length > 0 || restrictionsOf(borderActionsOf(network)).length > 0;
 }
 
 /** A workload has the egress that any of its networks allows. On internal ones alone, there is nothing to judge. */

@@ -1,6 +1,11 @@
 import * as z from "zod";
 import type { AllowedNodes, JoinableNetwork, NetworkOptions } from "../../model/mod.ts";
-import { DEFAULT_KUBERNETES_RANGES, MAX_SPARES, MULTICAST_PACKETS_PER_SECOND } from "../mod.ts";
+import {
+  DEFAULT_KUBERNETES_RANGES,
+  MAX_RULES,
+  MAX_SPARES,
+  MULTICAST_PACKETS_PER_SECOND,
+} from "../mod.ts";
 import {
   addressText,
   common,
@@ -19,6 +24,7 @@ const ids = z.array(id).max(1000);
 const nodes = z.array(
   z.string().regex(/^.{1,253}$/, { error: "A node is named by its id or its hostname" }),
 ).max(1000);
+const banned = z.array(addressText).max(MAX_RULES.bans).readonly();
 const rotationIntervalMs = duration("rotationInterval");
 const mtuBytes = z.int().min(576).max(65535);
 
@@ -89,6 +95,10 @@ const askedOptions = {
     z.boolean().optional(),
     "Whether `egress` and `ingress` also hold for a container's ports on Docker's own bridges. It becomes true when the network gets its first border.",
   ],
+  banned: [
+    banned.optional(),
+    "The addresses and prefixes of outside clients that no published port lets in, whatever the rules say. It replaces the list.",
+  ],
 } as const satisfies OptionFields & { readonly ipv6: unknown };
 
 /** The options in an answer. */
@@ -125,6 +135,10 @@ const shownOptions = {
   guardsBridges: [
     z.boolean().optional(),
     "Whether `egress` and `ingress` also hold on Docker's own bridges. Absent: no.",
+  ],
+  banned: [
+    banned.optional(),
+    "The prefixes of outside clients that no published port lets in. Absent: none.",
   ],
 } as const satisfies OptionFields;
 

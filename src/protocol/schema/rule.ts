@@ -186,6 +186,10 @@ export const ruleCountsView = shape({
     z.array(z.string()),
     "Hostnames of the network's hosts that have sent no counts.",
   ],
+  banned: [
+    z.array(z.string()).readonly().optional(),
+    "The prefixes of banned clients, whose tries are not counted. Absent: none.",
+  ],
   countedSince: [
     z.array(shape({
       node: [z.string(), "Its hostname."],

@@ -1,5 +1,5 @@
 /** Connections across the border for which no probe can be sent: from a client outside, and to an outside name. Only the rules are asked. */
-import { IpAddress } from "../../base/mod.ts";
+import { Cidr, IpAddress, isContainerId } from "../../base/mod.ts";
 import type { Trace, TraceRequest } from "../../model/mod.ts";
 import {
   egressOf,
@@ -11,7 +11,7 @@ import {
   WORKLOAD_DOMAIN,
 } from "../mod.ts";
 import { addressIn, type End, findEnds } from "./ends.ts";
-import { endedBy, ok, onManager, unknown, warn } from "./finding.ts";
+import { bad, endedBy, ok, onManager, unknown, warn } from "./finding.ts";
 import { type ProbeEnd, serviceOf, withAddress } from "./plan.ts";
 import { findRule, refusalOf, type RuledConnection } from "./rules.ts";
 import type { TraceWorld } from "./world.ts";
@@ -30,6 +30,8 @@ function traceIngress(request: TraceRequest, world: TraceWorld): Trace | null {
     network,
   }));
   const targets = innerEnds(findEnds(request.to, world, clients));
+  const [ban] = targets.flatMap((to) => banOf(arrivesFrom(address, to), to) ?? []);
+  if (ban !== undefined) return ban;
   const traces = targets.filter(({ network }) => (network.ingress ?? "allow") !== "allow").map(
     (to) => {
       const { network } = to;
@@ -37,7 +39,7 @@ function traceIngress(request: TraceRequest, world: TraceWorld): Trace | null {
         kind: "outside",
         label: `${address}`,
         network,
-        address: arrivesFrom(address),
+        address: arrivesFrom(address, to),
       };
       return judge({ world, network, from, to, service: serviceOf(request) });
     },
@@ -50,9 +52,22 @@ function traceIngress(request: TraceRequest, world: TraceWorld): Trace | null {
   return { ...refused, summary: `${refused.summary} ${scope}` };
 }
 
-/** A client of the loopback address gets one of the host, which no prefix covers. */
-function arrivesFrom(client: IpAddress): IpAddress {
-  return /^(127\.|::1$)/.test(`${client}`) ? IpAddress.parse(UNKNOWN_ADDRESS) : client;
+/** A client of the loopback address gets one of the host, which no prefix covers. So does an IPv6 client of a port that a proxy serves. */
+function arrivesFrom(client: IpAddress, { network, endpoint }: End): IpAddress {
+  const isPortOfDocker = endpoint !== undefined && (endpoint.ports ?? []).length === 0 &&
+    endpoint.aliases.some(isContainerId);
+  const isRelayed = client.family === 6 && (network.subnet6 === undefined || isPortOfDocker);
+  return isRelayed || /^(127\.|::1$)/.test(`${client}`) ? IpAddress.parse(UNKNOWN_ADDRESS) : client;
+}
+
+function banOf(client: IpAddress, { network: { name, banned } }: End): Trace | undefined {
+  const prefix = banned?.find((one) => Cidr.parse(one).contains(client));
+  return prefix === undefined ? undefined : endedBy([], {
+    cause: "rule",
+    step: bad("rules", `${prefix} is banned`),
+    summary: `${name} bans ${prefix} from its published ports.`,
+    remedy: onManager(`agent rule unban ${name} ${prefix}`),
+  });
 }
 
 function traceName(request: TraceRequest, world: TraceWorld): Trace | null {

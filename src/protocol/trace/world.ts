@@ -8,7 +8,7 @@ export type TraceEndpoint =
     ProjectedEndpoint,
     "id" | "name" | "aliases" | "spoke" | "givenNames" | "ip" | "nodeId" | "isHost" | "isKept"
   >
-  & Partial<Pick<ProjectedEndpoint, "mac">>;
+  & Partial<Pick<ProjectedEndpoint, "mac" | "ports">>;
 
 /** A network, as far as a trace needs it. */
 export interface TraceNetwork extends
@@ -21,6 +21,7 @@ export interface TraceNetwork extends
     | "internal"
     | "egress"
     | "ingress"
+    | "banned"
     | "routes"
     | "kubernetes"
     | "services"

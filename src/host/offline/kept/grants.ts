@@ -59,6 +59,7 @@ const NETWORK: Rows<ProjectedNetwork> = {
   ipRange: "lazy",
   compose: "lazy",
   guardsBridges: "urgent",
+  banned: "urgent",
   spareHosts: "lazy",
   signers: "lazy",
   leftOut: "lazy",

@@ -18,6 +18,8 @@ const VERSION = 1;
 const WITH_BORDER = 2;
 /** The same for a mapped route, and for a spoke. */
 const OF_SPOKES = 3;
+/** The same for a ban. */
+const OF_FLEETS = 4;
 
 /** Content of the file: a line with the format and a checksum, then this as a line. */
 export interface ProjectionFile {
@@ -47,7 +49,7 @@ export function decodeProjectionFile(bytes: Bytes): ProjectionFile {
     const [head = "", body = ""] = decodeUtf8(bytes).split("\n");
     const header: unknown = JSON.parse(head);
     if (isObject(header)) {
-      const v = [WITH_BORDER, OF_SPOKES].find((one) => one === header.v) ?? VERSION;
+      const v = [WITH_BORDER, OF_SPOKES, OF_FLEETS].find((one) => one === header.v) ?? VERSION;
       requireFormat(PROJECTION_FILE, header.v, v);
       if (header.v === v && header.sha256 === checksumOf(encodeUtf8(body))) return JSON.parse(body);
     }
@@ -60,6 +62,7 @@ export function decodeProjectionFile(bytes: Bytes): ProjectionFile {
 }
 
 function versionOf({ networks, sites, node }: Projection): number {
+  if (networks.some(({ banned }) => banned !== undefined)) return OF_FLEETS;
   const hasSpoke = node.isSpoke || sites?.hosts.some(({ isSpoke }) => isSpoke) ||
     networks.some(({ endpoints }) => BY_SPOKE.all(endpoints).length > 0);
   if (hasSpoke || networks.some(({ routes = [] }) => routes.some(isMapped))) return OF_SPOKES;

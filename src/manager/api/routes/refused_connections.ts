@@ -96,6 +96,7 @@ export function viewOfCounts(
       .slice(0, MAX_KINDS.shown),
     refusedCount: Math.max(0, refusedCount),
     uncountedNodes: counts.uncounted.map(subjects.hostnameOf).sort(),
+    ...(network.banned && { banned: network.banned }),
     ...(counts.sinceMs && {
       countedSince: Object.entries(counts.sinceMs).sort(([, one], [, other]) =>
         (other ?? 0) - (one ?? 0)

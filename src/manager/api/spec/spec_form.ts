@@ -39,6 +39,7 @@ export function specOf(
     ipRange: network.ipRange,
     compose: network.compose,
     guardsBridges: network.guardsBridges,
+    banned: network.banned,
     allowedNodes: allowed === "any"
       ? allowed
       : { ids: allowed.ids.map(hostnameOf).sort(), labels: allowed.labels },

@@ -1,8 +1,16 @@
 /** How commands change the options of a network. */
-import { Cidr, isSameJson } from "../../../base/mod.ts";
+import { Cidr, isSameJson, messageOf } from "../../../base/mod.ts";
 import type { CommandBodies, Network, NetworkOptions } from "../../../model/mod.ts";
-import { hasBorder, Level, MAX_SPARES, optionChangesOf, optionsOf } from "../../../protocol/mod.ts";
-import { type Check, flag, integer, nullable } from "../check.ts";
+import {
+  hasBorder,
+  Level,
+  MAX_RULES,
+  MAX_SPARES,
+  optionChangesOf,
+  optionsOf,
+  parseRulePrefix,
+} from "../../../protocol/mod.ts";
+import { array, type Check, flag, integer, nullable } from "../check.ts";
 import { OPTIONS } from "../levels.ts";
 import { rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
@@ -10,6 +18,14 @@ import { defaultAction, multicast } from "../validate.ts";
 import { automaticAddresses } from "./ipam.ts";
 import { subnet6After } from "./ipv6.ts";
 import { subnet, subnet6 } from "./subnet.ts";
+
+const client: Check<string> = (value, at) => {
+  try {
+    return parseRulePrefix(`${value}`.toLowerCase());
+  } catch (error) {
+    return rejectValue(at, messageOf(error));
+  }
+};
 
 /** The check of each option, in a new network and in a snapshot. */
 export const optionChecks: {
@@ -24,6 +40,7 @@ export const optionChecks: {
   ipRange: subnet(8, 32),
   compose: flag,
   guardsBridges: flag,
+  banned: (value, at) => [...new Set(array(client, 0, MAX_RULES.bans)(value, at))].sort(),
 };
 
 /** The same in a change. */

@@ -40,6 +40,7 @@ export function formatNetwork(network: NetworkView, names: Names): string {
     ...(defaultAction === undefined ? [] : [["Default action", defaultAction] as const]),
     ...(network.egress === undefined ? [] : [["Egress", network.egress] as const]),
     ...(network.ingress === undefined ? [] : [["Ingress", network.ingress] as const]),
+    ...(network.banned === undefined ? [] : [["Banned", network.banned.join(", ")] as const]),
     ...((network.egress ?? network.ingress) !== undefined
       ? [["Docker's bridges", network.guardsBridges ? "guarded" : "ignored"] as const]
       : []),

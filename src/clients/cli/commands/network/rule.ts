@@ -19,6 +19,7 @@ import { client, label, reference, runDir, text } from "../../options.ts";
 import type { Ports } from "../../ports.ts";
 import { note, print } from "../../print.ts";
 import { removeEach } from "../../remove.ts";
+import { ban, unban } from "./rule_ban.ts";
 import { formatRuleFile, parseRuleFile, type RuleFile, RuleFileError } from "./rule_file.ts";
 import { requestsOf, ruleEnd, ruleNodes, rulePorts, ruleProtocol } from "./rule_terms.ts";
 import { formatChange, formatCountedSince, formatListing, formatRules } from "./rule_text.ts";
@@ -127,7 +128,14 @@ const ls = command("ls", {
     const [rules, counts] = await Promise.all([agent.rules(network), agent.ruleCounts(network)]);
     const { allowed, ...rest } = counts;
     const items = rules.items.map((rule) => ({ ...rule, connections: allowed[rule.id] ?? 0 }));
-    print(ports, format, { ...rules, items, ...rest }, () => formatListing(rules, counts));
+    print(
+      ports,
+      format,
+      { ...rules, items, ...rest },
+      () =>
+        formatListing(rules, counts) +
+        (counts.banned ? `\nBanned: ${counts.banned.join(", ")}\n` : ""),
+    );
     if (format === "text" && counts.countedSince?.length) {
       note(ports, formatCountedSince(counts.countedSince));
     }
@@ -192,7 +200,7 @@ const apply = command("apply", {
 export const rule = group("rule", {
   brief: "Say who may reach whom, in a network and across its border.",
   examples: ["agent rule add shop --from web --to db --port 5432", "agent rule ls shop"],
-  commands: [add, ls, rm, exportRules, apply],
+  commands: [add, ls, rm, exportRules, apply, ban, unban],
 });
 
 function requestsFrom({ from, to, ...rest }: Results<typeof terms>): RuleRequest[] {
