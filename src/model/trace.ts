@@ -106,8 +106,10 @@ export type TraceWatch = {
   readonly target: TracedEnd | null;
   /** The other host; null: there is none. */
   readonly peerId: Id | null;
-  /** Asks for the optional fields of a sight, which a leader of 0.3.0 would refuse. The source resolves `name`. */
-  readonly detail?: { readonly name: string | null } | undefined;
+  /** Asks for the optional fields of a sight, which a leader of 0.3.0 would refuse. The source resolves `name`: with `sendsNoQuery`, only by its `/etc/hosts`. */
+  readonly detail?:
+    | { readonly name: string | null; readonly sendsNoQuery?: boolean | undefined }
+    | undefined;
 };
 
 /** Probes from many ports. Those of `repeat` follow a loss, and only they are watched on their way. */

@@ -259,6 +259,7 @@ export { formatSpares } from "./spares.ts";
 export * from "./endpoints/indexes.ts";
 export {
   findStackService,
+  HOST_NAMES,
   isSameContainer,
   type NameScope,
   type PlacedNames,

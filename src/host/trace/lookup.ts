@@ -36,7 +36,11 @@ const MAX_PROCESSES = 4;
 export async function lookUp(
   name: string,
   source: WatchedPlace,
-  { clock, random }: { readonly clock: Clock; readonly random: Random },
+  { clock, random, sendsNoQuery }: {
+    readonly clock: Clock;
+    readonly random: Random;
+    readonly sendsNoQuery: boolean;
+  },
 ): Promise<NameLookup> {
   const endMs = clock.monotonicMs() + TRACE_LIMITS.lookupMs;
   const checkTime = (): void => {
@@ -67,7 +71,10 @@ export async function lookUp(
   };
   try {
     const files = await readFiles(source, checkTime);
-    const found = await resolveName(name, files, { random, ask });
+    const found = await resolveName(name, sendsNoQuery ? { ...files, resolvConf: null } : files, {
+      random,
+      ask,
+    });
     if (found.by === "dns" && files.isDenied) return { by: "permission" };
     return "addresses" in found
       ? { ...found, addresses: found.addresses.slice(0, TRACE_LIMITS.addresses) }

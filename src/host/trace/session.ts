@@ -90,7 +90,10 @@ export class TraceSession {
   /** Begins to resolve the name of the watch. The last sight waits for the result. */
   beginLookup(random: Random): void {
     const [name, source] = [this.watch.detail?.name, this.#at("source")];
-    if (name && source) this.#lookup = lookUp(name, source, { clock: this.#clock, random });
+    const sendsNoQuery = this.watch.detail?.sendsNoQuery ?? false;
+    if (name && source) {
+      this.#lookup = lookUp(name, source, { clock: this.#clock, random, sendsNoQuery });
+    }
   }
 
   /** Has the later sights say what waits at the target's socket. */

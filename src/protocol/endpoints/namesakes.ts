@@ -3,6 +3,9 @@ import { type Id, isContainerId } from "../../base/mod.ts";
 import type { EndpointNames } from "../../model/mod.ts";
 import { WORKLOAD_DOMAIN } from "../addresses.ts";
 
+/** What Podman and Docker call the host of a container. */
+export const HOST_NAMES: readonly string[] = ["host.containers.internal", "host.docker.internal"];
+
 /** An endpoint with its host. */
 export type PlacedNames = Pick<EndpointNames, "name" | "aliases"> & { readonly nodeId: Id };
 

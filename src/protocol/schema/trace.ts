@@ -61,7 +61,7 @@ export const traceTask: z.ZodType<TraceTask> = z.union([
       source: tracedEnd,
       target: tracedEnd,
       peerId: id.nullable(),
-      detail: z.object({ name: end.nullable() }).optional(),
+      detail: z.object({ name: end.nullable(), sendsNoQuery: z.boolean().optional() }).optional(),
     }),
   }),
   z.object({

@@ -16,12 +16,8 @@ import { type ProbeEnd, serviceOf, withAddress } from "./plan.ts";
 import { findRule, refusalOf, type RuledConnection } from "./rules.ts";
 import type { TraceWorld } from "./world.ts";
 
-/** Null: the request is of neither kind, or the workload's networks do not judge that direction. Pure. */
-export function traceBorder(request: TraceRequest, world: TraceWorld): Trace | null {
-  return traceIngress(request, world) ?? traceName(request, world);
-}
-
-function traceIngress(request: TraceRequest, world: TraceWorld): Trace | null {
+/** Null: the source is no client outside, or the target's networks do not judge ingress. Pure. */
+export function traceIngress(request: TraceRequest, world: TraceWorld): Trace | null {
   const [address, sources] = [addressIn(request.from), findEnds(request.from, world)];
   if (address === null || "cause" in sources || sources.length > 0) return null;
   const clients = world.networks.map((network): End => ({
@@ -70,21 +66,25 @@ function banOf(client: IpAddress, { network: { name, banned } }: End): Trace | u
   });
 }
 
-function traceName(request: TraceRequest, world: TraceWorld): Trace | null {
+/** A connection to an outside name, for each network of its source. None: the target is no such name, or its egress is not judged. Pure. */
+export function connectionsToName(
+  request: TraceRequest,
+  world: TraceWorld,
+): readonly RuledConnection[] {
   const given = request.to.toLowerCase();
   const name = isSingleLabel(given) ? given : given.replace(/\.$/, "");
   const domains = [WORKLOAD_DOMAIN, ...world.networks.map((network) => network.name)];
   if (
     !isOutsideName(name) || name.startsWith("tasks.") ||
     domains.some((one) => name.endsWith(`.${one}`))
-  ) return null;
+  ) return [];
   const sources = innerEnds(findEnds(request.from, world)).filter(({ network }) =>
     !network.internal
   );
   const known = findEnds(name, world, sources);
-  if (!("cause" in known) || known.cause !== "name") return null;
-  if (egressOf(sources.map(({ network }) => network)) === "allow") return null;
-  const traces = sources.map((from) => {
+  if (!("cause" in known) || known.cause !== "name") return [];
+  if (egressOf(sources.map(({ network }) => network)) === "allow") return [];
+  return sources.map((from) => {
     const { network } = from;
     const to: ProbeEnd = {
       kind: "outside",
@@ -93,8 +93,13 @@ function traceName(request: TraceRequest, world: TraceWorld): Trace | null {
       network,
       address: IpAddress.parse(UNKNOWN_ADDRESS),
     };
-    return judge({ world, network, from, to, service: serviceOf(request) });
+    return { world, network, from, to, service: serviceOf(request) };
   });
+}
+
+/** One network that allows the name is enough. Null: there is no connection. Pure. */
+export function traceName(connections: readonly RuledConnection[]): Trace | null {
+  const traces = connections.map(judge);
   return traces.find(({ cause }) => cause !== "rule") ?? traces[0] ?? null;
 }
 

@@ -10,15 +10,17 @@
  */
 import { present } from "../../base/mod.ts";
 import type { CountRound, Trace, TraceRequest } from "../../model/mod.ts";
+import { HOST_NAMES } from "../mod.ts";
 import { isRefusal, joinAddresses, type TracedAddress } from "./addresses.ts";
-import { traceBorder } from "./border.ts";
+import { connectionsToName, traceIngress, traceName } from "./border.ts";
 import { isAnswered, progressOf } from "./cause.ts";
 import { hasEnded, isConnected } from "./connection.ts";
 import { judgeCount, passedIn } from "./count.ts";
+import { warn } from "./finding.ts";
 import { isEchoed, judgeSize, judgeTrace, passedBytesOf } from "./judge.ts";
 import { TRACE_LIMITS } from "./limits.ts";
 import { crossesHosts, planTrace, type TracePlan } from "./plan.ts";
-import { judgeRules } from "./rules.ts";
+import { judgeRules, type RuledConnection } from "./rules.ts";
 import { type TracePorts, TracingHosts } from "./tracing_hosts.ts";
 import { legsOf, type Observations, type Sights, whyUntried } from "./way.ts";
 
@@ -42,7 +44,16 @@ const ADDRESSES_AT_ONCE = 4;
 
 /** Does what a client of the source would, and says how far its packets and their answers came. */
 export async function conductTrace(request: TraceRequest, ports: TracePorts): Promise<Trace> {
-  const plan = traceBorder(request, ports.world) ?? planTrace(request, ports.world);
+  const toName = connectionsToName(request, ports.world);
+  const local = toName[0] && await resolveLocally(toName[0], ports);
+  if (local !== undefined) {
+    const trace = await conductTrace({ ...request, to: local }, ports);
+    const text =
+      `${request.to} is ${local} for ${request.from}, without a query outside, so no rule for the name applies`;
+    return { ...trace, steps: [warn("lookup", text), ...trace.steps] };
+  }
+  const plan = traceIngress(request, ports.world) ?? traceName(toName) ??
+    planTrace(request, ports.world);
   if ("outcome" in plan) return plan;
   const traced: TracedAddress[] = [];
   for (const batch of batchesOf([plan, ...plan.others])) {
@@ -57,6 +68,31 @@ export async function conductTrace(request: TraceRequest, ports: TracePorts): Pr
   }
   const untried = plan.others.filter((other) => traced.every((one) => one.plan !== other));
   return joinAddresses(present(traced[0], "The first trace"), traced.slice(1), untried);
+}
+
+/** The address that a workload has for an outside name by its `/etc/hosts`, or as that of its attached host. */
+async function resolveLocally(
+  connection: RuledConnection,
+  ports: TracePorts,
+): Promise<string | undefined> {
+  const { from, to: { label: name }, network } = connection;
+  const { endpoint } = from;
+  if (endpoint === undefined) return undefined;
+  const hosts = new TracingHosts({
+    ...connection,
+    from: { ...from, endpoint },
+    steps: [],
+    name: null,
+    isProbeOnly: true,
+  }, ports);
+  await hosts.watch(name.replace(/\.$/, ""), { sendsNoQuery: true });
+  await hosts.end();
+  const lookup = hosts.sights.sender.detail?.lookup;
+  if (lookup?.by === "hosts") {
+    return lookup.addresses.find((one) => !one.includes(":")) ?? lookup.addresses[0];
+  }
+  if (!HOST_NAMES.includes(name)) return undefined;
+  return network.endpoints.find(({ isHost, nodeId }) => isHost && nodeId === endpoint.nodeId)?.ip;
 }
 
 /** A virtual IP would show the fault of a replica only by chance. And a host of 0.3.0 gives out the replicas' own addresses. */

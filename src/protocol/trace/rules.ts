@@ -12,6 +12,7 @@ import {
   type RuleParty,
   spellRule,
   trustsEnds,
+  UNKNOWN_ADDRESS,
 } from "../mod.ts";
 import { bad, ok, onManager, type TraceFinding } from "./finding.ts";
 import { type AskedConnection, type ProbeEnd, serviceWords, type TracePlan } from "./plan.ts";
@@ -104,6 +105,11 @@ export function refusalOf(plan: RuledConnection, distrusting: string | undefined
   if (distrusting !== undefined) {
     const summary =
       `${closed} The rule ${distrusting} would, but only on the hosts that it trusts.`;
+    return { ...finding, summary, remedy: listing };
+  }
+  if (from.kind === "outside" && `${from.address}` === UNKNOWN_ADDRESS) {
+    const summary =
+      `${closed} The host or a proxy there hides this client's address. So only outside:any allows it, which allows all other clients, too.`;
     return { ...finding, summary, remedy: listing };
   }
   const [source, target] = [ruleEndOf(from), ruleEndOf(to)];

@@ -43,7 +43,7 @@ export class TracingHosts {
   }
 
   /** The source resolves `name` meanwhile. */
-  async watch(name: string | null): Promise<void> {
+  async watch(name: string | null, options: { readonly sendsNoQuery?: true } = {}): Promise<void> {
     const { network, from, to, service } = this.#plan;
     const { random, sourcePorts = new ProbePorts() } = this.#ports;
     const probe = {
@@ -60,7 +60,7 @@ export class TracingHosts {
         source: tracedEndOf(from, nodeId),
         target: tracedEndOf(to, nodeId),
         peerId: ids.find((id) => id !== nodeId) ?? null,
-        detail: { name },
+        detail: { name, ...options },
       };
       return this.#ask(nodeId, { traceId: this.#traceId, step: "watch", watch });
     }));

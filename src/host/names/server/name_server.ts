@@ -1,7 +1,7 @@
 import type { Bytes, Clock, Id, Random } from "../../../base/mod.ts";
 import type { NameGate } from "../../../kernel/mod.ts";
 import type { KnownFault, LocalEndpoint } from "../../../model/mod.ts";
-import { egressOf } from "../../../protocol/mod.ts";
+import { egressOf, HOST_NAMES } from "../../../protocol/mod.ts";
 import { answerQuestion, type NameAnswer } from "./answer.ts";
 import { ServiceBypasses } from "./bypasses.ts";
 import { type Clash, findClashes, HiddenNames } from "./clashes.ts";
@@ -27,9 +27,6 @@ import { type Resolver, Upstream } from "./upstream.ts";
 
 /** Maximum number of a container's queries that wait for news from its runtime. Further ones are answered without. */
 const AWAITING_RUNTIME = 256;
-
-/** What Podman and Docker call the host of a container. */
-const HOST_NAMES = ["host.containers.internal", "host.docker.internal"];
 
 /** Where a message comes from. */
 export interface QuerySource {
