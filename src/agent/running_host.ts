@@ -8,7 +8,13 @@ import {
   ReconciledOverlay,
   takeDown,
 } from "../host/dataplane/mod.ts";
-import { ContainerView, DockerHealth, DockerResolvers, DockerSetting } from "../host/docker/mod.ts";
+import {
+  ContainerView,
+  DockerHealth,
+  DockerResolvers,
+  DockerSetting,
+  hasLostMasquerade,
+} from "../host/docker/mod.ts";
 import { pathsOf, RunDirectory } from "../host/files/mod.ts";
 import { KubernetesNode } from "../host/kubernetes/mod.ts";
 import { PeerWatch } from "../host/liveness/mod.ts";
@@ -264,11 +270,26 @@ export async function startHost(
     },
   });
   subnets.resume(agent.managerAddresses);
-  const tracer: Tracer = new Tracer({ host, agent, farPaths, files: runFiles, ...ports });
+  const tracer: Tracer = new Tracer({
+    host,
+    agent,
+    farPaths,
+    lacksMasquerade: () => hasLostMasquerade(host),
+    files: runFiles,
+    ...ports,
+  });
   const podman = new PodmanResolvers(watcher, nameServer, () => agent.workloads.attachments());
   const announcements = new Announcements({ addresses, datagrams, agent, manager, ...ports });
   const resolvers = new DockerResolvers(watcher, nameServer, view);
-  const docker = new DockerSetting({ agent, overlay, files, resolvers, view, logger });
+  const docker = new DockerSetting({
+    agent,
+    overlay,
+    machine: host,
+    files,
+    resolvers,
+    view,
+    logger,
+  });
   const { runDir } = options;
   const kubernetes = new KubernetesNode({ agent, overlay, host, files, runDir, ...ports });
   const heapRest = new HeapRest({

@@ -108,3 +108,4 @@ export {
   type OutsideAnswer,
   type ResolvedAddress,
 } from "./border/mod.ts";
+export { hasDockerMasquerade, watchDockerMasquerade } from "./docker_masquerade.ts";

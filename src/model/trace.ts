@@ -165,6 +165,8 @@ export interface TraceSight {
   readonly openPorts: readonly OpenPorts[];
   /** How it reaches the other host; null: that is in its site. */
   readonly path: CheckedPath | null;
+  /** The source is a container of Docker, whose own NAT is gone from the host. Only in the last answer, from the format level of fleets on. */
+  readonly lacksMasquerade?: boolean;
   /** Absent: the host knows only the steps `watch`, `send`, `look` and `end`, or was not asked for this. */
   readonly detail?: SightDetail;
 }

@@ -1,7 +1,8 @@
 import { Cidr, type Clock, type Id, IpAddress, messageOf } from "../../base/mod.ts";
 import type { AttachmentInterface, EndpointNames } from "../../model/mod.ts";
 import type { ContainerView } from "./container_view.ts";
-import { engine, hasRestartPolicy } from "./engine.ts";
+import { type DockerNetwork, engine, hasRestartPolicy } from "./engine.ts";
+import type { FirstNetworks } from "./first_networks.ts";
 import { CONTAINER_PREFIX, dockerAttachments, type DockerHost, hasCode } from "./host.ts";
 import { endpointNames } from "./identity.ts";
 import { type NamedContainer, namedContainer, nameWarnings } from "./name_warnings.ts";
@@ -14,6 +15,7 @@ const JOIN_MS = 60_000;
 /** An endpoint as dockerd has it. */
 interface Member {
   readonly containerId: string;
+  readonly network: DockerNetwork;
   readonly Name: string;
   readonly EndpointID: string;
 }
@@ -40,8 +42,10 @@ export class Containers {
   readonly #host: DockerHost;
   readonly #clock: Clock;
   readonly #view: ContainerView;
+  readonly #first: FirstNetworks;
 
-  constructor(host: DockerHost, clock: Clock, view: ContainerView) {
+  constructor(host: DockerHost, clock: Clock, view: ContainerView, first: FirstNetworks) {
+    this.#first = first;
     this.#view = view;
     this.#host = host;
     this.#clock = clock;
@@ -71,7 +75,7 @@ export class Containers {
           return;
         }
         this.#host.setOwner(id, member.Name);
-        const found = await inspect(this.#view, member);
+        const found = await inspect(this.#view, this.#first, member);
         isStarting ||= found === null && isNew;
         if (found === null) return;
         const [name, { names, restarts }] = [member.Name, found];
@@ -129,12 +133,14 @@ export class Containers {
 /** Null: dockerd does not tell the names yet. */
 async function inspect(
   view: ContainerView,
-  { containerId, Name, EndpointID }: Member,
+  first: FirstNetworks,
+  { containerId, network, Name, EndpointID }: Member,
 ): Promise<Inspected | null> {
   const container = await view.having(containerId, Name, [EndpointID]);
-  const settings = Object.values(container?.NetworkSettings.Networks ?? {})
+  const found = Object.values(container?.NetworkSettings.Networks ?? {})
     .find((one) => one.EndpointID === EndpointID);
-  if (container === null || settings === undefined) return null;
+  if (container === null || found === undefined) return null;
+  const settings = first.complete(container, network, found);
   return {
     ...namedContainer(endpointNames(Name, container, settings), container, settings),
     restarts: hasRestartPolicy(container),
@@ -154,7 +160,7 @@ async function findMembers(
     if (!used.some((one) => leadsTo(network, one))) continue;
     const containers = (await engine.network(network.Id))?.Containers ?? {};
     for (const [containerId, endpoint] of Object.entries(containers)) {
-      members.set(CONTAINER_PREFIX + endpoint.EndpointID, { containerId, ...endpoint });
+      members.set(CONTAINER_PREFIX + endpoint.EndpointID, { containerId, network, ...endpoint });
     }
   }
   return members;

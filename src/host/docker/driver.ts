@@ -50,7 +50,7 @@ const creationCall = endpointCall.extend({
     MacAddress: z.string(),
   }),
 });
-const joinCall = endpointCall.extend({ SandboxKey: z.string() });
+const joinCall = endpointCall.extend({ SandboxKey: z.string(), NetworkID: z.string().optional() });
 
 type AddressCall = z.infer<typeof addressCall>;
 
@@ -58,6 +58,8 @@ type AddressCall = z.infer<typeof addressCall>;
 export interface DriverListener {
   /** A container has joined a network or left it. */
   onChange(): void;
+  /** A container has joined this network of Docker. */
+  onJoined(dockerId: string): void;
   /** A container could not start, but a later try may succeed. */
   onStranded(): void;
   /** dockerd deletes this network of its own. It waits until this resolves, and no longer lists the network. */
@@ -118,7 +120,9 @@ export function driverMethods(
       }),
     "NetworkDriver.CreateEndpoint": (body) => createEndpoint(host, turns, read(creationCall, body)),
     "NetworkDriver.Join": async (body) => {
-      const answer = await join(host, read(joinCall, body));
+      const call = read(joinCall, body);
+      const answer = await join(host, call);
+      if (call.NetworkID !== undefined) listener.onJoined(call.NetworkID);
       listener.onChange();
       return answer;
     },

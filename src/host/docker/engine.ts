@@ -4,11 +4,11 @@ import { type IncomingMessage, request } from "node:http";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import * as z from "zod";
-import type { JsonObject } from "../../base/mod.ts";
 
 const SOCKET = "/run/docker.sock";
 const PING = "/_ping";
-const PID_FILE = "/run/docker.pid";
+/** Has the process id of dockerd. */
+export const PID_FILE = "/run/docker.pid";
 /** How long dockerd may take. It does not answer about a container while that container starts. */
 const ANSWER_MS = 30_000;
 
@@ -18,9 +18,20 @@ const network = z.object({
   Name: z.string(),
   Driver: z.string(),
   Labels: texts,
+  Internal: z.boolean().optional(),
+  Attachable: z.boolean().optional(),
+  EnableIPv6: z.boolean().optional(),
+  Options: texts,
   IPAM: z.object({
+    Driver: z.string().optional(),
     Options: texts,
-    Config: z.array(z.object({ Subnet: z.string().optional() })).nullish(),
+    Config: z.array(
+      z.object({
+        Subnet: z.string().optional(),
+        IPRange: z.string().optional(),
+        Gateway: z.string().optional(),
+      }),
+    ).nullish(),
   }),
   /** By the id of the container. Lists of networks leave them out. */
   Containers: z.record(z.string(), z.object({ Name: z.string(), EndpointID: z.string() }))
@@ -43,6 +54,7 @@ const container = z.object({
   Name: z.string(),
   State: z.object({
     Error: z.string(),
+    Status: z.string().optional(),
     Paused: z.boolean().optional(),
     StartedAt: z.string().optional(),
     Health: z.object({
@@ -59,6 +71,7 @@ const container = z.object({
   HostConfig: z.object({
     Dns: names,
     Sysctls: texts,
+    NetworkMode: z.string().optional(),
     RestartPolicy: z.object({ Name: z.string() }),
   }),
   NetworkSettings: z.object({
@@ -71,6 +84,7 @@ const listed = z.object({
   Names: names,
   Labels: texts,
   State: z.string(),
+  HostConfig: z.object({ NetworkMode: z.string().optional() }).nullish(),
   NetworkSettings: z.object({ Networks: z.record(z.string(), endpoint).nullish() }).nullish(),
 });
 const event = z.object({
@@ -102,11 +116,16 @@ export function hasRestartPolicy({ HostConfig }: DockerContainer): boolean {
   return !["", "no"].includes(HostConfig.RestartPolicy.Name);
 }
 
+/** The id or the name of the container whose namespace a sidecar shares; undefined: it has its own. */
+export function ownerOf({ HostConfig }: Pick<ListedContainer, "HostConfig">): string | undefined {
+  return /^container:(.+)/.exec(HostConfig?.NetworkMode ?? "")?.[1];
+}
+
 /** Each function rejects with dockerd's own words. What does not exist is null, and no error. */
 export const engine = {
   networks: async () => z.array(network).parse(await call("GET", "/networks")),
   network: async (id: string) => network.nullable().parse(await call("GET", `/networks/${id}`)),
-  createNetwork: (body: JsonObject) => call("POST", "/networks/create", body),
+  createNetwork: (body: object) => call("POST", "/networks/create", body),
   deleteNetwork: (id: string) => call("DELETE", `/networks/${id}`),
   connect: (id: string, Container: string, EndpointConfig: object) =>
     call("POST", `/networks/${id}/connect`, { Container, EndpointConfig }),

@@ -1,4 +1,4 @@
-import type { Id } from "../../base/mod.ts";
+import type { Cancel, Id } from "../../base/mod.ts";
 import type {
   Attachment,
   AttachmentRequest,
@@ -57,6 +57,10 @@ export interface DockerHost {
   /** For some seconds, dockerd does not see the route by which this host blocks the subnet. */
   hideSubnet(subnet: string): Promise<void>;
   newId(): Id;
+  /** Whether Docker's own NAT is gone from the host. */
+  hasLostMasquerade(): boolean;
+  /** Calls back when Docker's NAT may have changed. */
+  watchFirewall(onChange: () => void): Cancel;
   /** Replaces the names of an endpoint. */
   rename(endpointId: Id, names: EndpointNames): Promise<void>;
 }

@@ -6,6 +6,8 @@ import type { DockerContainer, DockerEndpoint } from "./engine.ts";
 
 /** Compose gives it to each container of a service. */
 export const COMPOSE_LABEL = "com.docker.compose.service";
+/** Compose gives it to each container and network of a project. */
+const PROJECT_LABEL = "com.docker.compose.project";
 /** `True` for `compose run`, else `False`. An image that Compose has built has the first label, but not this one. */
 const ONE_OFF_LABEL = "com.docker.compose.oneoff";
 
@@ -26,6 +28,16 @@ export function serviceAliasOf(labels: DockerLabels): Pick<KnownContainer, "serv
   const { [COMPOSE_LABEL]: service, [ONE_OFF_LABEL]: oneOff } = labels ?? {};
   if (service === undefined || oneOff === undefined) return {};
   return { serviceAlias: oneOff === "True" ? oneOffAliasOf(service) : service };
+}
+
+/** The service of a container that `compose up` has made. */
+export function composeServiceOf(labels: DockerLabels): string | undefined {
+  return labels?.[ONE_OFF_LABEL] === "False" ? labels[COMPOSE_LABEL] : undefined;
+}
+
+/** Whether two containers or networks belong to one project of Compose. */
+export function isSameProject(one: DockerLabels, other: DockerLabels): boolean {
+  return one?.[PROJECT_LABEL] !== undefined && one[PROJECT_LABEL] === other?.[PROJECT_LABEL];
 }
 
 /** All names of a running container on one network. One compose file gives the same name on each host, so that is shared. */

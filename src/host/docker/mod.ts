@@ -8,6 +8,8 @@
  * - `pruned.ts` connects stopped containers again when such a network was deleted and made anew;
  * - `starting.ts` finds the container that waits for an address, so that it gets the one that it had;
  * - `containers.ts` gives endpoints the names of their containers, and deletes those that dockerd has forgotten;
+ * - `declared.ts` compares what Docker declares of each container with what is there, and `comparison.ts` says when;
+ * - `first_networks.ts` remembers the networks and aliases with which Compose has made a container;
  * - `stranded.ts` starts containers that their restart policy could not start while the cluster was away.
  *
  * Contract:
@@ -35,3 +37,4 @@ export { DockerPlugin, type DockerPluginOptions, removeFromDocker } from "./plug
 export { DockerResolvers } from "./docker_resolvers.ts";
 export { disableDocker, DockerSetting } from "./docker_setting.ts";
 export { DockerHealth } from "./health.ts";
+export { hasLostMasquerade } from "./masquerade.ts";

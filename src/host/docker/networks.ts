@@ -65,6 +65,11 @@ export function planNetworks(
   return { deletions, creations, networks, problems };
 }
 
+/** Whether Compose has made this network with the agent's driver. */
+export function isOfCompose({ Driver, Labels }: DockerNetwork): boolean {
+  return Driver === DRIVER && Labels?.[COMPOSE_LABEL] !== undefined;
+}
+
 /** A network of the cluster. A Docker network that was made by hand may have its name, and one of Compose only its subnet. */
 export type ClusterNetwork = Pick<JoinableNetwork, "id" | "name"> & {
   readonly subnet?: string | undefined;

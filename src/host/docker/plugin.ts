@@ -11,16 +11,18 @@ import {
 import type { DockerStatus, JoinableNetwork } from "../../model/mod.ts";
 import type { NodeFiles } from "../mod.ts";
 import { AddressTurns } from "./address_turns.ts";
+import { Comparison } from "./comparison.ts";
 import type { ContainerView } from "./container_view.ts";
 import { Containers } from "./containers.ts";
 import { driverMethods } from "./driver.ts";
 import { dockerdRuns, engine } from "./engine.ts";
+import { FirstNetworks } from "./first_networks.ts";
 import { type ContainerResolvers, dockerAttachments, type DockerHost, hasCode } from "./host.ts";
 import { applyNetworks, type ClusterNetwork, deleteAllNetworks, planNetworks } from "./networks.ts";
 import { findOverlaps, type Overlap } from "./overlaps.ts";
 import { Pools } from "./pools.ts";
 import { IDLE_METHODS, removePluginSocket, servePlugin } from "./protocol.ts";
-import { reconnectStopped } from "./pruned.ts";
+import { ComposeNetworks, reconnectStopped } from "./pruned.ts";
 import { type RestartingContainer, RestartingContainers } from "./restarting.ts";
 import { isCalled, StartingContainers } from "./starting.ts";
 import { startStranded } from "./stranded.ts";
@@ -64,6 +66,8 @@ export class DockerPlugin {
   readonly #containers: Containers;
   readonly #restarting: RestartingContainers;
   readonly #pools: Pools;
+  readonly #comparison: Comparison;
+  readonly #composeNetworks = new ComposeNetworks();
   /** Tasks of their own, because each may wait: for the leader, or for containers that start. */
   readonly #tasks: Readonly<Record<"networks" | "containers" | "places", RepeatingTask>>;
   readonly #problems = new Map<RepeatingTask, readonly string[]>();
@@ -73,6 +77,8 @@ export class DockerPlugin {
   /** The Docker networks that the last comparison has set out to delete. */
   #unwanted: readonly string[] = [];
   #overlaps: readonly Overlap[] = [];
+  /** The cluster can delete an endpoint, of which dockerd tells nothing. */
+  #attachmentCount = 0;
   #mayHaveStranded = true;
   /** Whether the next comparison must ask the leader, because a change may not be announced yet. */
   #mustAsk = false;
@@ -81,7 +87,9 @@ export class DockerPlugin {
   constructor(options: DockerPluginOptions, chosen: readonly string[]) {
     this.#options = options;
     this.chosen = chosen;
-    this.#containers = new Containers(options.host, options.clock, options.view);
+    const first = new FirstNetworks(options.files);
+    this.#containers = new Containers(options.host, options.clock, options.view, first);
+    this.#comparison = new Comparison(options.host, options.clock, first);
     this.#pools = new Pools(options.host, options.clock);
     const restarting = this.#restarting = new RestartingContainers(options.files);
     const dockerd = { ...engine, runs: dockerdRuns };
@@ -95,13 +103,16 @@ export class DockerPlugin {
       options.host,
       {
         onChange: () => {
+          this.#comparison.want();
           this.#keepResolvers();
           this.#tasks.containers.later(STARTING_MS);
         },
         onStranded: () => {
+          this.#comparison.want();
           this.#mayHaveStranded = true;
           this.#tasks.places.later(STRANDED_MS);
         },
+        onJoined: (dockerId) => void this.#composeNetworks.learn(dockerId),
         onDeleted: (dockerId) => this.#replace(dockerId),
         requireHarmless: (id) => this.#requireHarmless(id),
         findStarting: (id, told) => starting.find(this.#network(id), told),
@@ -128,7 +139,11 @@ export class DockerPlugin {
 
   /** As of the last comparison. */
   status(): DockerStatus {
-    const problems = [...this.#problems.values(), this.#options.resolvers.problems()].flat();
+    const problems = [
+      ...this.#problems.values(),
+      this.#options.resolvers.problems(),
+      dockerdRuns() ? this.#comparison.problems : [],
+    ].flat();
     const warnings = this.#warnings.length > 0 && dockerdRuns() && { warnings: this.#warnings };
     return { networks: this.#networks, problems: [...new Set(problems)], ...warnings };
   }
@@ -143,6 +158,7 @@ export class DockerPlugin {
   /** Stops answering. Containers keep their interfaces. */
   async close(): Promise<void> {
     for (const task of Object.values(this.#tasks)) task.close();
+    this.#comparison.close();
     await this.#server.shutdown();
     this.#options.resolvers.suspend();
   }
@@ -196,7 +212,12 @@ export class DockerPlugin {
   async #replace(dockerId: string): Promise<void> {
     if (this.#unwanted.includes(dockerId)) return;
     const done = new AbortController();
-    void this.synchronize().then(() => done.abort());
+    void this.#composeNetworks.restore(dockerId, this.#options.logger).then(() =>
+      this.synchronize()
+    ).then(() => {
+      this.#comparison.want();
+      done.abort();
+    });
     await pause(this.#options.clock, SUCCESSOR_MS, done.signal);
   }
 
@@ -207,7 +228,7 @@ export class DockerPlugin {
     const asking = this.#mustAsk ? host.joinableNetworks() : host.announcedNetworks();
     this.#mustAsk = false;
     this.#joinable = await asking;
-    const found = await engine.networks();
+    const found = this.#composeNetworks.note(await engine.networks());
     this.#overlaps = await findOverlaps(this.#joinable, found);
     const plan = planNetworks(this.chosen, this.#joinable, found);
     if (this.#tasks.networks.isClosed) return [];
@@ -223,6 +244,7 @@ export class DockerPlugin {
     try {
       if (await reconnectStopped(networks, logger)) this.#mayHaveStranded = true;
       await startStranded(logger);
+      this.#comparison.want();
     } catch (error) {
       this.#mayHaveStranded = true;
       throw error;
@@ -233,7 +255,7 @@ export class DockerPlugin {
   /** Makes pruned networks again. The projection lacks those without an endpoint here, so none is deleted. */
   async #restoreNetworks(known: readonly JoinableNetwork[]): Promise<readonly string[]> {
     const { host, logger } = this.#options;
-    const found = await engine.networks();
+    const found = this.#composeNetworks.note(await engine.networks());
     this.#overlaps = await findOverlaps(known, found);
     const plan = planNetworks(this.chosen, known, found);
     if (this.#tasks.networks.isClosed) return [];
@@ -254,6 +276,10 @@ export class DockerPlugin {
     const { isStarting, hasFreed, restarting, problems, warnings } = await this.#containers
       .synchronize();
     this.#warnings = warnings;
+    void this.#comparison.listen();
+    const count = dockerAttachments(this.#options.host).length;
+    if (count !== this.#attachmentCount) this.#comparison.want();
+    this.#attachmentCount = count;
     this.#mayHaveStranded ||= hasFreed;
     if (isStarting) this.#tasks.containers.later(STARTING_MS);
     this.#keepResolvers();

@@ -283,7 +283,10 @@ function requireFulfilled(
   if (lacking !== null) {
     throw new Error(
       `The cluster's network ${name} is not ${lacking}, and only a new one can be. ` +
-        `Use a new name, or remove its containers, run \`agent network rm ${name}\` on a manager, and make it again`,
+        `Use a new name, or remove its containers, run \`agent network rm ${name}\` on a manager, and make it again` +
+        (network.compose
+          ? ". Compose has disconnected the containers: if you undo the edit, run `docker compose up -d --force-recreate`"
+          : ""),
     );
   }
   if (mtuBytes !== undefined && (network.mtuBytes ?? Infinity) > mtuBytes) {

@@ -3,7 +3,53 @@
  * makes the network again, but Docker gives it a new id. Stopped containers have the old one, and would not start.
  */
 import { type Logger, messageOf } from "../../base/mod.ts";
-import { engine, hasRestartPolicy } from "./engine.ts";
+import { type DockerNetwork, engine, hasRestartPolicy, type ListedContainer } from "./engine.ts";
+import { DRIVER } from "./host.ts";
+import { composeServiceOf } from "./identity.ts";
+import { isOfCompose } from "./networks.ts";
+
+/** The networks that Compose has made, as Docker last had them. Compose takes a copy with the same labels for its own. */
+export class ComposeNetworks {
+  /** By name. dockerd stops listing a network before it tells the driver of its end. */
+  readonly #known = new Map<string, DockerNetwork>();
+  readonly #seenIds = new Set<string>();
+
+  /** Returns its argument. */
+  note(found: readonly DockerNetwork[]): readonly DockerNetwork[] {
+    for (const network of found.filter(({ Driver }) => Driver === DRIVER)) {
+      this.#seenIds.add(network.Id);
+      if (isOfCompose(network)) this.#known.set(network.Name, network);
+    }
+    return found;
+  }
+
+  /** Asks dockerd about a network that is newer than its last list. Never rejects. */
+  async learn(dockerId: string): Promise<void> {
+    if (!this.#seenIds.has(dockerId)) this.note(await engine.networks().catch(() => []));
+  }
+
+  /** Makes a deleted network again if a service's container still has it. Compose itself removes or disconnects those first. Never rejects. */
+  async restore(dockerId: string, logger: Logger): Promise<void> {
+    this.#seenIds.delete(dockerId);
+    const network = this.#known.values().find(({ Id }) => Id === dockerId);
+    if (network === undefined) return;
+    const { Id: _, Containers: __, ...settings } = network;
+    this.#known.delete(network.Name);
+    try {
+      const needsIt = ({ Labels, NetworkSettings }: ListedContainer): boolean =>
+        composeServiceOf(Labels) !== undefined &&
+        NetworkSettings?.Networks?.[network.Name]?.NetworkID === dockerId;
+      if (!(await engine.all()).some(needsIt)) return;
+      await engine.createNetwork({ ...settings, CheckDuplicate: true });
+      await reconnectStopped([network.Name], logger);
+    } catch (error) {
+      logger.warn("A pruned network of Compose was not made again", {
+        network: network.Name,
+        reason: messageOf(error),
+      });
+    }
+  }
+}
 
 /**
  * Connects stopped containers to the successors of their deleted networks, with the same settings.

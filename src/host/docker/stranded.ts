@@ -4,7 +4,7 @@
  * has tried them all. So the driver refuses, and the agent starts these containers later.
  */
 import { type Logger, messageOf } from "../../base/mod.ts";
-import { engine, hasRestartPolicy } from "./engine.ts";
+import { type DockerContainer, engine, hasRestartPolicy, ownerOf } from "./engine.ts";
 import { DRIVER } from "./host.ts";
 import { PLUGIN_SOCKET } from "./protocol.ts";
 import { isCalled } from "./starting.ts";
@@ -23,19 +23,27 @@ const OUR_REASONS = [...Object.values(PASSING), PLUGIN_SOCKET, `plugin "${DRIVER
 
 /**
  * Starts the containers with a restart policy that have failed to start because of the agent, one after the other.
+ * Their sidecars follow.
  *
  * @param only their names; absent: all
  */
 export async function startStranded(logger: Logger, only?: readonly string[]): Promise<void> {
-  for (const listed of await engine.all()) {
-    const { Id, State } = listed;
-    if (State !== "exited" && State !== "created") continue;
-    if (only?.some((name) => isCalled(listed, name)) === false) continue;
+  const stopped = (await engine.all()).filter(({ State }) =>
+    State === "exited" || State === "created"
+  );
+  const { own = [], sidecar = [] } = Object.groupBy(
+    stopped,
+    (one) => ownerOf(one) ? "sidecar" : "own",
+  );
+  const chosen = own.filter((one) => only?.some((name) => isCalled(one, name)) ?? true);
+  for (const { Id, State } of [...chosen, ...sidecar]) {
     const found = await engine.container(Id);
     if (found === null || !hasRestartPolicy(found)) continue;
     // A container that has never run stays down, unless it only had to wait for its turn.
     const reasons = State === "created" ? [PASSING.unnamed] : OUR_REASONS;
-    if (!reasons.some((reason) => found.State.Error.includes(reason))) continue;
+    if (
+      !reasons.some((reason) => found.State.Error.includes(reason)) && !await hasItsOwnerNow(found)
+    ) continue;
     const container = found.Name;
     await engine.start(Id).then(
       () => logger.info("A container that waited for the cluster was started", { container }),
@@ -46,4 +54,17 @@ export async function startStranded(logger: Logger, only?: readonly string[]): P
         }),
     );
   }
+}
+
+/** Whether a sidecar has failed for want of its container, and that now runs on a network of the cluster. */
+async function hasItsOwnerNow(sidecar: DockerContainer): Promise<boolean> {
+  const named = ownerOf(sidecar);
+  if (named === undefined || !/cannot join network|is restarting/.test(sidecar.State.Error)) {
+    return false;
+  }
+  const owner = await engine.container(named);
+  if (owner?.State.Status !== "running") return false;
+  return (await engine.networks()).some(({ Name, Driver }) =>
+    Driver === DRIVER && owner.NetworkSettings.Networks?.[Name] !== undefined
+  );
 }

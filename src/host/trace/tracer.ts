@@ -27,6 +27,8 @@ export interface TracerOptions {
     readonly record: { readonly nodeId: Id };
   };
   readonly farPaths: Pick<FarPaths, "list">;
+  /** Whether Docker's own NAT is gone. */
+  readonly lacksMasquerade?: () => boolean;
   readonly files: RunFiles;
   readonly clock: Clock;
   readonly random: Random;
@@ -124,7 +126,9 @@ export class Tracer {
       await session.count(task.step, task.waitMs);
     } else if (task.step === "queue") session.watchQueue();
     const { agent, farPaths } = this.#options;
-    const { target, peerId } = session.watch;
+    const { source, target, peerId } = session.watch;
+    const lacksMasquerade = task.step === "end" && agent.level >= Level.fleets && source !== null &&
+      agent.targetOf(source.endpointId)?.kind === "handover" && this.#options.lacksMasquerade?.();
     const workload = target && agent.targetOf(target.endpointId);
     const path = farPaths.list()?.find(({ nodeId }) => nodeId === peerId);
     return {
@@ -134,6 +138,7 @@ export class Tracer {
         session.watch.detail && agent.projection()?.node.vtepAddress,
         { tellsOfClient: agent.level >= Level.spokes },
       ),
+      ...(lacksMasquerade && { lacksMasquerade }),
       openPorts: workload?.kind === "host" ? workload.openPorts : [],
       path: path ? { way: path.way, relayId: path.relayId, roundTripMs: path.roundTripMs } : null,
     };

@@ -181,5 +181,6 @@ export const traceReport: z.ZodType<TraceReport> = modelShape("TraceReport", {
       roundTripMs: z.number().min(0).nullable(),
     }).nullable(),
     detail: detail.exactOptional(),
+    lacksMasquerade: z.boolean().exactOptional(),
   }),
 });

@@ -201,6 +201,16 @@ export function beyond({ plan }: TraceLeg, { station, sighting }: LastSeen): Tra
   const via = workloadAt(plan, station) ?? station.side.hostname;
   const how = hasLeft(sighting) ? `left ${via} by ${sighting.interfaceName}` : `come to ${via}`;
   const left = `The probe has ${how}, and no answer has come`;
+  const { hostname, sight } = station.side;
+  if (to.kind === "outside" && sight.lacksMasquerade) {
+    return {
+      cause: "egress",
+      step: bad(hostname, "Docker's masquerading is gone"),
+      summary:
+        `${left}. It still has the container's address, because ${hostname} has lost Docker's rules, as after \`nft flush ruleset\`. dockerd makes them at its start.`,
+      remedy: onHost(hostname, "systemctl restart docker"),
+    };
+  }
   if (service.protocol === "udp") {
     return {
       cause: "unseen",

@@ -1,0 +1,135 @@
+import { type Clock, RepeatingTask } from "../../base/mod.ts";
+import { findLack } from "./declared.ts";
+import {
+  type DockerContainer,
+  dockerdRuns,
+  engine,
+  type ListedContainer,
+  ownerOf,
+} from "./engine.ts";
+import type { FirstNetworks } from "./first_networks.ts";
+import { CONTAINER_PREFIX, dockerAttachments, type DockerHost, DRIVER } from "./host.ts";
+import { isSameProject } from "./identity.ts";
+import { isCalled } from "./starting.ts";
+
+/** How long after a change the comparison runs. A difference must show twice in a row, because Compose passes through many. */
+const SETTLE_MS = 1_500;
+/** Maximum number of containers that one message names. */
+const MAX_NAMED = 10;
+const EVENTS = ["start", "die", "destroy", "rename"];
+
+/** Runs the comparison of `declared.ts` when dockerd, the driver or nftables tells of a change. It inspects only containers that have changed. */
+export class Comparison {
+  /** One line for each kind of difference, with its containers. */
+  problems: readonly string[] = [];
+  readonly #host: DockerHost;
+  readonly #first: FirstNetworks;
+  readonly #task: RepeatingTask;
+  /** By id, with what the list said of the container at that time. */
+  readonly #inspected = new Map<
+    string,
+    { readonly listed: string; readonly container: Promise<DockerContainer | null> }
+  >();
+  /** What the last run has found, by the name of the container. */
+  #lacks: ReadonlyMap<string, string> = new Map();
+  #listening: AbortController | null = null;
+
+  constructor(host: DockerHost, clock: Clock, first: FirstNetworks) {
+    this.#host = host;
+    this.#first = first;
+    this.#task = new RepeatingTask(
+      clock,
+      () => this.#compare().catch(() => this.#listening?.abort()),
+    );
+  }
+
+  /** Follows dockerd, unless it does so already. Call it whenever dockerd is known to run. */
+  async listen(): Promise<void> {
+    if (this.#listening?.signal.aborted === false || this.#task.isClosed) return;
+    const control = this.#listening = new AbortController();
+    try {
+      control.signal.addEventListener("abort", this.#host.watchFirewall(() => this.want()));
+      await engine.follow(EVENTS, control.signal, ({ Actor }) => {
+        this.#inspected.delete(Actor.ID);
+        this.want();
+      }, () => control.abort());
+    } catch {
+      control.abort();
+    }
+    this.#inspected.clear();
+    this.want();
+  }
+
+  /** Compares soon. */
+  want(): void {
+    this.#task.later(SETTLE_MS);
+  }
+
+  close(): void {
+    this.#task.close();
+    this.#listening?.abort();
+  }
+
+  async #compare(): Promise<void> {
+    if (!dockerdRuns() || this.#listening?.signal.aborted !== false) return;
+    const lacks = await this.#findLacks();
+    const lasting = [...lacks].filter(([name, lack]) => this.#lacks.get(name) === lack);
+    if (lasting.length < lacks.size) this.want();
+    this.#lacks = lacks;
+    this.problems = [...Map.groupBy(lasting, ([, lack]) => lack)].map(([lack, all]) => {
+      const names = all.map(([name]) => name).sort().slice(0, MAX_NAMED).join(", ");
+      const more = all.length > MAX_NAMED ? ` and ${all.length - MAX_NAMED} more` : "";
+      return `The container${all.length > 1 ? "s" : ""} ${names}${more}: ${lack}`;
+    }).sort();
+  }
+
+  async #findLacks(): Promise<ReadonlyMap<string, string>> {
+    const recorded = this.#first.ids;
+    const [networks, all] = [await engine.networks(), await engine.all()];
+    const byId = new Map(all.map((one) => [one.Id, one]));
+    if (!this.#task.isClosed) this.#first.save(recorded.filter((id) => !byId.has(id)));
+    const ours = networks.filter(({ Driver }) => Driver === DRIVER);
+    const isOurs = ({ Id, HostConfig, NetworkSettings }: ListedContainer): boolean =>
+      Object.keys(this.#first.of(Id)).length > 0 ||
+      ours.some(({ Name }) =>
+        Name === HostConfig?.NetworkMode || NetworkSettings?.Networks?.[Name] !== undefined
+      );
+    const attached = new Map(
+      dockerAttachments(this.#host).map(({ container, interfaces: [one] }) => [
+        container?.slice(CONTAINER_PREFIX.length) ?? "",
+        one && this.#host.network(one.networkId),
+      ]),
+    );
+    const hasLostMasquerade = attached.size > 0 && this.#host.hasLostMasquerade();
+    const lacks = new Map<string, string>();
+    for (const listed of all) {
+      const named = ownerOf(listed);
+      const owner = named === undefined
+        ? listed
+        : byId.get(named) ?? all.find((one) => one.Id.startsWith(named) || isCalled(one, named));
+      const counts = owner
+        ? isOurs(owner)
+        : all.some((one) => isSameProject(one.Labels, listed.Labels) && isOurs(one));
+      const container = counts ? await this.#inspect(listed) : null;
+      const lack = container && findLack({
+        container,
+        owner: owner && owner !== listed ? await this.#inspect(owner) : null,
+        first: this.#first.of(listed.Id),
+        networks,
+        attached,
+        hasLostMasquerade,
+      });
+      if (lack) lacks.set(container.Name.slice(1), lack);
+    }
+    return lacks;
+  }
+
+  /** A failed start has no event, and leaves the list as it was. So a stopped container is inspected each time. */
+  #inspect(one: ListedContainer): Promise<DockerContainer | null> {
+    const [known, listed] = [this.#inspected.get(one.Id), JSON.stringify(one)];
+    if (known?.listed === listed && one.State === "running") return known.container;
+    const container = engine.container(one.Id);
+    this.#inspected.set(one.Id, { listed, container });
+    return container;
+  }
+}

@@ -1,0 +1,113 @@
+/** Compares what Docker declares of a container with what is there. It looks at results, whatever has caused them. Pure. */
+import { oneLine, truncate } from "../../base/mod.ts";
+import { type DockerContainer, type DockerNetwork, hasRestartPolicy, ownerOf } from "./engine.ts";
+import type { NetworkAliases } from "./first_networks.ts";
+import { DRIVER } from "./host.ts";
+import { composeServiceOf } from "./identity.ts";
+
+/** Maximum length of dockerd's own reason in a message. */
+const REASON_LENGTH = 300;
+
+/** What is there for one container. */
+export interface ContainerScene {
+  readonly container: DockerContainer;
+  /** Of a sidecar: the container whose namespace it declares. Null: that is gone. */
+  readonly owner?: DockerContainer | null;
+  readonly first: NetworkAliases;
+  /** All that Docker has. */
+  readonly networks: readonly DockerNetwork[];
+  /** The cluster's network of each endpoint that the agent has, by Docker's id of the endpoint. Undefined: it is not known yet. */
+  readonly attached: ReadonlyMap<
+    string,
+    { readonly name: string; readonly internal: boolean } | undefined
+  >;
+  readonly hasLostMasquerade: boolean;
+}
+
+/** The gravest difference, with what to do; undefined: there is none. */
+export function findLack(scene: ContainerScene): string | undefined {
+  if (!isRunning(scene.container)) return lackOfStopped(scene);
+  if (ownerOf(scene.container) !== undefined) return lackOfSidecar(scene);
+  return lackOfNetwork(scene) ?? lackOfEgress(scene) ?? lackOfNames(scene);
+}
+
+function isRunning({ State }: DockerContainer): boolean {
+  return State.Status === "running" || State.Status === "paused";
+}
+
+function toRecreate({ Config }: DockerContainer): string {
+  return composeServiceOf(Config.Labels) === undefined
+    ? "Remove the container, and run it again"
+    : "In the project's directory, run `docker compose up -d --no-deps --force-recreate SERVICE`";
+}
+
+function lackOfStopped({ container, networks }: ContainerScene): string | undefined {
+  if (!hasRestartPolicy(container) && composeServiceOf(container.Config.Labels) === undefined) {
+    return undefined;
+  }
+  const [deleted] = Object.entries(container.NetworkSettings.Networks ?? {})
+    .find(([, { NetworkID }]) =>
+      NetworkID !== "" && !networks.some(({ Id }) => Id === NetworkID)
+    ) ?? [];
+  if (deleted !== undefined) {
+    return `cannot start, because Docker's network ${deleted} was deleted. ${
+      toRecreate(container)
+    }`;
+  }
+  const { Error: reason } = container.State;
+  if (reason === "" || !hasRestartPolicy(container)) return undefined;
+  return `down in spite of a restart policy (${
+    truncate(oneLine(reason), REASON_LENGTH)
+  }). Mend that, and run \`docker start\``;
+}
+
+/** A container that starts again gets a new namespace, and its sidecars stay in the old one. */
+function lackOfSidecar({ container, owner }: ContainerScene): string | undefined {
+  if (!owner) {
+    return `in the network namespace of a container that was removed. ${toRecreate(container)}`;
+  }
+  const startOf = ({ State }: DockerContainer): number => Date.parse(State.StartedAt ?? "");
+  if (isRunning(owner) && !(startOf(owner) > startOf(container))) return undefined;
+  const [name, own] = [owner.Name.slice(1), container.Name.slice(1)];
+  return `without a network since ${name} has stopped. Run \`docker start ${name} && docker restart ${own}\``;
+}
+
+function lackOfNetwork(
+  { container, first, networks, attached }: ContainerScene,
+): string | undefined {
+  const present = container.NetworkSettings.Networks ?? {};
+  const ours = networks.filter(({ Driver }) => Driver === DRIVER).map(({ Name }) => Name);
+  // `docker network disconnect` leaves the mode as it was. For a container that is run by hand, that is the owner's own word.
+  const mode = composeServiceOf(container.Config.Labels) && container.HostConfig.NetworkMode;
+  const declared = [
+    ...Object.keys(first),
+    ...ours.filter((name) => name === mode || name in present),
+  ];
+  const missing = declared.find((name) =>
+    present[name] === undefined || (ours.includes(name) && !attached.has(present[name].EndpointID))
+  );
+  return missing && `running without the network ${missing}. ${toRecreate(container)}`;
+}
+
+function lackOfEgress(
+  { container, networks, attached, hasLostMasquerade }: ContainerScene,
+): string | undefined {
+  const open = Object.values(container.NetworkSettings.Networks ?? {})
+    .filter(({ NetworkID }) => networks.some(({ Id, Internal }) => Id === NetworkID && !Internal))
+    .map(({ EndpointID }) => attached.get(EndpointID));
+  const [one] = open;
+  if (one !== undefined && open.every((network) => network?.internal)) {
+    return `without egress, because the cluster's network ${one.name} is internal, although Docker's is not. Only a new network can have egress: give it a new name`;
+  }
+  // With a bridge of Docker among its networks, a container has no port on `docker_gwbridge`.
+  if (!hasLostMasquerade || open.length === 0 || open.includes(undefined)) return undefined;
+  return "without egress, because Docker's masquerading is gone, as after `nft flush ruleset`. Restart dockerd: `systemctl restart docker`";
+}
+
+function lackOfNames({ container, first }: ContainerScene): string | undefined {
+  const network = Object.keys(first).find((name) => first[name] === null);
+  return network &&
+    `connected to ${network} without aliases. The name of the service works, but the file's other aliases and fixed addresses do not. ${
+      toRecreate(container)
+    }`;
+}
