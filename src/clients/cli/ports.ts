@@ -217,6 +217,8 @@ export interface Process {
    * file exists, and leaves no partial file when it fails.
    */
   writeNewFile(path: string, bytes: Uint8Array): void;
+  /** Makes or replaces a text file in one step. */
+  replaceText(path: string, text: string): void;
   /** Runs a program to its end, without input. Null: there is no such program. */
   run(
     argv: readonly string[],

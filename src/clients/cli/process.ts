@@ -31,6 +31,11 @@ export const systemProcess: Process = {
   },
   hideArgument,
   writeNewFile,
+  replaceText: (path, text) => {
+    const partial = `${path}.${Deno.pid}.partial`;
+    Deno.writeTextFileSync(partial, text, { createNew: true });
+    Deno.renameSync(partial, path);
+  },
   run: async ([program = "", ...args]) => {
     try {
       const { success, stdout, stderr } = await new Deno.Command(program, { args, stdin: "null" })

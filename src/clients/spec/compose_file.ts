@@ -3,7 +3,8 @@ import { isObject, type Json, quote } from "../../base/mod.ts";
 import { ApiProblem, checkBody } from "../../protocol/http/mod.ts";
 import { specFile } from "../../protocol/schema/spec.ts";
 import { findClash } from "./clashes.ts";
-import { composeFile, type ComposeProject, composeProject } from "./compose_networks.ts";
+import { type ComposeProject, composeProject } from "./compose_networks.ts";
+import { composeFile } from "./compose_shapes.ts";
 import type { ParsedSpecFile } from "./spec_file.ts";
 import { SpecFileError, YamlDocuments } from "./yaml_document.ts";
 

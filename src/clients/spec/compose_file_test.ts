@@ -6,7 +6,7 @@ const parse = (text, source = {}) =>
 const namesOf = (...args) => parse(...args).networks.map(({ name }) => name);
 const editsOf = (text) =>
   parse(text).compose.networks.flatMap(({ editsFor }) =>
-    editsFor({ subnet: "10.1.0.0/24", subnet6: "fd00::/64" })
+    editsFor({ subnet: "10.1.0.0/24", subnet6: "fd00::/64" }).map(({ text }) => text)
   );
 
 Deno.test("a file of Compose is told from one of specifications", () => {

@@ -20,3 +20,6 @@ export {
   specFileSchema,
 } from "./spec_file.ts";
 export { SpecFileError } from "./yaml_document.ts";
+export { type ComposeEdit, setting } from "./compose_edits.ts";
+export { formatOverride, readOverrideHead } from "./compose_override.ts";
+export { withPorts } from "./compose_services.ts";

@@ -50,6 +50,9 @@ export function portsOf(given: Given): { ports: Ports; said: { stdout: string; s
       readSecret: () => given.files?.["-"] ?? "",
       takeVariable: (name) => given.environment?.[name],
       hideArgument: () => {},
+      replaceText: () => {
+        throw new TypeError("no file is expected here");
+      },
       writeNewFile: (path, bytes) => {
         if (given.onFile === undefined) throw new TypeError("no file is expected here");
         given.onFile(path, bytes);

@@ -8,7 +8,7 @@
  */
 import { messageOf } from "../../../../base/mod.ts";
 import type { NetworkSpec } from "../../../../protocol/schema/mod.ts";
-import type { ParsedComposeFile, ParsedSpecFile } from "../../../spec/mod.ts";
+import type { ParsedSpecFile } from "../../../spec/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import { isUnknownToAgent } from "../../api/version_mismatch.ts";
@@ -19,7 +19,7 @@ import { client, text } from "../../options.ts";
 import type { Ports } from "../../ports.ts";
 import { note, print } from "../../print.ts";
 import { placeOf, warnOfRules } from "../network/rule.ts";
-import { adviseOn, formatAdvice, readComposeFile } from "./compose.ts";
+import { type ComposeInput, readComposeFile } from "./compose.ts";
 import { formatDifference, formatSummary, type NetworkDifference } from "./difference_text.ts";
 import { compareSites, formatSiteDifference, putSite } from "./site_steps.ts";
 import { respell } from "./spellings.ts";
@@ -54,6 +54,7 @@ export const apply = command("apply", {
     "agent apply networks.yaml --dry-run",
     "agent apply networks.yaml --prune",
     "agent apply compose.yaml --project mail",
+    "agent apply stack.yml --services --write-override",
   ],
   parameters: {
     ...client,
@@ -68,24 +69,53 @@ export const apply = command("apply", {
       "Delete the networks that the file's set has made, and that it no longer has.",
     ),
     force: flag("--force", "Also if hosts use machines in a new subnet or route. They lose them."),
+    hasServices: flag(
+      "--services",
+      "For a file of Compose: give replicas a virtual IP, and publish ports on all hosts, as Swarm does.",
+    ),
+    writesOverride: flag(
+      "--write-override",
+      "For a file of Compose: write the edits into an override file beside it.",
+    ),
     project: option(
       "--project",
       text("NAME"),
       "For a file of Compose: the name of its project or stack; by default as Compose chooses it.",
     ),
   },
-  run: async (ports, { runDir, format, path, dryRun, check, prune, force, project }) => {
+  run: async (
+    ports,
+    { runDir, format, path, dryRun, check, prune, force, project, hasServices, writesOverride },
+  ) => {
     const file = await readFile(ports, path, project);
-    const compose = "compose" in file ? file.compose : null;
-    if (compose === null ? project !== undefined : prune) {
+    const isCompose = "compose" in file;
+    const ofCompose = project !== undefined
+      ? "--project"
+      : hasServices
+      ? "--services"
+      : writesOverride && "--write-override";
+    if (isCompose ? prune : ofCompose) {
       throw new CommandError(
         EXIT_CODES.usage,
-        prune && compose
+        isCompose
           ? "--prune is not for a file of Compose: use `agent network rm`"
-          : "--project is only for a file of Compose",
+          : `${ofCompose} is only for a file of Compose`,
       );
     }
-    const job: Job = { ports, agent: await clusterClient(ports, runDir), path, file, force };
+    const agent = await clusterClient(ports, runDir);
+    const compose = isCompose
+      ? new (await import("./compose_job.ts")).ComposeJob(agent, file, {
+        hasServices,
+        writesOverride,
+      })
+      : null;
+    const job: Job = {
+      ports,
+      agent,
+      path,
+      file: { ...file, networks: await compose?.specs() ?? file.networks },
+      force,
+    };
     const sites = await compareSites(job.agent, file.sites ?? []);
     const deletions = prune ? await planDeletions(job) : [];
     const steps = [...await planPuts(job), ...deletions];
@@ -117,7 +147,7 @@ export const apply = command("apply", {
     }
     const changes = due.length + dueSites.length;
     const items = steps.map(({ difference }) => difference);
-    const advice = compose && await adviseOn(job.agent, compose);
+    const advice = await compose?.advise(ports, { isDryRun });
     print(
       ports,
       format,
@@ -128,7 +158,7 @@ export const apply = command("apply", {
         ...(sites.length > 0 && { sites }),
         ...advice,
       },
-      () => formatSummary(items, { isDryRun }) + (advice ? formatAdvice(advice) : ""),
+      () => formatSummary(items, { isDryRun }) + (compose && advice ? compose.format(advice) : ""),
     );
     for (const { name, kept } of items.filter(({ kept }) => kept.length > 0 && compose === null)) {
       note(ports, `${name} keeps what the file leaves out: ${kept.join(", ")}.`);
@@ -144,7 +174,7 @@ async function readFile(
   ports: Ports,
   path: string,
   project: string | undefined,
-): Promise<ParsedSpecFile | ParsedComposeFile> {
+): Promise<ParsedSpecFile | ComposeInput> {
   let content: string;
   try {
     content = ports.process.readText(path, MAX_FILE_BYTES);

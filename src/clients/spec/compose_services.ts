@@ -1,0 +1,137 @@
+/** In Swarm, a service has a virtual IP, and its ports are on all hosts. These are the services of the agent that do the same. Pure. */
+import type { ServiceIngress, ServicePort } from "../../model/mod.ts";
+import { CLIENT_PORTS, findServicePort, MAX_SERVICE_ITEMS } from "../../protocol/mod.ts";
+import type { ComposeEdit } from "./compose_edits.ts";
+import { type ComposeFile, type FileService, placesOf } from "./compose_shapes.ts";
+
+type FilePort = NonNullable<FileService["ports"]>[number];
+
+/** A file need not say where a program listens. So a virtual IP has all ports below those of clients, and the higher ones that the file names. */
+const SERVER_PORTS: readonly ServicePort[] = (["tcp", "udp"] as const)
+  .map((protocol) => ({ protocol, port: 1, lastPort: CLIENT_PORTS.first - 1 }));
+
+/** A service of the file, as one of the agent. */
+export interface ComposeService {
+  readonly name: string;
+  /** The keys of its networks. */
+  readonly keys: readonly string[];
+  /** Whether it needs a virtual IP on each of them, and not only where it is published. */
+  readonly isReplicated: boolean;
+  readonly ports: readonly ServicePort[];
+  readonly published: readonly ServiceIngress[];
+  /** Takes the published ports away from Docker. */
+  readonly edit: ComposeEdit;
+}
+
+/** All services of the file. */
+export function composeServices({ services }: ComposeFile): ComposeService[] {
+  return Object.entries(services ?? {}).map(([name, one]) => {
+    const { mode, endpoint_mode: endpointMode } = one?.deploy ?? {};
+    const all = one?.ports ?? [];
+    const fits = all.flatMap(ingressOf).length <= MAX_SERVICE_ITEMS;
+    const published = fits ? all.flatMap(ingressOf) : [];
+    const value = all.filter((port) => ingressOf(port).length === 0).map((port) =>
+      typeof port === "string" ? port : { ...port, target: Number(port.target) }
+    );
+    const moved = [...new Set(published.map(({ hostPort }) => hostPort))].join(", ");
+    return {
+      name: name.toLowerCase(),
+      keys: Object.keys(placesOf(one)),
+      isReplicated: endpointMode !== "dnsrr" && (mode === "global" || replicaCountOf(one) > 1),
+      ports: withPorts(SERVER_PORTS, [...(one?.expose ?? []).flatMap(exposedOf), ...published]),
+      published,
+      edit: {
+        text: `services.${name}.ports: remove ${moved}. The agent publishes that on all hosts`,
+        patch: {
+          path: ["services", name, "ports"],
+          value,
+          tag: value.length === 0 ? "!reset" : "!override",
+        },
+      },
+    };
+  });
+}
+
+/** Adds those ports that a list lacks. */
+export function withPorts(
+  ports: readonly ServicePort[],
+  wanted: readonly ServicePort[],
+): readonly ServicePort[] {
+  return wanted.reduce<readonly ServicePort[]>(
+    (all, { protocol, port, lastPort }) =>
+      findServicePort(all, { protocol, port })
+        ? all
+        : [...all, { protocol, port, ...(lastPort && { lastPort }) }],
+    ports,
+  );
+}
+
+/** What Compose does differently from Swarm, each as a sentence. */
+export function notesOnDeploy({ services }: ComposeFile): string[] {
+  const noteOn = (
+    fits: (one: FileService | null) => boolean,
+    text: (names: string) => string,
+  ): string[] => {
+    const names = Object.entries(services ?? {}).filter(([, one]) => fits(one)).map(([name]) =>
+      name
+    );
+    return names.length === 0 ? [] : [text(names.join(", "))];
+  };
+  return [
+    ...noteOn(
+      (one) => Object.keys(one?.deploy?.placement ?? {}).length > 0,
+      (names) =>
+        `Compose ignores the placement of ${names}. On each host, name its services: docker compose up -d --no-deps SERVICE…`,
+    ),
+    ...noteOn(
+      (one) => replicaCountOf(one) > 1,
+      (names) =>
+        `Compose counts the replicas of ${names} on each host. For fewer, add --scale SERVICE=1 to docker compose up.`,
+    ),
+    ...noteOn(
+      (one) => (one?.ports ?? []).flatMap(ingressOf).length > MAX_SERVICE_ITEMS,
+      (names) =>
+        `The ports of ${names} stay on one host, because a service publishes at most ${MAX_SERVICE_ITEMS}.`,
+    ),
+  ];
+}
+
+function replicaCountOf(one: FileService | null): number {
+  return Number(one?.deploy?.replicas ?? one?.scale ?? 1);
+}
+
+/** None: the port stays Docker's, because it is for one host or one address, or Docker chooses its number. */
+function ingressOf(given: FilePort): ServiceIngress[] {
+  if (typeof given !== "string") {
+    const { mode, host_ip: address, published, target, protocol } = given;
+    return mode === "host"
+      ? []
+      : ingressOf(`${address ? `${address}:` : ""}${published}:${target}/${protocol ?? "tcp"}`);
+  }
+  const [, outer = "", inner = ""] = /^(?:0\.0\.0\.0:)?([\d-]+):([^:]+)$/.exec(given) ?? [];
+  const [from, to] = [rangeOf(outer), rangeOf(inner)];
+  if (from === null || to === null || from.count !== to.count) return [];
+  return Array.from(
+    { length: to.count },
+    (_, at) => ({ protocol: to.protocol, hostPort: from.port + at, port: to.port + at }),
+  );
+}
+
+function exposedOf(text: string): ServicePort[] {
+  const range = rangeOf(text);
+  if (range === null) return [];
+  const [port, lastPort] = [Math.max(range.port, CLIENT_PORTS.first), range.port + range.count - 1];
+  return lastPort < port
+    ? []
+    : [{ protocol: range.protocol, port, ...(lastPort > port && { lastPort }) }];
+}
+
+/** Reads `80`, `53/udp` or `8000-8010`. */
+function rangeOf(text: string): (ServicePort & { readonly count: number }) | null {
+  const [, first, last = first, protocol] =
+    /^([1-9]\d{0,4})(?:-(\d{1,5}))?(?:\/(tcp|udp))?$/.exec(text.toLowerCase()) ?? [];
+  const count = Number(last) - Number(first) + 1;
+  return count > 0
+    ? { protocol: protocol === "udp" ? "udp" : "tcp", port: Number(first), count }
+    : null;
+}
