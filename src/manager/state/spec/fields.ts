@@ -36,6 +36,7 @@ export function fieldsOf(
     ...settings,
     allowedNodes: allowed === "any" ? allowed : { ...allowed, ids: hostnames(allowed.ids) },
     unguardedNodes: hostnames(unguardedNodes).join() || null,
+    banned: network.banned?.join(),
     set: network.set,
   };
   return Object.fromEntries([
