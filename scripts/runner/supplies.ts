@@ -53,6 +53,7 @@ const recipes = {
   browser: () => [["--for", "page"]],
   /** The address ::1. It cannot be fetched, and many containers lack it. */
   ipv6: () => [],
+  "new-runtimes": () => [["--host-programs", runtimesRelease() || "sid"]],
   nginx: () => [["--program", "nginx", "usr/sbin/nginx"]],
   orchestrators: () => [["--orchestrators"]],
   packaging: () => [["--for", "package", "--runtime-licence"]],

@@ -43,7 +43,8 @@ export function testWalks(claim: string, options: WalkOptions): void {
   }
 }
 
-function parseSeeds(text: string): number[] {
+/** Reads `7`, `1-10` or `2,5`. */
+export function parseSeeds(text: string): number[] {
   return text.split(",").flatMap((part) => {
     const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(part) ?? [];
     const length = Number(last) - Number(first) + 1;

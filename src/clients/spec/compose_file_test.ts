@@ -93,3 +93,62 @@ Deno.test("without Compose, a variable in the networks is refused with its line,
   assert.deepEqual(namesOf("services: {a: {image: $X, ports: !reset []}}"), ["mymail_default"]);
   assert.throws(() => parse("networks:\n  a:\n    internal: maybe"), { line: 3 });
 });
+
+Deno.test("the name of a link becomes an alias, unless a different service has it", () => {
+  const edits = editsOf("services: {web: {links: ['db:database', 'db:old', db]}, db: {}, old: {}}");
+  assert.deepEqual(
+    edits.filter((text) => text.includes("links")).map((text) => text.split(/[.,] /)[0]),
+    [
+      "services.db.networks.default.aliases: add database",
+      "services.db: links call it old",
+    ],
+  );
+});
+
+Deno.test("a field without effect is named, but not on a bridge", () => {
+  const place =
+    "{interface_name: back0, gw_priority: 1, link_local_ips: [169.254.8.8], later: 1, x-own: 1, aliases: [b]}";
+  const { ignored } = parse(
+    `services: {a: {networks: {default: ${place}, local: ${place}}}}\nnetworks: {local: {driver: bridge}}`,
+  ).compose;
+  assert.deepEqual(
+    ignored.filter((text) => text.startsWith("services.")).map((text) => text.split(" ")[0]),
+    ["interface_name", "gw_priority", "link_local_ips", "later"].map((field) =>
+      `services.a.networks.default.${field}`
+    ),
+  );
+});
+
+Deno.test("a service publishes only the ports that are meant for all hosts", () => {
+  const kept = ["127.0.0.1:81:81", "82", "8000-8009:83", "[::1]:84:84", "85:85/sctp", {
+    target: 86,
+    published: "86",
+    mode: "host",
+  }];
+  const moved = ["8080:80", "0.0.0.0:53:53/udp", "90-91:50090-50091", {
+    target: 443,
+    published: 8443,
+    mode: "ingress",
+  }];
+  const [{ published, ports, edit }] =
+    parse(JSON.stringify({ services: { a: { ports: [...moved, ...kept], expose: [80, 50051] } } }))
+      .compose.services;
+  assert.deepEqual(
+    published.map(({ hostPort, port, protocol }) => `${hostPort}:${port}/${protocol}`),
+    [
+      "8080:80/tcp",
+      "53:53/udp",
+      "90:50090/tcp",
+      "91:50091/tcp",
+      "8443:443/tcp",
+    ],
+  );
+  assert.deepEqual(ports.map(({ port, lastPort = port }) => lastPort), [
+    32767,
+    32767,
+    50051,
+    50090,
+    50091,
+  ]);
+  assert.deepEqual(edit.patch.value, kept);
+});

@@ -5,9 +5,16 @@ import type { ComposePatch } from "./compose_edits.ts";
 const HEAD = "# Written by `agent apply --write-override";
 
 /** What an override file says of how it was made; null: a person has written it. */
-export function readOverrideHead(text: string): { readonly hasServices: boolean } | null {
+export function readOverrideHead(
+  text: string,
+): { readonly hasServices: boolean; readonly project: string | undefined } | null {
   const plain = text.replace(/^\ufeff/, "");
-  return plain.startsWith(HEAD) ? { hasServices: plain.startsWith(`${HEAD} --services`) } : null;
+  return plain.startsWith(HEAD)
+    ? {
+      hasServices: plain.startsWith(`${HEAD} --services`),
+      project: /^name: "?([\w-]+)/m.exec(plain)?.[1],
+    }
+    : null;
 }
 
 /** It names the project, so that the networks have the same names on each host. */

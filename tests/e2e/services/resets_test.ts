@@ -66,6 +66,18 @@ Deno.test("every client of a failed replica is reset", (t) =>
       await allSay("reset");
     };
 
+    await t.step("at the deadline of a drain with --reset", async () => {
+      await areResetBy(Object.keys(clients), async () => {
+        await assert.rejects(must("service drain db --timeout 1s"), /--reset ends the connections/);
+        await must("service drain db --timeout 1s --reset");
+      });
+      await must("service drain db --undo");
+      await leadsTo("primary", plain, ip);
+      for (const { address } of [app, spare]) {
+        await leadsTo("primary", outside, address, { port: 8080 });
+      }
+    });
+
     await t.step("when it fails its check", async () => {
       await areResetBy(Object.keys(clients), () => server.sh("touch /run/primary.ill"));
       await server.sh("rm /run/primary.ill");

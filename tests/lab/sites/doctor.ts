@@ -7,7 +7,8 @@ import { pause, waitFor } from "../cluster/wait.ts";
 /** Minimum time between two runs of the doctor that find nothing: each one starts the program. */
 const LOOK_MS = 1_000;
 
-async function noticesOn(host: ClusterHost): Promise<readonly Notice[]> {
+/** All that `agent doctor` finds. */
+export async function noticesOn(host: ClusterHost): Promise<readonly Notice[]> {
   const { stdout } = await host.agent("doctor", "--json");
   const { items }: { items: readonly CheckupLine[] } = JSON.parse(stdout);
   return items.flatMap(({ notices }) => notices);

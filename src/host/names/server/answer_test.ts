@@ -3,7 +3,13 @@ import { TYPES } from "../testing/messages.ts";
 import { answerQuestion } from "./answer.ts";
 
 const RECORDS = [{ type: TYPES.A }, { type: TYPES.AAAA }];
-const SHOP = { name: "shop", has: () => true, hasInSpoke: () => false, addressesOf: () => RECORDS };
+const SHOP = {
+  name: "shop",
+  has: () => true,
+  hasInSpoke: () => false,
+  balancerOf: () => undefined,
+  addressesOf: () => RECORDS,
+};
 
 function typesOf(name, type) {
   const question = { name, type: TYPES[type], recordClass: 1 };

@@ -46,14 +46,13 @@ export async function readComposeFile(
       return null;
     }
   };
-  const project = given ?? ports.process.environment().COMPOSE_PROJECT_NAME;
+  const chosen = given ?? ports.process.environment().COMPOSE_PROJECT_NAME;
   if (path === "-") {
-    return { ...parseComposeFile(content, { resolved: null, project }), override: null };
+    return { ...parseComposeFile(content, { resolved: null, project: chosen }), override: null };
   }
   // Compose 1 does not print the name.
   const [, ofEnvFile] =
     /^(?:export +)?COMPOSE_PROJECT_NAME *= *["']?([\w.-]+)/m.exec(beside(".env") ?? "") ?? [];
-  const source = { project: project ?? ofEnvFile, directory: basename(dirname(resolve(path))) };
   const isUsual = USUAL_NAME.test(basename(path));
   const isOfUser = (name: string): boolean => {
     const text = beside(name);
@@ -67,6 +66,9 @@ export async function readComposeFile(
       (end) => `.${word}${end === ".yml" ? end : ".yaml"}`,
     );
   const own = named(override !== undefined || isOfUser(named("override")) ? "agent" : "override");
+  // Compose takes the name of the last file, too.
+  const project = chosen ?? ofEnvFile ?? readOverrideHead(beside(own) ?? "")?.project;
+  const source = { project, directory: basename(dirname(resolve(path))) };
   const parsed = (resolved: string | null, hasOldCompose: boolean = false): ComposeInput => ({
     ...parseComposeFile(content, { ...source, resolved }),
     override: {
