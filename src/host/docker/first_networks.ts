@@ -1,5 +1,5 @@
 import * as z from "zod";
-import { JsonFile, jsonLine } from "../files/mod.ts";
+import { JsonFile } from "../files/mod.ts";
 import type { NodeFiles } from "../mod.ts";
 import type { DockerContainer, DockerEndpoint, DockerNetwork } from "./engine.ts";
 import { composeServiceOf, isSameProject } from "./identity.ts";
@@ -24,7 +24,7 @@ export class FirstNetworks {
   #hasChanged = false;
 
   constructor(files: NodeFiles) {
-    this.#file = new JsonFile(files, FIRST_NETWORKS_FILE, jsonLine);
+    this.#file = new JsonFile(files, FIRST_NETWORKS_FILE);
     this.#known = new Map(
       Object.entries(this.#file.tryRead((content) => saved.parse(content)) ?? {}),
     );

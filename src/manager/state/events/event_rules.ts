@@ -226,6 +226,7 @@ function showNetwork(tables: Tables, { id }: Identified): Shown | undefined {
     podRange: network.kubernetes?.podRange,
     serviceRange: network.kubernetes?.serviceRange,
     subnet6,
+    banned: network.banned?.join(),
     multicastRate: multicast?.packetsPerSecond,
     ...otherOptions,
     allowedNodes: allowed === "any" ? allowed : hostnames(tables, allowed.ids),
