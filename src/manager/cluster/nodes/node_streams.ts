@@ -24,6 +24,9 @@ const MAX_STREAMS_PER_NODE = 2;
 /** Maximum number of unacknowledged projections remembered for a node. Each stream has at most one. */
 const MAX_SENDS_PER_NODE = 8;
 
+/** How much of the leader's time one host's answer to a projection takes. The answers come after the round, and cost more than it. */
+const REPORT_MS = 2;
+
 /** What {@linkcode NodeStreams} needs. */
 export interface NodeStreamsOptions {
   readonly clock: Clock;
@@ -186,13 +189,14 @@ export class NodeStreams {
     const { clock } = this.#options;
     const slicer = new Slicer(clock);
     do {
-      const [beganMs, isRound] = [clock.monotonicMs(), this.#beginRound()];
+      const [beganMs, hosts] = [clock.monotonicMs(), this.#gathered.size];
+      const isRound = this.#beginRound();
       // The loop also reaches nodes that are added meanwhile.
       for (const nodeId of this.#due.keys()) {
         this.#refreshNow(nodeId);
         await slicer.pause();
       }
-      if (isRound) this.#rest.charge(beganMs, clock.monotonicMs());
+      if (isRound) this.#rest.charge(beganMs, clock.monotonicMs(), hosts * REPORT_MS);
     } while (this.#gathered.size > 0 && this.#cancelRest === null);
     this.#isRefreshing = false;
   }

@@ -17,9 +17,9 @@ const LONGEST_REST_MS = 3_000;
 export class StreamRest {
   #endsAtMs = -Infinity;
 
-  /** The host has acknowledged a projection, or the leader has ended a round. */
-  charge(sentAtMs: number, nowMs: number): void {
-    const restMs = REST_FACTOR * Math.max(0, nowMs - sentAtMs - QUICK_MS);
+  /** The host has acknowledged a projection, or the leader has ended a round. @param laterMs work that is still to come */
+  charge(sentAtMs: number, nowMs: number, laterMs: number = 0): void {
+    const restMs = REST_FACTOR * Math.max(0, nowMs - sentAtMs + laterMs - QUICK_MS);
     // The time of the projection itself is no rest.
     const owedMs = Math.max(0, this.#endsAtMs - sentAtMs);
     if (restMs > 0) this.#endsAtMs = nowMs + Math.min(owedMs + restMs, OWED_MS + LONGEST_REST_MS);
