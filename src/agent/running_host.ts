@@ -1,6 +1,7 @@
 import { type Logger, Slicer } from "../base/mod.ts";
 import { IpsecCounters, PlainRates } from "../host/counters/mod.ts";
 import {
+  dockerMasqueradeOf,
   EncryptionFile,
   EncryptionProbe,
   inTime,
@@ -8,13 +9,7 @@ import {
   ReconciledOverlay,
   takeDown,
 } from "../host/dataplane/mod.ts";
-import {
-  ContainerView,
-  DockerHealth,
-  DockerResolvers,
-  DockerSetting,
-  hasLostMasquerade,
-} from "../host/docker/mod.ts";
+import { ContainerView, DockerHealth, DockerResolvers, DockerSetting } from "../host/docker/mod.ts";
 import { pathsOf, RunDirectory } from "../host/files/mod.ts";
 import { KubernetesNode } from "../host/kubernetes/mod.ts";
 import { PeerWatch } from "../host/liveness/mod.ts";
@@ -270,11 +265,12 @@ export async function startHost(
     },
   });
   subnets.resume(agent.managerAddresses);
+  const masquerade = dockerMasqueradeOf(host);
   const tracer: Tracer = new Tracer({
     host,
     agent,
     farPaths,
-    lacksMasquerade: () => hasLostMasquerade(host),
+    lacksMasquerade: masquerade.isLost,
     files: runFiles,
     ...ports,
   });
@@ -284,7 +280,7 @@ export async function startHost(
   const docker = new DockerSetting({
     agent,
     overlay,
-    machine: host,
+    masquerade,
     files,
     resolvers,
     view,

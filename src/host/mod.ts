@@ -54,3 +54,4 @@ export {
 } from "./identity/state_directory.ts";
 export type { ContainerOrigin } from "./workloads/attachments_options.ts";
 export { JoinKey } from "./identity/join_approval.ts";
+export type { DockerMasquerade } from "./ports.ts";

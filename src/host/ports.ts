@@ -290,3 +290,10 @@ export interface PeerCounts {
     readonly receivedBytes: number;
   }[];
 }
+
+/** Docker's NAT on one host. */
+export interface DockerMasquerade {
+  isLost(): boolean;
+  /** Calls back when it may have changed. */
+  watch(onChange: () => void): Cancel;
+}

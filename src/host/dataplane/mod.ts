@@ -9,3 +9,4 @@ export { EncryptionProbe, inTime } from "./encryption_probe.ts";
 export { LastingSubnets } from "./lasting_subnets.ts";
 export { ReconciledOverlay } from "./overlay_adapter.ts";
 export { takeDown } from "./take_down.ts";
+export { dockerMasqueradeOf } from "./docker_masquerade.ts";

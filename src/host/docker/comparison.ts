@@ -48,7 +48,7 @@ export class Comparison {
     if (this.#listening?.signal.aborted === false || this.#task.isClosed) return;
     const control = this.#listening = new AbortController();
     try {
-      control.signal.addEventListener("abort", this.#host.watchFirewall(() => this.want()));
+      control.signal.addEventListener("abort", this.#host.masquerade.watch(() => this.want()));
       await engine.follow(EVENTS, control.signal, ({ Actor }) => {
         this.#inspected.delete(Actor.ID);
         this.want();
@@ -100,7 +100,7 @@ export class Comparison {
         one && this.#host.network(one.networkId),
       ]),
     );
-    const hasLostMasquerade = attached.size > 0 && this.#host.hasLostMasquerade();
+    const hasLostMasquerade = attached.size > 0 && this.#host.masquerade.isLost();
     const lacks = new Map<string, string>();
     for (const listed of all) {
       const named = ownerOf(listed);

@@ -8,16 +8,20 @@ import {
   messageOf,
   requireFormat,
 } from "../../base/mod.ts";
-import { type Host, watchDockerMasquerade } from "../../kernel/mod.ts";
 import { systemClock } from "../../lib/sys/mod.ts";
 import type { DockerStatus } from "../../model/mod.ts";
 import { hasBorder } from "../../protocol/mod.ts";
 import { inTime } from "../dataplane/mod.ts";
-import { type HostAgent, HostError, type NodeFiles, type Overlay } from "../mod.ts";
+import {
+  type DockerMasquerade,
+  type HostAgent,
+  HostError,
+  type NodeFiles,
+  type Overlay,
+} from "../mod.ts";
 import type { ContainerView } from "./container_view.ts";
 import { FIRST_NETWORKS_FILE } from "./first_networks.ts";
 import type { ContainerResolvers, DockerHost, NewNetwork } from "./host.ts";
-import { hasLostMasquerade } from "./masquerade.ts";
 import { DockerPlugin, type DockerPluginOptions, removeFromDocker } from "./plugin.ts";
 import { RESTARTING_FILE, type RestartingContainer } from "./restarting.ts";
 
@@ -34,7 +38,7 @@ export interface DockerSettingOptions {
   readonly agent: HostAgent;
   readonly overlay: Pick<Overlay, "settled"> & Pick<DockerHost, "hideSubnet">;
   readonly files: NodeFiles;
-  readonly machine: Host;
+  readonly masquerade: DockerMasquerade;
   readonly resolvers: ContainerResolvers;
   readonly view: ContainerView;
   readonly logger: Logger;
@@ -52,10 +56,12 @@ export class DockerSetting {
   #removal: Promise<readonly string[]> = Promise.resolve([]);
 
   /** Starts the plugin if Docker is enabled. */
-  constructor({ agent, overlay, machine, files, resolvers, view, logger }: DockerSettingOptions) {
+  constructor(
+    { agent, overlay, masquerade, files, resolvers, view, logger }: DockerSettingOptions,
+  ) {
     this.#files = files;
     this.#options = {
-      host: dockerHost(agent, overlay, machine, this.#closing.signal),
+      host: dockerHost(agent, overlay, masquerade, this.#closing.signal),
       resolvers,
       view,
       files,
@@ -151,7 +157,7 @@ export async function disableDocker(files: NodeFiles): Promise<readonly string[]
 function dockerHost(
   agent: HostAgent,
   overlay: DockerSettingOptions["overlay"],
-  machine: Host,
+  masquerade: DockerMasquerade,
   closing: AbortSignal,
 ): DockerHost {
   const networkOf: DockerHost["network"] = (networkId) =>
@@ -179,8 +185,7 @@ function dockerHost(
     makeNetwork: async (spec, id) => void await putNew(spec, `newId=${id}`),
     hideSubnet: async (subnet) => void await inTime(overlay.hideSubnet(subnet), systemClock),
     newId: () => agent.newId(),
-    hasLostMasquerade: () => hasLostMasquerade(machine),
-    watchFirewall: (onChange) => watchDockerMasquerade(machine, onChange),
+    masquerade,
     // Docker's names replace those of the endpoint, and a reserved one would keep them.
     attach: (request, signal, container) =>
       agent.workloads.attach({

@@ -7,8 +7,7 @@ import * as z from "zod";
 
 const SOCKET = "/run/docker.sock";
 const PING = "/_ping";
-/** Has the process id of dockerd. */
-export const PID_FILE = "/run/docker.pid";
+const PID_FILE = "/run/docker.pid";
 /** How long dockerd may take. It does not answer about a container while that container starts. */
 const ANSWER_MS = 30_000;
 

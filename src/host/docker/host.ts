@@ -1,4 +1,4 @@
-import type { Cancel, Id } from "../../base/mod.ts";
+import type { Id } from "../../base/mod.ts";
 import type {
   Attachment,
   AttachmentRequest,
@@ -7,7 +7,7 @@ import type {
   JoinableNetwork,
   ProjectedNetwork,
 } from "../../model/mod.ts";
-import type { ContainerOrigin } from "../mod.ts";
+import type { ContainerOrigin, DockerMasquerade } from "../mod.ts";
 
 /** What Docker can say of a new network, as the API takes it. */
 export type NewNetwork =
@@ -57,10 +57,7 @@ export interface DockerHost {
   /** For some seconds, dockerd does not see the route by which this host blocks the subnet. */
   hideSubnet(subnet: string): Promise<void>;
   newId(): Id;
-  /** Whether Docker's own NAT is gone from the host. */
-  hasLostMasquerade(): boolean;
-  /** Calls back when Docker's NAT may have changed. */
-  watchFirewall(onChange: () => void): Cancel;
+  readonly masquerade: DockerMasquerade;
   /** Replaces the names of an endpoint. */
   rename(endpointId: Id, names: EndpointNames): Promise<void>;
 }

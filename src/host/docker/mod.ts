@@ -37,4 +37,3 @@ export { DockerPlugin, type DockerPluginOptions, removeFromDocker } from "./plug
 export { DockerResolvers } from "./docker_resolvers.ts";
 export { disableDocker, DockerSetting } from "./docker_setting.ts";
 export { DockerHealth } from "./health.ts";
-export { hasLostMasquerade } from "./masquerade.ts";

@@ -1,10 +1,20 @@
 /** Docker's containers leave the host by Docker's own NAT. `nft flush ruleset` removes that, and only a start of dockerd brings it back. */
 import { existsSync, readFileSync } from "node:fs";
-import { hasDockerMasquerade, type Host } from "../../kernel/mod.ts";
-import { PID_FILE } from "./engine.ts";
+import { hasDockerMasquerade, type Host, watchDockerMasquerade } from "../../kernel/mod.ts";
+import type { DockerMasquerade } from "../mod.ts";
+
+const PID_FILE = "/run/docker.pid";
+
+/** Reads the kernel at each call. */
+export function dockerMasqueradeOf(host: Host): DockerMasquerade {
+  return {
+    isLost: () => hasLostMasquerade(host),
+    watch: (onChange) => watchDockerMasquerade(host, onChange),
+  };
+}
 
 /** False also if that cannot be told, or if dockerd leaves the firewall to the administrator. */
-export function hasLostMasquerade(host: Host): boolean {
+function hasLostMasquerade(host: Host): boolean {
   try {
     return !hasDockerMasquerade(host) && managesFirewall();
   } catch {
