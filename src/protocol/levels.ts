@@ -97,6 +97,7 @@ export const Level = {
    * - Sites are stored, and so is the last contact with a silent node. A host of a spoke can move to a different spoke.
    * - A token can make each host a spoke of its own, and can need approval. A join has claims about the machine.
    * - A rule can name the interfaces of the spokes' hosts, and the internet. A network can ban clients.
+   * - A replica can be drained on a network without its service.
    * - A host says since when it has counted, and whether an outside address is on one of its links.
    */
   fleets: 12,

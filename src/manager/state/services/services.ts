@@ -1,11 +1,13 @@
 import { Cidr, type Id, IpAddress, isSameJson, quote } from "../../../base/mod.ts";
-import type { CommandBodies, Network, NetworkService } from "../../../model/mod.ts";
+import type { CommandBodies, Endpoint, Network, NetworkService } from "../../../model/mod.ts";
 import {
   findServicePort,
   formatServiceIngress,
   formatServicePort,
   hasLaterOptions,
+  isSameContainer,
   isSamePort,
+  Level,
   MAX_SERVICE_RANGES,
   MAX_SERVICES,
 } from "../../../protocol/mod.ts";
@@ -104,7 +106,7 @@ export const drainEndpoint: Decide<"endpoint.drain"> = (tables, { ifRevision, ..
   requireRevision(endpoint.revision, ifRevision);
   const { drained } = tables.services;
   if (drained.has(id) === isDrained) return { value };
-  if (isDrained && tables.services.servedBy(endpoint).length === 0) {
+  if (isDrained && !isOfReplica(tables, endpoint)) {
     rejectValue(
       "",
       `${endpoint.name ?? id} is no replica of a service: see \`agent service ls\``,
@@ -119,6 +121,16 @@ export const drainEndpoint: Decide<"endpoint.drain"> = (tables, { ifRevision, ..
     },
   };
 };
+
+/** A container that is a replica on one network can be drained on its others, too. */
+function isOfReplica(tables: Tables, endpoint: Endpoint): boolean {
+  const serves = (one: Endpoint): boolean => tables.services.servedBy(one).length > 0;
+  if (serves(endpoint) || tables.level < Level.fleets) return serves(endpoint);
+  return [...tables.nodeIndex(endpoint.nodeId).endpoints].flatMap((id) =>
+    tables.endpoints.get(id) ?? []
+  )
+    .some((other) => isSameContainer(endpoint, other) && serves(other));
+}
 
 /** No projection changes: the leader has told the hosts already. */
 export const setVerdicts: Decide<"verdicts.set"> = (tables, body) => {

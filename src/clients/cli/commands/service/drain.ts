@@ -1,6 +1,7 @@
 import type { Id } from "../../../../base/mod.ts";
 import { listed } from "../../../../health/mod.ts";
 import type { DrainView, ServiceView } from "../../../../protocol/schema/mod.ts";
+import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import { isAway, pause, poll } from "../../api/poll.ts";
 import { argument, command, flag, option } from "../../command.ts";
@@ -10,7 +11,7 @@ import { EXIT_CODES } from "../../exit.ts";
 import { client, duration, text } from "../../options.ts";
 import { note, print } from "../../print.ts";
 import type { Names } from "../network/endpoint_rows.ts";
-import { findReplica, readReplicas } from "./replicas.ts";
+import { findReplica, readReplicas, type ReplicaEndpoint } from "./replicas.ts";
 
 /** How long a drain waits by default. */
 const TIMEOUT_MS = 30_000;
@@ -48,8 +49,7 @@ export const drain = command("drain", {
     const agent = await clusterClient(ports, runDir);
     const known = await readReplicas(agent);
     const { services, names } = known;
-    const ids = findReplica(known, replica).map(({ id }) => id);
-    for (const id of ids) await agent.setDrain(id, { isDrained: !undo });
+    const ids = await setDrains(agent, findReplica(known, replica), { isDrained: !undo });
     if (undo) {
       print(
         ports,
@@ -119,6 +119,25 @@ export const drain = command("drain", {
     return EXIT_CODES.ok;
   },
 });
+
+/** Returns the endpoints that the leader has taken. One before 0.6.0 refuses those on networks without the service. */
+async function setDrains(
+  agent: AgentClient,
+  endpoints: readonly ReplicaEndpoint[],
+  body: Pick<DrainView, "isDrained">,
+): Promise<readonly Id[]> {
+  const taken: Id[] = [];
+  for (const endpoint of endpoints) {
+    try {
+      await agent.setDrain(endpoint.id, body);
+      taken.push(endpoint.id);
+    } catch (error) {
+      const isNoReplica = error instanceof RefusedError && error.problem.code === "invalid-value";
+      if (!isNoReplica || (taken.length === 0 && endpoint === endpoints.at(-1))) throw error;
+    }
+  }
+  return taken;
+}
 
 /** A replica that has ended has no users. The deadline also holds while no manager answers. */
 function usersAfter(error: unknown): string {
