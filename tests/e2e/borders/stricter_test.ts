@@ -146,7 +146,7 @@ Deno.test("stricter settings stand", (t) =>
           "iptables -P FORWARD DROP; iptables -I DOCKER-USER -s 203.0.113.66 -p tcp -j REJECT",
         );
         for (const restarts of [false, true]) {
-          if (restarts) await stopDocker(host).then(() => startDocker(host));
+          if (restarts) await stopDocker(host, "TERM").then(() => startDocker(host));
           await becomes(outside, visits("203.0.113.67"), true);
           assert.deepEqual(await all(outside, visits("203.0.113.66").slice(0, 2)), [false, false]);
         }

@@ -43,7 +43,7 @@ export class Project {
   }
 
   async restartDocker() {
-    await stopDocker(this.host);
+    await stopDocker(this.host, "TERM");
     await startDocker(this.host);
   }
 

@@ -90,6 +90,7 @@ function networkOf(
     subnet,
     internal,
     ...borderActionsOf(network),
+    ...(network.banned && { banned: network.banned }),
     ...(subnet6 !== undefined && { subnet6 }),
     ...(kubernetes !== undefined && { kubernetes }),
     endpoints: walk(state.endpointsOf(id)).map((one) => one.kept ? { ...one, isKept: true } : one),
