@@ -51,6 +51,7 @@ export const walkers: Readonly<Record<string, readonly [walks: number, why: stri
   "src/manager/state/networks/allowed.ts": [2, RARE],
   "src/manager/state/networks/endpoint_set.ts": [1, "it makes the table"],
   "src/manager/state/networks/endpoints.ts": [1, OF_ONE_HOST],
+  "src/manager/state/services/services.ts": [1, OF_ONE_HOST],
   "src/manager/state/networks/kept_places.ts": [1, "a subnet that has no free address"],
   "src/manager/state/networks/networks.ts": [2, RARE],
   "src/manager/state/networks/port_index.ts": [2, OF_ONE_HOST],

@@ -126,9 +126,7 @@ export const drainEndpoint: Decide<"endpoint.drain"> = (tables, { ifRevision, ..
 function isOfReplica(tables: Tables, endpoint: Endpoint): boolean {
   const serves = (one: Endpoint): boolean => tables.services.servedBy(one).length > 0;
   if (serves(endpoint) || tables.level < Level.fleets) return serves(endpoint);
-  return [...tables.nodeIndex(endpoint.nodeId).endpoints].flatMap((id) =>
-    tables.endpoints.get(id) ?? []
-  )
+  return tables.nodeIndex(endpoint.nodeId).endpoints.ordered()
     .some((other) => isSameContainer(endpoint, other) && serves(other));
 }
 
