@@ -31,19 +31,22 @@ for (const seed of parseSeeds(Deno.env.get("WALK_SEEDS") || "1-3")) {
       try {
         for (let step = 0; step < COUNT; step++) {
           const name = random.pick(
-            Object.keys(STEPS).filter((one) => !journal.slice(-3).includes(one)),
+            Object.keys(STEPS).filter((one) =>
+              !journal.filter((line) => line in STEPS).slice(-3).includes(one)
+            ),
           );
           journal.push(name);
           let said = await project.check(await STEPS[name](project, random));
           // A new container leaves its sidecar behind, which takes a second command.
           for (const mayLack of [["side"], []]) {
             if (said.length === 0) break;
+            journal.push(...said);
             await project.follow(said);
             said = await project.check(mayLack);
           }
         }
-      } finally {
-        console.log(`seed ${seed}: ${journal.join("; ")}`);
+      } catch (cause) {
+        throw new Error(`The walk has failed after these steps:\n${journal.join("\n")}`, { cause });
       }
     }));
 }

@@ -24,6 +24,7 @@ export class Comparison {
   problems: readonly string[] = [];
   readonly #host: DockerHost;
   readonly #first: FirstNetworks;
+  readonly #repair: () => Promise<void>;
   readonly #task: RepeatingTask;
   /** By id, with what the list said of the container at that time. */
   readonly #inspected = new Map<
@@ -34,7 +35,9 @@ export class Comparison {
   #lacks: ReadonlyMap<string, string> = new Map();
   #listening: AbortController | null = null;
 
-  constructor(host: DockerHost, clock: Clock, first: FirstNetworks) {
+  /** @param repair runs when a new difference shows, before that is reported */
+  constructor(host: DockerHost, clock: Clock, first: FirstNetworks, repair: () => Promise<void>) {
+    this.#repair = repair;
     this.#host = host;
     this.#first = first;
     this.#task = new RepeatingTask(
@@ -74,7 +77,10 @@ export class Comparison {
     if (!dockerdRuns() || this.#listening?.signal.aborted !== false) return;
     const lacks = await this.#findLacks();
     const lasting = [...lacks].filter(([name, lack]) => this.#lacks.get(name) === lack);
-    if (lasting.length < lacks.size) this.want();
+    if (lasting.length < lacks.size) {
+      await this.#repair();
+      this.want();
+    }
     this.#lacks = lacks;
     this.problems = [...Map.groupBy(lasting, ([, lack]) => lack)].map(([lack, all]) => {
       const names = all.map(([name]) => name).sort().slice(0, MAX_NAMED).join(", ");

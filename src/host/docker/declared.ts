@@ -58,7 +58,7 @@ function lackOfStopped({ container, networks }: ContainerScene): string | undefi
   if (reason === "" || !hasRestartPolicy(container)) return undefined;
   return `down in spite of a restart policy (${
     truncate(oneLine(reason), REASON_LENGTH)
-  }). Mend that, and run \`docker start\``;
+  }). Mend that, and run \`docker start ${container.Name.slice(1)}\``;
 }
 
 /** A container that starts again gets a new namespace, and its sidecars stay in the old one. */

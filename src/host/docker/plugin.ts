@@ -89,7 +89,9 @@ export class DockerPlugin {
     this.chosen = chosen;
     const first = new FirstNetworks(options.files);
     this.#containers = new Containers(options.host, options.clock, options.view, first);
-    this.#comparison = new Comparison(options.host, options.clock, first);
+    // dockerd also gives up on a sidecar whose container is only slow to get its address.
+    const startSidecars = (): Promise<void> => startStranded(options.logger, []);
+    this.#comparison = new Comparison(options.host, options.clock, first, startSidecars);
     this.#pools = new Pools(options.host, options.clock);
     const restarting = this.#restarting = new RestartingContainers(options.files);
     const dockerd = { ...engine, runs: dockerdRuns };
