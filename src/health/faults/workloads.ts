@@ -67,12 +67,12 @@ export const WORKLOAD_FAULTS = {
     }),
   },
   "service-bypassed": {
-    notice: ({ subject, network, other, client }) => ({
+    notice: ({ host, subject, network, other, client }) => ({
       subject: "workloads",
       tone: "warn",
       title: `${client} gets round the service ${subject} of ${network}`,
       text:
-        `It reaches the replicas by ${other}, where the name also leads to those that the service does not use. ` +
+        `It reaches the replica on ${host} by ${other}, where the name also leads to replicas that the service does not use. ` +
         `Add the same service to ${other}, or connect ${client} to ${network}.`,
       command: `agent service ls ${network}`,
     }),

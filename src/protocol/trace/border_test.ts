@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { parseRuleEnd } from "../mod.ts";
-import { traceBorder } from "./border.ts";
+import { connectionsToName, traceIngress, traceName } from "./border.ts";
+
+const traceBorder = (...asked) => traceIngress(...asked) ?? traceName(connectionsToName(...asked));
 import { SHOP, worldOf } from "./testing/scene.ts";
 
 const RULES = [

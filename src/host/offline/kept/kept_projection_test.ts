@@ -298,7 +298,7 @@ Deno.test("a foreign file is deleted, and the host says whose it is", () => {
   ];
   for (const [more, words] of cases) {
     const { disk, boot } = hostWith(projectionWith(["a"]));
-    if (Object.keys(more).length === 0) disk.bytes = encodeUtf8(disk.text.replace(":1,", ":4,"));
+    if (Object.keys(more).length === 0) disk.bytes = encodeUtf8(disk.text.replace(":1,", ":99,"));
     const { found, fault } = boot(more);
     assert.deepEqual([found, disk.bytes], [null, null]);
     assert.match(fault ?? "", words);

@@ -45,6 +45,7 @@ Deno.test("counts are summed, once for each host that was asked, and the others 
     allowed: { rule: 10 },
     refused: [{ ...KIND, count: 4 }],
     refusedCount: 6,
+    sinceMs: { a: null, b: null },
     uncounted: ["bare", "slow", "off"],
   });
   assert.equal(clock.timers, 0);

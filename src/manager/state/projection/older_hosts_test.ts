@@ -38,6 +38,7 @@ const SAMPLES = [
   lines("change x default=deny"),
   lines("change x egress=deny"),
   command("network.update", { id: idOf("x"), ingress: "deny" }),
+  command("network.update", { id: idOf("x"), banned: ["203.0.113.9"] }),
   lines("change x ipv6=yes"),
   lines("change x multicast=100"),
   lines(
