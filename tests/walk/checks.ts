@@ -5,6 +5,7 @@
  */
 import assert from "node:assert/strict";
 import type { ClusterHost } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import { expectations, ipv6Of } from "./expectations.ts";
 import type { Model } from "./model.ts";
 import { wrongAnswers } from "./probes.ts";
@@ -126,4 +127,14 @@ export function checkLog(host: ClusterHost): void {
     !line.includes("was removed from the cluster")
   );
   assertNone(`The log of ${host.name} has errors`, errors);
+}
+
+/** Waits until the changes have made each kernel what a full pass would make it. The wait is shorter than the time between two audits. */
+export async function checkPlans({ model }: Walk): Promise<void> {
+  for (const host of model.online) {
+    await waitFor(`an empty plan on ${host.name}`, async () => {
+      assert.deepEqual(await host.plan(), []);
+      return true;
+    }, 15_000);
+  }
 }

@@ -1,5 +1,5 @@
 import { waitFor } from "../lab/cluster/wait.ts";
-import { check } from "./checks.ts";
+import { check, checkPlans } from "./checks.ts";
 import { hasDocker, leave } from "./machines.ts";
 import { without } from "./model.ts";
 import type { Story } from "./run.ts";
@@ -16,7 +16,7 @@ async function populate(walk: Walk): Promise<void> {
   while (walk.model.networks.length < 2) await walk.take({ createNetwork });
   for (const host of walk.model.hosts) {
     for (const step of [start, walk.pick([start, attachHost]), addRule, addRoute]) {
-      await walk.attempt(step, host);
+      if (await walk.attempt(step, host)) await checkPlans(walk);
     }
   }
   await walk.take({ addService });
@@ -29,7 +29,10 @@ export const clusterLife: Story = {
   begin: populate,
   async round(walk) {
     if (walk.model.workloads().length < FEWEST_WORKLOADS) await populate(walk);
-    for (let left = walk.pick([1, 3, 5]); left > 0; left--) await walk.take(commands);
+    for (let left = walk.pick([1, 3, 5]); left > 0; left--) {
+      await walk.take(commands);
+      await checkPlans(walk);
+    }
     if (walk.chance(0.2)) await check(walk);
     await walk.take(events);
     await check(walk);
