@@ -54,6 +54,11 @@ export class HostWorkloads {
   readonly #attachments: Attachments;
   readonly #spares: HostSpares;
   readonly #records: AttachmentRecords;
+  /** The names and ports that workloads have lost, and what that was found from. */
+  #lost: { readonly sources: readonly unknown[]; readonly faults: readonly KnownFault[] } = {
+    sources: [],
+    faults: [],
+  };
   readonly #keeper: PlaceKeeper;
   #uses: PlaceUses = new Map();
 
@@ -292,10 +297,17 @@ export class HostWorkloads {
 
   faults(): readonly KnownFault[] {
     const [records, projection] = [this.#attachments.list(), this.#desired.merged];
+    // Each report asks, and an idle host has the same answer.
+    const [sources, before] = [[projection, ...records], this.#lost.sources];
+    if (sources.length !== before.length || sources.some((one, at) => one !== before[at])) {
+      this.#lost = {
+        sources,
+        faults: [...lostNameFaults(records, projection), ...lostPortFaults(records, projection)],
+      };
+    }
     return [
       ...joiningFaults(this.#joining()),
-      ...lostNameFaults(records, projection),
-      ...lostPortFaults(records, projection),
+      ...this.#lost.faults,
       ...this.#attachments.cutOff().map(lostPlaceFault),
       ...this.#keeper.faults(),
       ...this.#spares.faults(),

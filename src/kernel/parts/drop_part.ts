@@ -70,13 +70,15 @@ export class DropPart implements KernelPart {
     this.#turn = first + PORTS_PER_POLL;
     const before = this.#dropping;
     const dropping = this.#dropping = new Set<Id>();
-    return endpoints.flatMap((endpoint, at) => {
-      const isInTurn = at >= first && at < this.#turn;
-      if (!isInTurn && !before.has(endpoint.id)) return [];
+    const inTurn = endpoints.slice(first, this.#turn);
+    const watched = before.size === 0
+      ? inTurn
+      : endpoints.filter((one) => before.has(one.id) || inTurn.includes(one));
+    return watched.flatMap((endpoint) => {
       const network = names.get(endpoint.networkId) ?? "";
       const tables = this.#options.tablesOf(sandboxName(network));
       const port = portName(endpoint.id);
-      if (isInTurn) tables?.count(port, nowMs);
+      if (inTurn.includes(endpoint)) tables?.count(port, nowMs);
       const faults = [
         ...tables?.hasDropped(port, nowMs, "foreign") ? [foreignSource(endpoint, network)] : [],
         ...tables?.hasDropped(port, nowMs, "rate") ? overRate(endpoint, network) : [],

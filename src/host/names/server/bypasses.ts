@@ -16,7 +16,10 @@ export class ServiceBypasses {
   find(workloads: readonly NameClient[]): KnownFault[] {
     const [before, faults] = [this.#views, new Map<string, KnownFault>()];
     this.#views = new Map();
-    for (const { name, plain, balancer } of workloads.flatMap(plainAliasesOf)) {
+    for (
+      const { name, plain, balancer } of workloads.filter(({ networks }) => networks.length > 1)
+        .flatMap(plainAliasesOf)
+    ) {
       const key = `${plain.id} ${balancer.id}`;
       const view = this.#views.getOrInsertComputed(key, () => before.get(key) ?? newStrangers());
       const [client] = walk(view.of(plain.endpoints, balancer.endpoints));
@@ -38,7 +41,6 @@ interface PlainAlias {
 }
 
 function plainAliasesOf({ networks, endpointIds }: NameClient): PlainAlias[] {
-  if (networks.length < 2) return [];
   return networks.flatMap((plain) =>
     endpointIds.flatMap((id) => plain.endpoint(id)?.aliases ?? []).flatMap((name) => {
       const balancer = plain.balancerOf(name, networks);

@@ -193,7 +193,9 @@ export class NameServer {
     const workloads = [...this.#directory.clients].filter(([, one]) =>
       one !== this.#directory.host
     );
-    return workloads.flatMap(([path, client]) =>
+    return workloads.filter(([path, { networks }]) =>
+      networks.length > 1 || this.#runtimes.has(path)
+    ).flatMap(([path, client]) =>
       findClashes(client, this.#runtimes.get(path)?.neighbours() ?? [], this.#hiddenNames)
     );
   }
