@@ -111,7 +111,7 @@ function buildEndpoint(
   const ofBoth = multicast === undefined || target.kind === "host"
     ? toOthers
     : [...toOthers, ...multicastRoutes(network)];
-  const declines = isIpv4Only(endpoint);
+  const declines = network.subnet6 !== undefined && isIpv4Only(endpoint);
   const routes = declines ? ofBoth.filter(({ prefix }) => !prefix.includes(":")) : ofBoth;
   const ip6 = declines ? undefined : ipv6AddressOf(network, endpoint.ip);
   const mayDeclineIpv6 = ip6 !== undefined && target.kind === "handover" && isContainer &&
@@ -127,6 +127,7 @@ function buildEndpoint(
     mtuBytes: network.mtuBytes,
     nameServer,
     ...(ip6 !== undefined && { ip6 }),
+    ...(declines && { declinesIpv6: true }),
     ...(mayDeclineIpv6 && { mayDeclineIpv6 }),
     ...(isContainer !== undefined && { isContainer }),
     ...(network.internal && { isInternal: true }),

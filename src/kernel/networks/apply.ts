@@ -13,7 +13,13 @@ import {
   setLink,
   throwIfRefused,
 } from "../../lib/netlink/mod.ts";
-import { type BurstLimit, type Host, type Namespace, quietSettings } from "../access/mod.ts";
+import {
+  type BurstLimit,
+  type Host,
+  ipv6Setting,
+  type Namespace,
+  quietSettings,
+} from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
 import { type GuardSupport, supportedSender } from "../filters/mod.ts";
 import { endpointAlias, FAR_VXLAN, maybePortName, VXLAN } from "../round/mod.ts";
@@ -199,6 +205,17 @@ async function applyOne(
           ...staleLinkLocalRequests(found, operation.mac, index),
         ]));
       });
+    case "disable-ipv6":
+      return void inTarget(
+        context.host,
+        operation.target,
+        (_, namespace) =>
+          context.host.writeSysctl(
+            namespace,
+            ipv6Setting(operation.device.name, "disable_ipv6"),
+            "1",
+          ),
+      );
     case "set-sender":
       return setSender(live, operation);
     case "delete-sender":

@@ -115,6 +115,12 @@ export type Operation =
   }
   /** Takes the address of a prefix that the network no longer has from the workload's end of a veth. */
   | {
+    /** For a workload that has declined IPv6. Docker switches it on when it moves an interface. */
+    readonly kind: "disable-ipv6";
+    readonly target: WorkloadTarget;
+    readonly device: Device;
+  }
+  | {
     readonly kind: "delete-ipv6";
     readonly target: WorkloadTarget;
     readonly device: Device;
@@ -234,6 +240,8 @@ export function formatOperation(operation: Operation): string {
       return `address add ${operation.ip6}/64 dev ${operation.device.name} nodad in ${
         formatTarget(operation.target)
       }`;
+    case "disable-ipv6":
+      return `switch IPv6 off for ${operation.device.name} in ${formatTarget(operation.target)}`;
     case "delete-ipv6":
       return `address delete ${operation.ip6}/64 dev ${operation.device.name} in ${
         formatTarget(operation.target)

@@ -114,10 +114,7 @@ function planHandover(
     if (Object.keys(changes).length > 0) {
       operations.push({ kind: "set-interface", target, device: deviceOf(inside), changes });
     }
-    const mayBeOff = endpoint.mayDeclineIpv6 &&
-      !workload.addresses.some(({ index, address }) =>
-        index === inside.index && address.family === 6
-      );
+    const mayBeOff = endpoint.mayDeclineIpv6 && !hasIpv6Address(workload, inside);
     if (inside.up && hasAddress(workload.addresses, inside, endpoint) && !mayBeOff) {
       operations.push(
         ...planIpv6(endpoint, workload, inside),
@@ -261,6 +258,9 @@ function planFormerIpv6(
   workload: WorkloadNamespace,
   inside: Link,
 ): Operation[] {
+  if (endpoint.declinesIpv6 && hasIpv6Address(workload, inside)) {
+    return [{ kind: "disable-ipv6", target: endpoint.target, device: deviceOf(inside) }];
+  }
   return formerIpv6Addresses(endpoint, workload.addresses, inside.index)
     .map((ip6) => ({
       kind: "delete-ipv6",
@@ -268,6 +268,10 @@ function planFormerIpv6(
       device: deviceOf(inside),
       ip6,
     }));
+}
+
+function hasIpv6Address({ addresses }: WorkloadNamespace, link: Link): boolean {
+  return addresses.some(({ index, address }) => index === link.index && address.family === 6);
 }
 
 function planRoutes(

@@ -188,6 +188,8 @@ export interface DesiredEndpoint {
   readonly ip6?: string;
   /** Docker has not told the container's settings yet. They come with the alias that is its id. */
   readonly mayDeclineIpv6?: true;
+  /** Its network has IPv6, and its workload wants none. */
+  readonly declinesIpv6?: true;
   /** The network's. */
   readonly multicast?: Multicast;
   /** Its Ethernet address. */
