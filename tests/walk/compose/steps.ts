@@ -42,6 +42,12 @@ export const STEPS = {
     return ["side"];
   },
 
+  async "a container is connected again by hand"({ host }) {
+    await host.sh(
+      "docker network disconnect app_back app-db-1; docker network connect app_back app-db-1",
+    );
+  },
+
   async "the agent restarts"({ host }) {
     await host.killAgent("KILL");
     await host.restartAgent();
