@@ -16,7 +16,7 @@ import {
 import {
   type BurstLimit,
   type Host,
-  ipv6Setting,
+  ipv6SwitchOf,
   type Namespace,
   quietSettings,
 } from "../access/mod.ts";
@@ -212,7 +212,7 @@ async function applyOne(
         (_, namespace) =>
           context.host.writeSysctl(
             namespace,
-            ipv6Setting(operation.device.name, "disable_ipv6"),
+            ipv6SwitchOf(operation.device.name),
             "1",
           ),
       );

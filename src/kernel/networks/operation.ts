@@ -113,13 +113,13 @@ export type Operation =
     readonly ip6: string;
     readonly mac: MacText;
   }
-  /** Takes the address of a prefix that the network no longer has from the workload's end of a veth. */
+  /** For a workload that has declined IPv6. Docker switches it on when it moves an interface. */
   | {
-    /** For a workload that has declined IPv6. Docker switches it on when it moves an interface. */
     readonly kind: "disable-ipv6";
     readonly target: WorkloadTarget;
     readonly device: Device;
   }
+  /** Takes the address of a prefix that the network no longer has from the workload's end of a veth. */
   | {
     readonly kind: "delete-ipv6";
     readonly target: WorkloadTarget;
