@@ -90,6 +90,7 @@ export class AttachmentRecords {
         counts.set(key, (counts.get(key) ?? 0) + endpoints.length);
       }
     }
+    if (counts.values().every((count) => count <= 1)) return [];
     return this.present().filter(({ workload }) =>
       keysOf(workload).some((key) => (counts.get(key) ?? 0) > 1)
     );
