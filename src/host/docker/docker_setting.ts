@@ -109,7 +109,7 @@ export class DockerSetting {
     this.#files.write(FILE, encodeUtf8(networks.map((name) => `${name}\n`).join("")));
     plugin.chosen = networks;
     await plugin.synchronize();
-    return plugin.status();
+    return plugin.status("setup");
   }
 
   /** Takes all networks out of Docker. @throws {HostError} `in-use` */

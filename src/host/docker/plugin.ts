@@ -139,12 +139,12 @@ export class DockerPlugin {
     return this.#tasks.networks.want();
   }
 
-  /** As of the last comparison. */
-  status(): DockerStatus {
+  /** As of the last comparison. @param scope `setup` leaves out what single containers lack, so that fails no `agent docker enable` */
+  status(scope: "all" | "setup" = "all"): DockerStatus {
     const problems = [
       ...this.#problems.values(),
       this.#options.resolvers.problems(),
-      dockerdRuns() ? this.#comparison.problems : [],
+      scope === "all" && dockerdRuns() ? this.#comparison.problems : [],
     ].flat();
     const warnings = this.#warnings.length > 0 && dockerdRuns() && { warnings: this.#warnings };
     return { networks: this.#networks, problems: [...new Set(problems)], ...warnings };
