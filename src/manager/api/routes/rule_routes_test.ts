@@ -39,7 +39,7 @@ Deno.test("a rule is read as people write it, and refused or warned of with the 
       [{ from: "web.shop" }, /^from web to db$/],
       [{ from: "tasks.web.shop.agent.internal" }, /^from web to db$/],
       [{ from: "outside:public" }, /Only a destination can be outside:public/],
-      [{ to: "db.shop.agent.internal" }, /Did you mean db\?$/],
+      [{ to: "db.shop.agent.internal" }, /^from web to db$/],
       [{ from: "all" }, /write any\.$/],
       [{ from: "10.64.0.2-10.64.0.9" }, /^invalid-value \/rules\/0\/from: .* is not an address/],
       [{ from: "gate" }, /No workload of shop is called gate now/],
