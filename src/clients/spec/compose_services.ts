@@ -21,6 +21,8 @@ export interface ComposeService {
   readonly published: readonly ServiceIngress[];
   /** Takes the published ports away from Docker. */
   readonly edit: ComposeEdit;
+  /** What that edit changes beside the hosts, each as a sentence. */
+  readonly notes: readonly string[];
 }
 
 /** All services of the file. */
@@ -40,6 +42,12 @@ export function composeServices({ services }: ComposeFile): ComposeService[] {
       isReplicated: endpointMode !== "dnsrr" && (mode === "global" || replicaCountOf(one) > 1),
       ports: withPorts(SERVER_PORTS, [...(one?.expose ?? []).flatMap(exposedOf), ...published]),
       published,
+      notes: [
+        `The ports of ${name} take only IPv4 clients. For IPv6, add --publish '[::]:HOSTPORT:PORT' with agent service add.`,
+        ...value.length === 0
+          ? []
+          : [`An override file repeats the other ports of ${name} with this host's variables.`],
+      ],
       edit: {
         text: `services.${name}.ports: remove ${moved}. The agent publishes that on all hosts`,
         patch: {

@@ -68,6 +68,15 @@ export async function readComposeFile(
   const own = named(override !== undefined || isOfUser(named("override")) ? "agent" : "override");
   // Compose takes the name of the last file, too.
   const project = chosen ?? ofEnvFile ?? readOverrideHead(beside(own) ?? "")?.project;
+  const [, written] = /^name:\s*["']?([\w-]+)["']?\s*(#.*)?$/m.exec(content) ?? [];
+  if (
+    (chosen ?? ofEnvFile) === undefined && written !== undefined && (project ?? written) !== written
+  ) {
+    throw new CommandError(
+      EXIT_CODES.failed,
+      `${path} names the project ${written}, and ${own} names ${project}: choose one with --project`,
+    );
+  }
   const source = { project, directory: basename(dirname(resolve(path))) };
   const parsed = (resolved: string | null, hasOldCompose: boolean = false): ComposeInput => ({
     ...parseComposeFile(content, { ...source, resolved }),

@@ -44,6 +44,8 @@ export class ComposeJob {
   readonly #agent: AgentClient;
   readonly #file: ComposeInput;
   readonly #flags: ComposeFlags;
+  /** Notes on the ports that a person has published. */
+  readonly #kept: string[] = [];
 
   /** @throws {CommandError} if the override file must not be written */
   constructor(agent: AgentClient, file: ComposeInput, flags: ComposeFlags) {
@@ -69,13 +71,21 @@ export class ComposeJob {
       for (const { name, ports, published = [] } of this.#servicesOn(key, services)) {
         const known = services.get(name);
         const above = ports.filter(({ port }) => port > 1);
-        const forIpv6 = known?.published?.filter(({ hostAddress }) => hostAddress !== undefined) ??
-          [];
+        const byHand = known?.published?.filter(({ hostAddress }) =>
+          hostAddress !== undefined || published.length === 0
+        ) ?? [];
+        if (byHand.length > 0) {
+          this.#kept.push(
+            `${name} keeps what the file does not publish: ${
+              byHand.map(formatServiceIngress).join(", ")
+            }. agent service add changes that.`,
+          );
+        }
         services.set(name, {
           ...known,
           name,
           ports: [...known ? withPorts(known.ports, [...above, ...published]) : ports],
-          published: [...published, ...forIpv6],
+          published: [...published, ...byHand],
         });
       }
       return { ...spec, services: [...services.values()] };
@@ -121,7 +131,9 @@ export class ComposeJob {
           edits.filter(({ patch }) => !patch || !(isWritten || isStale)).map(({ text }) => text),
         ),
       ],
-      ignored: [...new Set([...compose.ignored, ...findings.flatMap(({ notes }) => notes)])],
+      ignored: [
+        ...new Set([...compose.ignored, ...this.#kept, ...findings.flatMap(({ notes }) => notes)]),
+      ],
       ...(isWritten && override && { override: override.path }),
     };
   }
@@ -227,21 +239,26 @@ export class ComposeJob {
     );
     return {
       edits: hasServices ? moved.map(({ edit }) => edit) : [],
-      notes: lacking.map(({ key, network, terms: { name, ports, published = [] } }) => {
-        const options = [
-          ...ports.map((one) => `--port ${formatServicePort(one)}`),
-          ...published.map((one) => `--publish ${formatServiceIngress(one)}`),
-        ];
-        const [lack, step] = published.length > 0
-          ? [
-            `The ports of ${name} are only on its own host, and replicas cannot share them`,
-            "remove them from the file and run",
-          ]
-          : [`${name} has no virtual IP on ${network}, so a proxy may use only one replica`, "run"];
-        return `${lack}. To change that, ${
-          external.has(key) ? "" : "add --services, or "
-        }${step}: agent service add ${network} ${name} ${options.join(" ")}`;
-      }),
+      notes: (hasServices ? moved.flatMap(({ notes }) => notes) : []).concat(
+        lacking.map(({ key, network, terms: { name, ports, published = [] } }) => {
+          const options = [
+            ...ports.map((one) => `--port ${formatServicePort(one)}`),
+            ...published.map((one) => `--publish ${formatServiceIngress(one)}`),
+          ];
+          const [lack, step] = published.length > 0
+            ? [
+              `The ports of ${name} are only on its own host, and replicas cannot share them`,
+              "remove them from the file and run",
+            ]
+            : [
+              `${name} has no virtual IP on ${network}, so a proxy may use only one replica`,
+              "run",
+            ];
+          return `${lack}. To change that, ${
+            external.has(key) ? "" : "add --services, or "
+          }${step}: agent service add ${network} ${name} ${options.join(" ")}`;
+        }),
+      ),
     };
   }
 }
