@@ -14,14 +14,20 @@ import type { View } from "../control.ts";
 /** Finds the aliases for the names of one request. A name that is in use as it stands is never changed. */
 export class GivenNames {
   readonly #scope: NameScope<Endpoint> | null = null;
+  readonly #networkName: string = "";
+  readonly #services: ReadonlySet<string> = new Set();
 
   /** @param network undefined: it is new, so no name is in use */
   constructor(state: View["state"], network: Network | undefined) {
     if (network === undefined) return;
-    const { id, name } = network;
+    const { id, compose } = network;
+    this.#networkName = network.name;
+    this.#services = new Set(state.services(id).map((one) => one.name));
+    // Only Compose puts the name of a project before that of a network.
+    const name = compose ? network.name : "";
     // Rules and services count, so that a file means the same while its workloads are stopped.
     const stored = new Set([
-      ...state.services(id).map((one) => one.name),
+      ...this.#services,
       ...state.rules(id).flatMap(({ from, to }) => [from, to]).flatMap((end) =>
         end.kind === "name" ? end.name : []
       ),
@@ -33,7 +39,9 @@ export class GivenNames {
   /** On a network that stacks share, the alias would give the rule to later stacks, too. So the name stays there, and draws a warning. */
   inRule(rule: RuleTerms): RuleTerms {
     const endOf = (end: RuleEnd): RuleEnd => {
-      const found = end.kind === "name" ? this.#find(end.name) : null;
+      const found = end.kind === "name" && !this.#scope?.knows(end.name)
+        ? this.#find(end.name)
+        : null;
       return found?.isOwnNetwork ? { kind: "name", name: found.service } : end;
     };
     return { ...rule, from: endOf(rule.from), to: endOf(rule.to) };
@@ -58,9 +66,9 @@ export class GivenNames {
 
   #find(name: string): StackService<Endpoint> | null {
     const scope = this.#scope;
-    if (scope === null || scope.knows(name)) return null;
-    const bare = unqualifiedName(name, scope.name);
-    return scope.knows(bare)
+    if (scope === null || this.#services.has(name) || scope.holdersOf(name).length > 0) return null;
+    const bare = unqualifiedName(name, this.#networkName);
+    return bare !== name && scope.knows(bare)
       ? { service: bare, isOwnNetwork: true }
       : findStackService(bare, scope);
   }
