@@ -58,6 +58,10 @@ interface Drops {
   readonly count: DropCount;
   /** By counter: the number of arrivals when none had been dropped. An equal number needs no further reading. */
   readonly settled: Map<string, bigint>;
+  /** By counter: the number of connections that had passed at this agent's first reading. */
+  readonly firstPassed: Map<string, bigint>;
+  /** Whether a connection has passed since then. */
+  hasPassedSome: boolean;
   lastAtMs: number;
   /** Whether the drops since the last reading have a cause that is gone. */
   isMended: boolean;
@@ -125,7 +129,13 @@ export class Firewalls {
     });
     const legacy = this.#host.readHostNetFile(`${HOST_TABLES[family].family}_tables_names`);
     this.#dropsOf(opener).alarm = changes.length === 0 && share?.watched
-      ? describeDrops(opener, share.watched, chains, /^filter$/m.test(legacy ?? "") ? wishes : [])
+      ? describeDrops(
+        opener,
+        share.watched,
+        chains,
+        /^filter$/m.test(legacy ?? "") ? wishes : [],
+        this.#dropsOf(opener),
+      )
       : null;
     // firewalld serves both families.
     const trusted = linksOf(share);
@@ -147,6 +157,7 @@ export class Firewalls {
       const arrived = read(before);
       if (arrived === drops.settled.get(name)) continue;
       const passed = read(after);
+      drops.hasPassedSome ||= passed !== drops.firstPassed.getOrInsert(name, passed);
       if (passed === arrived) drops.settled.set(name, arrived);
       else drops.settled.delete(name);
       if (isAllOrNothing && passed > 0n) continue;
@@ -185,6 +196,8 @@ export class Firewalls {
       {
         count: new DropCount(),
         settled: new Map(),
+        firstPassed: new Map(),
+        hasPassedSome: false,
         lastAtMs: -Infinity,
         isMended: false,
         alarm: null,
@@ -241,6 +254,7 @@ function describeDrops(
   { where, firewalldRemedy }: WatchedConnections,
   chains: readonly ForeignChain[],
   ofLegacy: readonly FirewallWish[],
+  { hasPassedSome }: Pick<Drops, "hasPassedSome">,
 ): string | null {
   const others = chains.filter(({ accepting, wish }) =>
     accepting.length === 0 || wish.position === "last"
@@ -250,8 +264,11 @@ function describeDrops(
     ...others.map(({ table, name }) => `chain ${name} of table ${table.family} ${table.name}`),
     ...ofLegacy.map(({ hook }) => `chain ${hook.toUpperCase()} of ${legacy}`),
   ]);
-  // Only the user's own chain can have dropped them. A ban is no fault.
-  if (names.size === 0 && chains.some(({ leading }) => leading.length === 1)) return null;
+  if (names.size === 0 && chains.some(({ leading }) => leading.length === 1)) {
+    // Only the user's own chain can have dropped them. A ban of some clients is no fault.
+    if (hasPassedSome) return null;
+    names.add(`chain ${USER_CHAIN}`);
+  }
   const culprits = names.size > 0 ? [...names].join(" or ") : "the rules of a different program";
   const remedy = others.some(({ table }) => table.name === FIREWALLD.name)
     ? `run: ${firewalldRemedy}`
