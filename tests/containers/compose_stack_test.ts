@@ -124,6 +124,25 @@ Deno.test("a stack of Swarm on two hosts", (t) =>
           await type(one, "agent apply compose.yaml"),
           /compose.agent.yaml: it no longer fits/,
         );
+
+        await one.sh("echo 'name: staging' >>/opt/app/compose.yaml");
+        await assert.rejects(
+          type(one, "agent apply compose.yaml --write-override"),
+          /choose one with --project/,
+        );
       },
     );
+
+    await t.step("a pruned network comes back, and a removed one does not", async () => {
+      await one.sh(
+        "docker stop app-web-1 app-db-1; docker network create unused; docker network prune -f",
+      );
+      await one.sh(
+        "docker start app-db-1 && docker stop app-db-1 && docker network create unused && docker network rm app_default",
+      );
+      assert.equal(
+        await one.sh("docker network ls --format '{{.Name}}' | grep -e app_ -e unused"),
+        "unused\n",
+      );
+    });
   }));

@@ -42,9 +42,8 @@ function toRecreate({ Config }: DockerContainer): string {
 }
 
 function lackOfStopped({ container, networks }: ContainerScene): string | undefined {
-  if (!hasRestartPolicy(container) && composeServiceOf(container.Config.Labels) === undefined) {
-    return undefined;
-  }
+  const { Error: reason } = container.State;
+  if (reason === "") return undefined;
   const [deleted] = Object.entries(container.NetworkSettings.Networks ?? {})
     .find(([, { NetworkID }]) =>
       NetworkID !== "" && !networks.some(({ Id }) => Id === NetworkID)
@@ -54,8 +53,7 @@ function lackOfStopped({ container, networks }: ContainerScene): string | undefi
       toRecreate(container)
     }`;
   }
-  const { Error: reason } = container.State;
-  if (reason === "" || !hasRestartPolicy(container)) return undefined;
+  if (!hasRestartPolicy(container)) return undefined;
   return `down in spite of a restart policy (${
     truncate(oneLine(reason), REASON_LENGTH)
   }). Mend that, and run \`docker start ${container.Name.slice(1)}\``;

@@ -145,6 +145,15 @@ export const engine = {
   ping: () => call("HEAD", PING),
   start: (id: string) => call("POST", `/containers/${id}/start`),
   follow,
+  /** dockerd runs one prune at a time, and tells of it only afterwards. So this asks for a second one, whose filter matches nothing. */
+  isPruning: (): Promise<boolean> =>
+    call(
+      "POST",
+      `/networks/prune?filters=${
+        encodeURIComponent(JSON.stringify({ label: [`agent.none=${crypto.randomUUID()}`] }))
+      }`,
+    )
+      .then(() => false, (error) => /already running/.test(`${error}`)),
   async containers(filter: { readonly network: [string] }) {
     const filters = encodeURIComponent(JSON.stringify(filter));
     return z.array(z.object({ Id: z.string() })).parse(

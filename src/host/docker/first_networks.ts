@@ -41,14 +41,17 @@ export class FirstNetworks {
 
   /** Notes a container's settings for a network, and returns them with the aliases that Compose has dropped. */
   complete(
-    { Id, Config }: DockerContainer,
+    { Id, Name, Config }: DockerContainer,
     network: DockerNetwork,
     settings: DockerEndpoint,
   ): DockerEndpoint {
     const service = composeServiceOf(Config.Labels);
     if (service === undefined || !isSameProject(Config.Labels, network.Labels)) return settings;
     const [first, aliases] = [this.of(Id)[network.Name], settings.Aliases ?? []];
-    const isWhole = aliases.includes(service);
+    // A person who connects the container with aliases means just those.
+    const isWhole = aliases.some((one) =>
+      one === service || !(Id.startsWith(one) || Name === `/${one}`)
+    );
     if (first === undefined || (first === null && isWhole)) {
       this.#known.set(Id, { ...this.of(Id), [network.Name]: isWhole ? aliases : null });
       this.#hasChanged = true;

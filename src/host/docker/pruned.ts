@@ -28,7 +28,7 @@ export class ComposeNetworks {
     if (!this.#seenIds.has(dockerId)) this.note(await engine.networks().catch(() => []));
   }
 
-  /** Makes a deleted network again if a service's container still has it. Compose itself removes or disconnects those first. Never rejects. */
+  /** Makes a pruned network again if a service's container still has it. Any other deletion is meant. Never rejects. */
   async restore(dockerId: string, logger: Logger): Promise<void> {
     this.#seenIds.delete(dockerId);
     const network = this.#known.values().find(({ Id }) => Id === dockerId);
@@ -39,7 +39,7 @@ export class ComposeNetworks {
       const needsIt = ({ Labels, NetworkSettings }: ListedContainer): boolean =>
         composeServiceOf(Labels) !== undefined &&
         NetworkSettings?.Networks?.[network.Name]?.NetworkID === dockerId;
-      if (!(await engine.all()).some(needsIt)) return;
+      if (!(await engine.all()).some(needsIt) || !await engine.isPruning()) return;
       await engine.createNetwork({ ...settings, CheckDuplicate: true });
       await reconnectStopped([network.Name], logger);
     } catch (error) {
