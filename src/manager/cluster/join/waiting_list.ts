@@ -7,7 +7,7 @@ import type { JoinRequest, WaitingHost } from "../../../model/mod.ts";
 
 /** Maximum number of waiting hosts. */
 export const MAX_WAITING = 2_048;
-/** Maximum number from one IPv4 address or IPv6 /64. That is a bench of boxes behind one router. */
+/** Maximum number from one IPv4 address or IPv6 /48. That is a bench of boxes behind one router. One subscriber can have all 65,536 /64 of a /48. */
 export const MAX_WAITING_OF_SOURCE = 64;
 /** Minimum and maximum time between two requests of a host. */
 const ASK_AGAIN_MS = { least: 1_000, most: 30_000 };
@@ -119,5 +119,5 @@ export class WaitingList {
 
 function sourceOf(peerAddress: string): string {
   const address = IpAddress.parse(hostOf(peerAddress));
-  return `${address.family === 4 ? address : Cidr.containing(address, 64)}`;
+  return `${address.family === 4 ? address : Cidr.containing(address, 48)}`;
 }

@@ -9,11 +9,11 @@ function scene() {
   return { clock, list, ask, size: () => list.list(() => true).length };
 }
 
-Deno.test("one address, or one /64, has at most 64 waiting hosts", () => {
+Deno.test("one address, or one /48, has at most 64 waiting hosts", () => {
   const { ask, size, list } = scene();
   for (let at = 0; at < 100; at++) {
     ask(`four${at}`, `192.0.2.1:${1000 + at}`);
-    ask(`six${at}`, `[2001:db8::${at + 1}]:1000`);
+    ask(`six${at}`, `[2001:db8:0:${at}::1]:1000`);
   }
   assert.equal(size(), 128);
   assert.deepEqual(["four63", "four64"].map((one) => ask(one, "192.0.2.1:9").isListed), [
