@@ -148,9 +148,15 @@ export async function joinCluster(options: JoinClusterOptions): Promise<NodeReco
     const answer = await ask(request);
     const site = place.site === undefined ? tokenSiteIn(answer.json()) : null;
     if (site !== null) {
-      options.onStep(`The token is for the site ${site}`);
-      const placed = await ask({ ...request, facts: await triedFacts(options), site });
-      return await keep(parseReply(placed), privateKey, options);
+      const facts = await triedFacts(options);
+      // An operator may rename the site while this host waits.
+      for (let asked = site;;) {
+        options.onStep(`The token is for the site ${asked}`);
+        const placed = await ask({ ...request, facts, site: asked });
+        const renamed = tokenSiteIn(placed.json()) ?? asked;
+        if (renamed === asked) return await keep(parseReply(placed), privateKey, options);
+        asked = renamed;
+      }
     }
     const canChoose = async (family: IpFamily) => await options.hasWayOut?.(family) ?? true;
     const missed = place.site === undefined
