@@ -135,7 +135,13 @@ const rm = command("rm", {
     const agent = await clusterClient(ports, runDir);
     return removeEach(ports, format, names, async (name) => {
       const nodes = force ? (await agent.nodes()).filter(({ site }) => site === name) : [];
+      const ofImages = force
+        ? (await agent.tokens()).filter(({ site, needsApproval }) => site === name && needsApproval)
+        : [];
       await agent.deleteSite(name, { force });
+      for (const { id } of ofImages) {
+        note(ports, `Images with the token ${id} that have not booted yet need a new one.`);
+      }
       noteOpenTokens(ports, `the hosts of ${name}`, await tokensAdmitting(agent, nodes));
     });
   },
