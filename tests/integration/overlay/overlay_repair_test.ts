@@ -41,7 +41,7 @@ const DAMAGES: readonly (readonly [name: string, script: string])[] = [
   ["alias of the port", "ip -n $BOX link set $PORT alias stranger"],
   ["group of the bridge", "ip -n $BOX link set bridge0 group default"],
   ["workload's interface down", "ip -n $WEB link set eth0 down"],
-  ["workload's MTU", "ip -n $WEB link set eth0 mtu 1300"],
+  ["workload's MTU", "ip -n $WEB link set eth0 mtu 1500"],
   ["workload's MAC address", "ip -n $WEB link set eth0 address 02:00:00:00:00:99"],
   ["workload's address", "ip -n $WEB address flush dev eth0"],
   ["workload's interface deleted", "ip -n $WEB link delete eth0"],
