@@ -14,6 +14,7 @@ const ANSWER_MS = 30_000;
 const texts = z.record(z.string(), z.string()).nullish();
 const network = z.object({
   Id: z.string(),
+  Created: z.string().optional(),
   Name: z.string(),
   Driver: z.string(),
   Labels: texts,
@@ -50,6 +51,7 @@ const endpoint = z.object({
 });
 const container = z.object({
   Id: z.string(),
+  Created: z.string().optional(),
   Name: z.string(),
   State: z.object({
     Error: z.string(),

@@ -41,7 +41,7 @@ export class FirstNetworks {
 
   /** Notes a container's settings for a network, and returns them with the aliases that Compose has dropped. */
   complete(
-    { Id, Name, Config }: DockerContainer,
+    { Id, Name, Created, Config }: DockerContainer,
     network: DockerNetwork,
     settings: DockerEndpoint,
   ): DockerEndpoint {
@@ -52,6 +52,11 @@ export class FirstNetworks {
     const isWhole = aliases.some((one) =>
       one === service || !(Id.startsWith(one) || Name === `/${one}`)
     );
+    // Compose drops aliases only when it has replaced the network. A further, older network was connected by a person.
+    const isByHand = first === undefined && !aliases.includes(service) &&
+      Object.values(this.of(Id)).some(Boolean) &&
+      Date.parse(network.Created ?? "") < Date.parse(Created ?? "");
+    if (isByHand) return settings;
     if (first === undefined || (first === null && isWhole)) {
       this.#known.set(Id, { ...this.of(Id), [network.Name]: isWhole ? aliases : null });
       this.#hasChanged = true;

@@ -33,7 +33,7 @@ export class ComposeNetworks {
     this.#seenIds.delete(dockerId);
     const network = this.#known.values().find(({ Id }) => Id === dockerId);
     if (network === undefined) return;
-    const { Id: _, Containers: __, ...settings } = network;
+    const { Id: _, Containers: __, Created: ___, ...settings } = network;
     this.#known.delete(network.Name);
     try {
       const needsIt = ({ Labels, NetworkSettings }: ListedContainer): boolean =>
