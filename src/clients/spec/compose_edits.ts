@@ -13,7 +13,7 @@ import {
 /** Stands for the subnet of a network that is not made yet. */
 const UNKNOWN = "…";
 
-/** Those that a network has in the cluster. */
+/** The subnets that a network has in the cluster. */
 export type ComposeSubnets = Pick<NetworkSpec, "subnet" | "subnet6">;
 
 /** A field of an override file. */

@@ -66,7 +66,7 @@ export function notesOnNetwork(key: string, one: FileNetwork): string[] {
   ];
 }
 
-/** The same of the services on that network. */
+/** The fields of the services on a network that have no effect, each as a sentence. */
 export function notesOnServices({ services }: ComposeFile, key: string): string[] {
   return Object.entries(services ?? {}).filter(([, one]) => key in placesOf(one)).flatMap((
     [name, one],

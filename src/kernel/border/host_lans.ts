@@ -41,7 +41,7 @@ export class HostLans {
   }
 }
 
-/** Those prefixes, ordered. */
+/** The prefixes of the host's links that look public, ordered. */
 export function readPublicLans(host: Host): readonly Cidr[] {
   const known = NOT_PUBLIC.map(Cidr.parse);
   const texts = connected(host, (connection) => connection.dump(dumpAddresses()))

@@ -135,7 +135,7 @@ function namesHosts({ from, to }: RuleTerms): boolean {
   return [from, to].some(namesSpokeHosts);
 }
 
-/** An older host takes it for a name that nobody asks for, so it allows less. */
+/** An older host reads `public` as a name of DNS that no query has. The rule allows nothing there. */
 const PUBLIC_RULE: Feature = { level: Level.fleets, what: "A rule for outside:public" };
 
 function namesPublic({ to }: RuleTerms): boolean {

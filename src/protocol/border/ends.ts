@@ -29,7 +29,7 @@ export function isOutsideName(name: string): boolean {
     labels.every((label) => LABEL.test(label)) && /[a-z]/.test(labels.at(-1) ?? "");
 }
 
-/** The same, but its first label may be `*`, and it may be {@linkcode PUBLIC}. */
+/** Whether a text is an outside name, such a name with `*` as its first label, or {@linkcode PUBLIC}. */
 export function isNamePattern(pattern: string): boolean {
   return pattern === PUBLIC || isOutsideName(pattern.replace(/^\*\.(?=.)/, "x."));
 }

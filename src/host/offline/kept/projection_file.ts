@@ -18,7 +18,7 @@ const VERSION = 1;
 const WITH_BORDER = 2;
 /** The same for a mapped route, and for a spoke. */
 const OF_SPOKES = 3;
-/** The same for a ban. */
+/** The version of a file with a ban. A program that knows no bans refuses the file. */
 const OF_FLEETS = 4;
 
 /** Content of the file: a line with the format and a checksum, then this as a line. */
