@@ -36,6 +36,7 @@ export const allowed: Readonly<Record<string, string>> = {
   // The transport throws netlink's OverrunError, because only the socket sees the overrun.
   "lib/sys": "lib/netlink",
 
+  "lib/releases": "lib/sys",
   "protocol": "",
   "protocol/trace": "protocol",
   "protocol/schema": "protocol protocol/trace lib/esp",
@@ -49,7 +50,7 @@ export const allowed: Readonly<Record<string, string>> = {
   // Implements what api declares.
   "manager/cluster":
     "manager/state manager/store manager/c7976cd manager/api:type protocol protocol/schema:type protocol/trace lib/ca lib/esp lib/probe lib/tls",
-  "manager/api": "manager/state protocol protocol/http protocol/schema",
+  "manager/api": "manager/state protocol protocol/http protocol/schema lib/releases",
   "manager/access": "manager/state manager/cluster protocol protocol/trust lib/ca lib/sys lib/tls",
 
   "kernel":
@@ -99,12 +100,13 @@ export const allowed: Readonly<Record<string, string>> = {
     "host:type host/counters host/files host/machine host/names kernel kernel/far kernel/gateway protocol protocol/schema protocol/trace lib/netlink lib/sys",
   "host/service": "host/files lib/sys",
 
+  "host/upgrade": "host:type host/files protocol lib/releases lib/sys",
   "clients/cni": "",
   "clients/login": "protocol protocol/trust lib/ca lib/tls lib/sys",
   "clients/dashboard": "health protocol protocol/schema:type lib/sys",
   "clients/spec": "protocol protocol/http protocol/schema",
   "clients/cli":
-    "clients/cni clients/dashboard clients/login clients/spec health protocol protocol/http:type protocol/schema:type lib/autolock lib/ca",
+    "clients/cni clients/dashboard clients/login clients/spec health protocol protocol/http:type protocol/schema:type lib/autolock lib/ca lib/releases",
 };
 
 /**

@@ -152,7 +152,10 @@ agent_unpack() {
   trap - EXIT
   # The previous version stays, so that it can be used again; older ones go. Running processes keep their
   # open files. shellcheck disable=SC2012,SC2035 # names are hexadecimal
-  (cd "$base" && ls -1td [0-9a-f]*[0-9a-f]/ | tail -n +3 | while read -r old; do rm -rf "./$old"; done)
+  (cd "$base" && ls -1td [0-9a-f]*[0-9a-f]/ | tail -n +3 | while read -r old; do
+    # The judge of a trial names its own runtime.
+    [ "$old" = "${AGENT_KEPT_RUNTIME:-}/" ] || rm -rf "./$old"
+  done)
 }
 
 # The shell reads this block to its end before it runs it, because the file may be replaced meanwhile.

@@ -32,6 +32,7 @@ const commands = {
   pkcheck: "polkitd",
   shellcheck: "shellcheck",
   ss: "iproute2",
+  "ssh-keygen": "openssh-client",
   strace: "strace",
   "systemd-analyze": "systemd",
 } as const;

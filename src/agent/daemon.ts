@@ -28,6 +28,8 @@ const METRICS_PORT = 7444;
 /** Options of {@linkcode runDaemon}. */
 export interface DaemonOptions extends Directories {
   readonly logLevel: LogLevel;
+  /** Whether a service manager has started this process. */
+  readonly isService?: boolean;
   /** Where to serve metrics by plain HTTP. */
   readonly metrics?: string | undefined;
   /** Called once, when the kernel has the newest projection for the first time. */

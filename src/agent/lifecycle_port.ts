@@ -60,9 +60,9 @@ async function runAndTell({ mayBegin, ...options }: RunOptions): Promise<number>
   );
   try {
     raiseOpenFileLimit();
-    const { runDaemon } = await import("./daemon.ts");
+    const { runAgentOrJudge } = await import("./supervised.ts");
     if (await mayBegin() === "never") return 0;
-    return await runDaemon({
+    return await runAgentOrJudge({
       ...options,
       onWaiting: (reason) => {
         // The boot must go on, or a person could not log in to unlock.
@@ -74,7 +74,7 @@ async function runAndTell({ mayBegin, ...options }: RunOptions): Promise<number>
         tell(`READY=1\nSTATUS=${READY_STATUS}`);
         options.onReady();
       },
-    });
+    }, socket);
   } catch (error) {
     const reason = messageOf(error);
     tell(`STATUS=${reason.replaceAll("\n", " ")}`);

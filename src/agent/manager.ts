@@ -1,3 +1,4 @@
+import { dirname } from "node:path";
 import {
   hostOf,
   type Id,
@@ -10,6 +11,7 @@ import { IdentityStore, type NodeRecord, type OwnLeader } from "../host/mod.ts";
 import type { LockableFiles } from "../lib/autolock/mod.ts";
 import type { Trust } from "../lib/ca/mod.ts";
 import { PACKET_PROTOCOL } from "../lib/paths/mod.ts";
+import { ProgramStore } from "../lib/releases/mod.ts";
 import { limitSegments, systemClock, systemRandom } from "../lib/sys/mod.ts";
 import {
   type ByteStream,
@@ -95,7 +97,7 @@ export class Manager implements OwnLeader {
   #listener: Listener | null = null;
   readonly #trust: ManagerTrust;
 
-  private constructor(parts: Parts, trust: Trust) {
+  private constructor(parts: Parts, trust: Trust, programs: ProgramStore) {
     this.#parts = parts;
     this.#trust = new ManagerTrust(() => parts.machine.state, trust, parts.dialer);
     const { store, machine, logger } = parts;
@@ -105,6 +107,7 @@ export class Manager implements OwnLeader {
       clock: systemClock,
       random: systemRandom,
       logger,
+      programs,
       keyLinks: () => new IdentityStore(parts.files).readKeyLinks(),
       onRemoved: (ids) => void systemClock.schedule(LAST_WORDS_MS, () => this.#endPeers(ids)),
     });
@@ -171,7 +174,7 @@ export class Manager implements OwnLeader {
       streams,
       store,
     };
-    const manager: Manager = new Manager(parts, trust);
+    const manager: Manager = new Manager(parts, trust, new ProgramStore(dirname(directory)));
     try {
       await manager.#listen(identity, options);
     } catch (error) {

@@ -10,7 +10,7 @@ import {
   takeDown,
 } from "../host/dataplane/mod.ts";
 import { ContainerView, DockerHealth, DockerResolvers, DockerSetting } from "../host/docker/mod.ts";
-import { pathsOf, RunDirectory } from "../host/files/mod.ts";
+import { pathsOf, RunDirectory, StateFiles } from "../host/files/mod.ts";
 import { KubernetesNode } from "../host/kubernetes/mod.ts";
 import { PeerWatch } from "../host/liveness/mod.ts";
 import {
@@ -54,6 +54,7 @@ import {
   PathWatch,
   publicCleartextFaults,
 } from "../host/underlay/mod.ts";
+import { ThisMachine, Upgrades } from "../host/upgrade/mod.ts";
 import { UNTRIED } from "../kernel/access/mod.ts";
 import { FAR_NAMESPACE } from "../kernel/far/mod.ts";
 import { probeGateway } from "../kernel/gateway/mod.ts";
@@ -68,6 +69,7 @@ import {
 } from "../kernel/mod.ts";
 import type { LockableFiles } from "../lib/autolock/mod.ts";
 import { lookUp } from "../lib/probe/mod.ts";
+import { ProgramStore, ReleaseKeys } from "../lib/releases/mod.ts";
 import { bootId, ownHeap, systemClock, systemRandom, Watcher } from "../lib/sys/mod.ts";
 import { proxyStatus } from "../lib/tls/mod.ts";
 import type { ClosingPrefix, Directories, HostStatus } from "../model/mod.ts";
@@ -109,7 +111,7 @@ export interface RunningHost {
 
 /** Puts together and starts the parts that every host has. */
 export async function startHost(
-  options: Directories,
+  options: Directories & { readonly isService?: boolean },
   { watcher, workloads, host, addresses }: ReturnType<typeof openMachine>,
   files: LockableFiles,
   logger: Logger,
@@ -219,7 +221,25 @@ export async function startHost(
     kernelFaults: () => overlay.status.faults,
     agent: () => agent,
   });
+  const store = new ProgramStore(options.stateDir);
+  const upgrades: Upgrades = new Upgrades({
+    ...ports,
+    version: AGENT_VERSION,
+    files: new StateFiles(options.stateDir),
+    keys: new ReleaseKeys(options.stateDir),
+    store,
+    machine: new ThisMachine({
+      store,
+      isService: options.isService ?? false,
+      look: () => ({ status: agent.status(), attachments: agent.workloads.attachments() }),
+      stop,
+    }),
+    fetch: (path) => agent.fetchFromAny(path),
+    isManager: () => agent.role === "manager",
+    onChange: () => agent.factsChanged(),
+  });
   const agent: HostAgent = new HostAgent({
+    upgrades,
     files,
     datagrams,
     farDatagrams: farPaths.datagrams,
@@ -298,6 +318,7 @@ export async function startHost(
   // close once the agent asks nothing of them. The overlay and the watcher close after all that uses them.
   const parts: HostParts = new HostParts([
     { faults: () => dockerFaults(docker.status()), close: () => docker.close() },
+    upgrades,
     addressWatch,
     farPaths,
     readiness,
@@ -331,6 +352,8 @@ export async function startHost(
     readiness,
     farPaths,
     status: async () => {
+      // A command that has pinned keys asks for the status.
+      upgrades.readKeys();
       const { summary, peers } = await ipsec.count(agent.projection());
       return {
         ...agent.status(),

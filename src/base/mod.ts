@@ -53,3 +53,4 @@ export * from "./addresses/socket_address.ts";
 export * from "./text/visible.ts";
 export { quote, truncate } from "./text/truncate.ts";
 export { inParts } from "./timing/slicer.ts";
+export { compareVersions } from "./text/version.ts";

@@ -5,6 +5,7 @@ import type {
   ManagersView,
   NetworkView,
   NodeView,
+  RolloutView,
   RouteView,
   RuleCountsView,
   ServiceView,
@@ -31,6 +32,8 @@ export interface Observation {
   readonly sites?: readonly SiteSummary[] | undefined;
   /** Number of hosts that wait for an approval. */
   readonly waitingHosts?: number | undefined;
+  /** The newest rollout, if there was one. */
+  readonly rollout?: RolloutView | undefined;
   /** All networks. */
   readonly networks?: readonly NetworkView[] | undefined;
   /** The routes of all networks. */

@@ -2,6 +2,7 @@ import { clockNotices } from "./clock_notices.ts";
 import { clusterNotices } from "./cluster_notices.ts";
 import { hostNotices } from "./host_notices.ts";
 import type { Notice, Observation } from "./notice.ts";
+import { rolloutNotices } from "./rollout_notices.ts";
 
 /** Everything that needs a look, each thing once, the bad ones first. */
 export function noticesOf(observation: Observation): readonly Notice[] {
@@ -10,6 +11,7 @@ export function noticesOf(observation: Observation): readonly Notice[] {
     ...clockNotices(observation),
     ...hostNotices(observation),
     ...clusterNotices({ ...observation, nowMs }),
+    ...rolloutNotices(observation.rollout),
   ];
   // A host and the leader know many of the same things, and so do both ends of a pair.
   const once = [...new Map(found.map((one) => [`${one.title}\n${one.text}`, one])).values()];

@@ -1,3 +1,4 @@
+import { compareVersions } from "../base/mod.ts";
 import type { NodeView } from "../protocol/schema/mod.ts";
 import type { Notice } from "./notice.ts";
 import * as say from "./wording.ts";
@@ -25,14 +26,6 @@ export function upgradeNotices(nodes: readonly NodeView[]): readonly Notice[] {
 
 function compare(a: NodeView, b: NodeView): number {
   return a.featureLevel - b.featureLevel || compareVersions(a.agentVersion, b.agentVersion);
-}
-
-/** Numbers count by their value, so 0.10.0 is after 0.9.0. */
-function compareVersions(a: string, b: string): number {
-  const [left = "", right = ""] = [a, b].map((text) =>
-    text.replaceAll(/\d+/g, (digits) => digits.padStart(9, "0"))
-  );
-  return left === right ? 0 : left < right ? -1 : 1;
 }
 
 /** Two releases may have one version number. Then their levels tell them apart. */

@@ -1,4 +1,11 @@
-import { hostOf, type Id, isNamedAddress, newId, parseSocketAddress } from "../base/mod.ts";
+import {
+  type Bytes,
+  hostOf,
+  type Id,
+  isNamedAddress,
+  newId,
+  parseSocketAddress,
+} from "../base/mod.ts";
 import type { Trust } from "../lib/ca/mod.ts";
 import type { TlsIdentity } from "../lib/tls/mod.ts";
 import type {
@@ -192,7 +199,7 @@ export class HostAgent {
 
   /** The cluster's format level, as far as this node knows: it sends the leader nothing newer. */
   get level(): number {
-    return this.#reporter.level;
+    return Math.min(this.#reporter.level, this.#options.upgrades?.maxLevel ?? Infinity);
   }
 
   /** Whether the stream from the leader is up. */
@@ -216,6 +223,11 @@ export class HostAgent {
   /** Makes a connection to a manager for a different protocol than HTTP; null: the node is no known manager. */
   openUpgrade(manager: Id, protocol: string): ReturnType<ManagerContact["openUpgrade"]> {
     return this.#contact.openUpgrade(manager, protocol);
+  }
+
+  /** Reads a path that every manager answers by itself. */
+  fetchFromAny(path: string): Promise<Bytes> {
+    return this.#contact.fetchFromAny(path);
   }
 
   /** A known manager, perhaps this host, has a new address. */

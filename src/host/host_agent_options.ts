@@ -15,7 +15,9 @@ import type {
   ProjectionHeader,
   ReplicaUse,
   ReportedIpsec,
+  ReportedUpgrade,
   TraceSight,
+  UpgradeOrder,
   WorkloadVerdict,
 } from "../model/mod.ts";
 import type { BootId } from "./keys/boot_id.ts";
@@ -37,6 +39,13 @@ import type {
 
 /** Ports and callbacks of {@linkcode HostAgent}. */
 export interface HostAgentOptions {
+  /** Its part in rollouts. Absent: it takes none. */
+  readonly upgrades?: {
+    /** Maximum format level of what it sends. */
+    readonly maxLevel: number;
+    report(): ReportedUpgrade | undefined;
+    obey(order: UpgradeOrder | undefined): void;
+  };
   /** Small files of the state directory. */
   readonly files: NodeFiles;
   /** Files that a reboot removes; absent: the host keeps no projection. */

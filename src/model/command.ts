@@ -13,6 +13,7 @@ import type {
 } from "./cluster.ts";
 import type { NetworkOptionChanges, NetworkOptions, NetworkPut } from "./network_options.ts";
 import type { NewOperator } from "./operator.ts";
+import type { RolloutCommands } from "./releases/rollout.ts";
 import type { KubernetesRanges, NetworkRoute, NewNetworkRoute } from "./routes.ts";
 import type { DefaultAction, RuleTerms } from "./rules.ts";
 import type { ServiceCommands } from "./services.ts";
@@ -107,7 +108,8 @@ export interface NewNode extends Pick<NodePlace, "site" | "publicAddresses"> {
  * All commands: their names in the log, and their bodies. The leader has already put random values (ids,
  * serials) and signatures into the body. `ifRevision` makes a command conditional on the object's revision.
  */
-export interface CommandBodies extends AuthorityCommands, ServiceCommands, SiteCommands {
+export interface CommandBodies
+  extends AuthorityCommands, RolloutCommands, ServiceCommands, SiteCommands {
   /** Always the first command, and never a later one. The node is the first manager. */
   readonly "cluster.create": {
     readonly clusterId: Id;

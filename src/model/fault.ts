@@ -164,6 +164,8 @@ export interface FaultArguments {
   "replica-failing": "reason";
   /** The leader's thread has been nearly full for minutes. */
   "leader-busy": "share";
+  /** The host does not take what a rollout offers, or cannot fetch it. */
+  "upgrade-refused": "reason";
   /** Nothing listens at the address of `agent run --metrics`. */
   "no-metrics": "reason";
   /** A part of the agent could not look for its faults. */

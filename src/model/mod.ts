@@ -56,3 +56,4 @@ export type * from "./services.ts";
 export type * from "./sites.ts";
 export type * from "./trace.ts";
 export type * from "./traffic.ts";
+export type * from "./releases/rollout.ts";

@@ -5,6 +5,7 @@ import type { DialResult } from "./dial_trial.ts";
 import type { Fault } from "./fault.ts";
 import type { PeerFault } from "./pair_check.ts";
 import type { RefusedSa } from "./projection.ts";
+import type { ReportedUpgrade, UpgradeOrder } from "./releases/rollout.ts";
 import type { UnreadyWorkload, WorkloadVerdict } from "./services.ts";
 import type { MachineClaims, PeerPath } from "./sites.ts";
 import type { HostRate, PeerRate } from "./traffic.ts";
@@ -277,6 +278,8 @@ export interface ReportReply {
   readonly networksDigest?: string | undefined;
   /** A node that loses its stream comes back after a random part of this time. Absent: at once. */
   readonly spreadMs?: number | undefined;
+  /** Absent: there is nothing to do, and no rollout runs. */
+  readonly upgrade?: UpgradeOrder | undefined;
 }
 
 /** `POST /v1/self/unchanged`: stands for a report that differs from an earlier one only in these fields. */
@@ -335,6 +338,8 @@ export interface NodeReport {
   readonly paths?: readonly PeerPath[] | undefined;
   /** The node's certificate and root CAs. */
   readonly credentials?: ReportedCredentials | undefined;
+  /** Absent: the host has no release key, and keeps no programs. Absent below format level 12, too. */
+  readonly upgrade?: ReportedUpgrade | undefined;
   /** Grouped by what the kernel lacks. */
   readonly unguarded: readonly UnguardedNetworks[];
   /**

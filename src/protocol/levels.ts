@@ -98,6 +98,7 @@ export const Level = {
    * - A token can make each host a spoke of its own, and can need approval. A join has claims about the machine.
    * - A rule can name the interfaces of the spokes' hosts, and the internet. A network can ban clients.
    * - A replica can be drained on a network without its service.
+   * - The cluster can have a rollout, and statements about release keys. Reports and their answers carry upgrades.
    * - A host says since when it has counted, and whether an outside address is on one of its links.
    */
   fleets: 12,

@@ -7,9 +7,9 @@
  * The cost of a shop is the CPU time of a period in which shops keep coming, less that of an idle one, for each shop. So it
  * includes what a shop causes later, such as checks and the search for paths.
  *
- * With `--enrol N`, it measures the enrolment of so many boxes instead.
+ * With `--enrol N`, it measures the enrolment of so many boxes instead. With `--rollout N`, it measures their upgrade.
  *
- * Usage: scripts/bench fleet [--shops N,N…] [--period SECONDS] [--enrol N]
+ * Usage: scripts/bench fleet [--shops N,N…] [--period SECONDS] [--enrol N | --rollout N]
  *
  * @module
  */
@@ -19,6 +19,7 @@ import { pause } from "../lab/cluster/wait.ts";
 import { memoryOf, withCpuMs } from "./agent_process.ts";
 import { measureEnrolment } from "./fleet/enrolment.ts";
 import { Fleet } from "./fleet/fleet.ts";
+import { measureRollout } from "./fleet/rollout.ts";
 import { say } from "./scale/phases.ts";
 import { underlayAddressOf } from "./scale/places.ts";
 
@@ -31,6 +32,7 @@ const { values } = parseArgs({
   options: {
     shops: { type: "string", default: "100,1000" },
     enrol: { type: "string" },
+    rollout: { type: "string" },
     // Twice the time after which a host reads its whole kernel again.
     period: { type: "string", default: "60" },
   },
@@ -41,6 +43,14 @@ if (values.enrol !== undefined) {
     (lab, [leader]) => measureEnrolment(lab, leader, Number(values.enrol)),
   );
   console.log(JSON.stringify({ bench: "fleet", kernel: Deno.osRelease(), enrolment }));
+  Deno.exit(0);
+}
+if (values.rollout !== undefined) {
+  const rollout = await withHosts(
+    1,
+    (lab, [leader]) => measureRollout(lab, leader, Number(values.rollout)),
+  );
+  console.log(JSON.stringify({ bench: "fleet", kernel: Deno.osRelease(), rollout }));
   Deno.exit(0);
 }
 const sizes = values.shops.split(",").map(Number);

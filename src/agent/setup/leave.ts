@@ -2,12 +2,19 @@ import { pause } from "../../base/mod.ts";
 import type { Say } from "../../clients/cli/mod.ts";
 import { CniFiles } from "../../clients/cni/mod.ts";
 import { disableDocker } from "../../host/docker/mod.ts";
-import { pathsOf, removeIfEmpty, removeUnlessMounted, StateFiles } from "../../host/files/mod.ts";
+import {
+  pathsOf,
+  removeIfEmpty,
+  removeIfThere,
+  removeUnlessMounted,
+  StateFiles,
+} from "../../host/files/mod.ts";
 import { removePodNetwork } from "../../host/kubernetes/mod.ts";
 import { holdsMembership } from "../../host/mod.ts";
 import { releaseHeldQueries } from "../../host/names/mod.ts";
 import { Service, systemd } from "../../host/service/mod.ts";
 import { describeCutOffPorts } from "../../kernel/mod.ts";
+import { ReleaseKeys } from "../../lib/releases/mod.ts";
 import { type FileLock, lockFile, systemClock } from "../../lib/sys/mod.ts";
 import type { Directories } from "../../model/mod.ts";
 import {
@@ -49,6 +56,7 @@ export async function leaveHost(directories: Directories, say: Say): Promise<voi
     if (advice !== null) say(advice);
     new CniFiles(directories).removeAll();
     forgetMembership(directories);
+    removeIfThere(new ReleaseKeys(directories.stateDir).path);
     Deno.removeSync(pathsOf(directories).lock);
   } finally {
     lock.release();

@@ -36,6 +36,7 @@ import { trace } from "./commands/network/trace.ts";
 import { service } from "./commands/service/service.ts";
 import { apply } from "./commands/spec/apply.ts";
 import { exportNetworks } from "./commands/spec/export.ts";
+import { upgrade } from "./commands/upgrade/upgrade.ts";
 
 const sections: readonly Section[] = [
   { heading: "First steps", commands: [install, init, join, network, exec, status, doctor, trace] },
@@ -46,7 +47,7 @@ const sections: readonly Section[] = [
   { heading: "Addresses, routes and network policy", commands: [endpoint, service, route, rule] },
   { heading: "Networks as files", commands: [apply, exportNetworks] },
   { heading: "Watch the cluster", commands: [dashboard, events, metrics, plan] },
-  { heading: "Manage the cluster", commands: [node, site, token, settings, backup] },
+  { heading: "Manage the cluster", commands: [node, site, token, settings, backup, upgrade] },
   { heading: "Access and keys", commands: [operator, login, logout, ca, autolock, unlock] },
   {
     heading: "This host",

@@ -36,3 +36,4 @@ export { DEFAULT_PREFIX } from "./options.ts";
 export type * from "./ports.ts";
 export { systemProcess } from "./process.ts";
 export { dropTrustEnvironment } from "./trust_variables.ts";
+export { AgentClient } from "./api/client.ts";

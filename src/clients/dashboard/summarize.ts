@@ -1,5 +1,5 @@
 import { plainTime } from "../../base/mod.ts";
-import { headlineOf, leaderTimeMs, noticesOf } from "../../health/mod.ts";
+import { headlineOf, leaderTimeMs, noticesOf, progressOf } from "../../health/mod.ts";
 import { compareHosts, hostRows, ownRow } from "./host_rows.ts";
 import type { Sight } from "./lookout.ts";
 import { networkCards, ownCards } from "./network_cards.ts";
@@ -69,7 +69,9 @@ function ownParts(sight: Sight, matches: Matcher): Parts {
   };
 }
 
-function leadOf({ nodes = [], networks = [], managers, details, waitingHosts }: Sight): string {
+function leadOf(
+  { nodes = [], networks = [], managers, details, waitingHosts, rollout }: Sight,
+): string {
   const alive = nodes.filter((node) => node.alive).length;
   const { items = [], mayLose = 0 } = managers ?? {};
   return [
@@ -82,6 +84,9 @@ function leadOf({ nodes = [], networks = [], managers, details, waitingHosts }: 
     items.length > 1
       ? `${mayLose} of ${items.length} managers may fail.`
       : "There is only one manager: while it is down, nothing can be changed.",
+    ...(rollout?.state === "running" && rollout.hosts.some(({ state }) => state !== "upgraded")
+      ? [progressOf(rollout)]
+      : []),
     ...(waitingHosts
       ? [`Waiting for an approval: ${counted(waitingHosts, "host")}, see \`agent site ls --new\`.`]
       : []),

@@ -45,6 +45,15 @@ export const RESOURCE_FAULTS = {
       text: sentence(reason),
     }),
   },
+  "upgrade-refused": {
+    notice: ({ host, reason }) => ({
+      subject: "versions",
+      tone: "warn",
+      title: `${host} does not follow the rollout`,
+      text: sentence(reason),
+      command: "agent upgrade status",
+    }),
+  },
   "state-directory-full": STATE_DIRECTORY_FULL,
   "run-directory-full": {
     notice: (values) => ({

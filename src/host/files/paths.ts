@@ -36,6 +36,9 @@ export const LAST_ADDRESSES_FILE = "manager-addresses.json";
 /** The file of the state directory with the HTTP proxy that the host has joined through. */
 export const PROXY_FILE = "proxy.json";
 
+/** The file of the state directory with the trials of new programs. */
+export const TRIALS_FILE = "trials.json";
+
 /** Entries of the state directory that belong to a membership. `forgetMembership` deletes them. */
 export const MEMBERSHIP_ENTRIES = [
   "node.json",
@@ -51,6 +54,9 @@ export const MEMBERSHIP_ENTRIES = [
   "agent.log",
   "agent.log.old",
   "encryption",
+  "programs",
+  TRIALS_FILE,
+  `${TRIALS_FILE}.new`,
   SUBNETS_FILE,
   LAST_ADDRESSES_FILE,
   `${LAST_ADDRESSES_FILE}.new`,

@@ -1,4 +1,4 @@
-import type { Id } from "../../base/mod.ts";
+import { type Bytes, type Id, messageOf } from "../../base/mod.ts";
 import { type ByteStream, Dialer } from "../../lib/tls/mod.ts";
 import type { FollowOptions, ManagerAddress } from "../../model/mod.ts";
 import { Header } from "../../protocol/mod.ts";
@@ -17,6 +17,9 @@ const FIND_TIMEOUT_MS = 3_000;
 /** How long a manager may take to switch protocols, on a link that is not slow. */
 const UPGRADE_TIMEOUT_MS = 4_000;
 
+/** How long one part of a download may take. */
+const FETCH_TIMEOUT_MS = 30_000;
+
 /** The managers that this node believes, and its connections to them. */
 export class ManagerContact {
   readonly incarnation: KnownIncarnation;
@@ -27,6 +30,8 @@ export class ManagerContact {
   readonly #keys: ManagerKeys;
   /** The projection that came last. */
   #received: ReceivedProjection | null = null;
+  /** Counts to the manager that downloads come from. */
+  #source: number | null = null;
 
   constructor(store: IdentityStore, options: HostAgentOptions) {
     this.#options = options;
@@ -96,6 +101,30 @@ export class ManagerContact {
       stream.close();
       throw new Error(`A different manager answers at ${address}`);
     });
+  }
+
+  /** Reads a path that every manager answers by itself. Each host begins at a random manager, and stays while that one answers. */
+  async fetchFromAny(path: string): Promise<Bytes> {
+    const { managers } = this.incarnation;
+    const first = this.#source ??= this.#options.random.below(managers.length);
+    let failure = "";
+    for (const manager of [...managers.slice(first), ...managers.slice(0, first)]) {
+      const request = {
+        address: dialAddressOf(manager),
+        method: "GET",
+        path,
+        timeoutMs: FETCH_TIMEOUT_MS,
+      };
+      const answer = await this.dialer.request(request).catch(messageOf);
+      if (typeof answer !== "string" && answer.status === 200) {
+        this.#source = managers.indexOf(manager);
+        return answer.body;
+      }
+      failure = typeof answer === "string" ? answer : `${request.address} answers ${answer.status}`;
+    }
+    throw new Error(
+      `No manager gives the program: ${failure}. If that lasts, run agent upgrade start again`,
+    );
   }
 
   /** Replaces all managers by the one that a person has named. */

@@ -3,6 +3,7 @@ import type { HostStatus } from "../../model/mod.ts";
 import { family, type Sample } from "./exposition.ts";
 import { MAX_NETWORKS, type Measurements } from "./measurements.ts";
 import { MAX_PATH_PEERS, ofPaths } from "./path_families.ts";
+import { ofRollout } from "./rollout_families.ts";
 import { ofServices, ofStandbys } from "./service_families.ts";
 import { ofSites } from "./site_families.ts";
 
@@ -23,6 +24,7 @@ export function formatMetrics(measurements: Measurements): string {
     ...ofRaft(observation.host),
     ...ofCluster(observation),
     ...ofSites(observation),
+    ...ofRollout(observation),
   ].join("");
 }
 

@@ -158,6 +158,8 @@ export class HostCondition {
     const { stream, workloads, renewal, faultSources, level } = this.#parts;
     const addressFault = addresses.fault();
     const chacha = this.#ciphers?.stance();
+    const own = facts();
+    const featureLevel = Math.min(own.featureLevel, this.#options.upgrades?.maxLevel ?? Infinity);
     const report = reportOf({
       received: stream.received,
       status,
@@ -168,7 +170,7 @@ export class HostCondition {
       bootKeys,
       ipsec: ipsec(),
       pathRevision: pathRevision(),
-      facts: { ...facts(), ...(chacha && { chacha }) },
+      facts: { ...own, featureLevel, ...(chacha && { chacha }) },
     });
     const verdicts = this.#options.verdicts?.() ?? [];
     const stopped = addressFault === null ? workloads.stopped() : [];
@@ -180,6 +182,7 @@ export class HostCondition {
         : level() >= Level.services && { unready: unreadyOf(verdicts) }),
       ...(stopped.length > 0 && { stopped }),
       credentials: renewal.credentials,
+      ...(level() >= Level.fleets && { upgrade: this.#options.upgrades?.report() }),
     };
   }
 
@@ -202,6 +205,7 @@ export class HostCondition {
       this.#options.addresses.answered(report.facts, reply);
       if (this.#isApplied(this.#options.overlay.status)) this.#ready.resolve();
       workloads.forget(report.gone);
+      if ("upgrade" in report) this.#options.upgrades?.obey(reply.upgrade);
     }
     if (bootKeys.pair !== before) desired.changed();
     if (key === "same-key") return;

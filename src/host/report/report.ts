@@ -92,6 +92,7 @@ export function outlineOf(report: NodeReport): string {
       credentials,
       faults,
       refusals,
+      report.upgrade?.keys,
     ],
   );
 }

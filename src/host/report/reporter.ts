@@ -1,6 +1,7 @@
 import {
   type Clock,
   encodeUtf8,
+  isId,
   isObject,
   type Logger,
   messageOf,
@@ -12,6 +13,7 @@ import type {
   NodeReport,
   ReportReply,
   UnchangedReport,
+  UpgradeOrder,
 } from "../../model/mod.ts";
 import { Level, namedTimeMs, QUICK_PACE, UNNAMED_LEVEL } from "../../protocol/mod.ts";
 import type { LeaderLink } from "../leader/leader_link.ts";
@@ -286,10 +288,25 @@ function replyOf(value: unknown): ReportReply {
     wantsRates,
     level: typeof reply?.level === "number" ? reply.level : undefined,
     credentials: credentialsOf(reply?.credentials),
+    upgrade: upgradeOf(reply?.upgrade),
     nextReportMs: typeof reply?.nextReportMs === "number" ? reply.nextReportMs : undefined,
     spreadMs: typeof reply?.spreadMs === "number" ? reply.spreadMs : undefined,
     networksDigest: typeof reply?.networksDigest === "string" ? reply.networksDigest : undefined,
   };
+}
+
+/** Checks only what no later step would refuse: signatures and hashes decide about the rest. */
+function upgradeOf(value: unknown): UpgradeOrder | undefined {
+  if (!isObject(value)) return undefined;
+  const order = value as unknown as UpgradeOrder;
+  const { rolloutId, offer, mirror = [] } = order;
+  const numbers = [
+    ...mirror.map(({ sizeBytes }) => sizeBytes),
+    ...offer ? [offer.sizeBytes, offer.trialMs] : [],
+  ];
+  const isValid = (rolloutId === null || (typeof rolloutId === "string" && isId(rolloutId))) &&
+    numbers.every((one) => Number.isSafeInteger(one) && one > 0);
+  return isValid ? order : undefined;
 }
 
 function credentialsOf(value: unknown): CredentialsOrder | undefined {

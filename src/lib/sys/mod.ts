@@ -23,7 +23,7 @@
  * @module
  */
 export { systemClock } from "./clock.ts";
-export { becomeCommand, type CommandOptions } from "./processes/command.ts";
+export { becomeCommand, becomeProgram, type CommandOptions } from "./processes/command.ts";
 export { type AnyErrnoName, SyscallError } from "./errors.ts";
 export {
   type FileLock,

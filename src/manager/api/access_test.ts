@@ -45,7 +45,11 @@ for (const [route, allowed] of Object.entries(ALLOWED_CALLERS)) {
           // The join has no valid token here. That is a refusal too, but not for lack of access.
           const code = answer.json?.code;
           const waitsNot = route.endsWith("/approve") && code === "not-found";
-          assert.ok(answer.status < 400 || code === "token-unknown" || waitsNot, answer.text);
+          const lacksRelease = /no rollout|no program|signature is not/.test(answer.json?.detail);
+          assert.ok(
+            answer.status < 400 || code === "token-unknown" || waitsNot || lacksRelease,
+            answer.text,
+          );
           return;
         }
         assert.equal(answer.status, caller === "anonymous" ? 401 : 403);

@@ -15,6 +15,8 @@ import { Header } from "../../protocol/mod.ts";
 import type { ClusterContext } from "./cluster_context.ts";
 import type { Control } from "./control.ts";
 import { serveDespiteDemotion } from "./demoted.ts";
+import { programRoutes } from "./rollout/program_routes.ts";
+import { rolloutRoutes } from "./rollout/rollout_routes.ts";
 import { authorityRoutes } from "./routes/authority_routes.ts";
 import { autolockRoutes } from "./routes/autolock_routes.ts";
 import { clusterRoutes } from "./routes/cluster_routes.ts";
@@ -74,6 +76,8 @@ export function clusterAppRoutes(
     ...nodeRoutes,
     ...siteRoutes,
     ...waitingRoutes,
+    ...rolloutRoutes,
+    ...programRoutes,
     ...tokenRoutes,
     ...autolockRoutes,
     ...operatorRoutes,

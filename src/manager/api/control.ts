@@ -1,4 +1,5 @@
 import type { Id } from "../../base/mod.ts";
+import type { ProgramStore } from "../../lib/releases/mod.ts";
 import type {
   AbsentEndpoint,
   Approval,
@@ -21,6 +22,7 @@ import type {
   NetworkPut,
   NetworkWriteRequest,
   NewOperator,
+  NewRollout,
   NodeContact,
   NodeHeaders,
   NodePrincipal,
@@ -30,9 +32,11 @@ import type {
   QuestionKind,
   Quorum,
   ReclaimRequest,
+  ReportedUpgrade,
   ReportOf,
   ReportReply,
   RequestOrigin,
+  RolloutHost,
   RootFacts,
   RotateRequest,
   TokenOutcome,
@@ -65,6 +69,8 @@ export interface Control {
   ca(): CaReply;
   /** This manager's own copy of the state. It is outdated while the manager is cut off. */
   readonly state: View["state"];
+  /** The programs that this manager keeps for rollouts. Absent: it has no disk for them. */
+  readonly programs?: ProgramStore | undefined;
   /** The functions of the leader. Throws `not-leader` or `unavailable` when this manager does not lead. */
   leader(): LeaderControl;
 }
@@ -174,6 +180,10 @@ export interface View {
   traffic(): TrafficView;
   /** The hosts that wait for an approval. */
   waiting(): readonly WaitingHost[];
+  /** The hosts of a rollout, which need not have begun. */
+  rolloutHosts(rollout: NewRollout): readonly RolloutHost[];
+  /** What a node says about upgrades; null: it has no release key; undefined: it has not reported to this leader. */
+  upgrade(nodeId: Id): ReportedUpgrade | null | undefined;
   /** The paths between sites. */
   paths(): PathsView;
   /** The faults that concern one node, a line each. */

@@ -11,7 +11,7 @@ import { RejectedError } from "./rejected_error.ts";
 import { answerOf } from "./unavailable_error.ts";
 
 /** What {@linkcode ControlPlane} needs. */
-export interface ControlPlaneOptions {
+export interface ControlPlaneOptions extends Pick<Control, "programs"> {
   /** The log. */
   readonly store: Store<Applied>;
   /** The state that the store feeds. */
@@ -53,6 +53,11 @@ export class ControlPlane implements Control {
   /** The state as of the last applied entry: for checks that every connection makes. */
   get state(): ClusterState {
     return this.#options.machine.state;
+  }
+
+  /** The programs that this manager keeps for rollouts. */
+  get programs(): Control["programs"] {
+    return this.#options.programs;
   }
 
   /** Whether this manager leads. */

@@ -82,6 +82,7 @@ import { SiteProofs } from "./nodes/site_proofs.ts";
 import { TrafficWatch } from "./nodes/traffic_watch.ts";
 import { makeBackup } from "./recovery/backup.ts";
 import { RejectedError } from "./rejected_error.ts";
+import { Rollouts } from "./rollout/rollouts.ts";
 import { Timekeeper } from "./timekeeper.ts";
 
 /** What {@linkcode Leader} needs. */
@@ -131,6 +132,7 @@ export class Leader implements LeaderControl {
   readonly #schedule: CheckSchedule;
   readonly #voters: Voters;
   readonly #levelRaise: LevelRaise;
+  readonly #rollouts: Rollouts;
   /** In the order in which they were made. */
   readonly #parts: LeaderPart[] = [];
 
@@ -266,6 +268,13 @@ export class Leader implements LeaderControl {
     this.#rotation = this.#add(new RootRotation(log, options));
     this.#reports = this.#add(new NodeReports(log, { ...options, proofs: this.#proofs }));
     this.#levelRaise = this.#add(new LevelRaise(log, options));
+    this.#rollouts = this.#add(
+      new Rollouts(log, {
+        logger: options.logger,
+        isReachable: (nodeId) => this.#isReachable(nodeId),
+        mayLose: () => options.store.status().mayLose ?? 0,
+      }),
+    );
   }
 
   /** @throws {UnavailableError | RejectedError} when the node must get no answer */
@@ -306,6 +315,8 @@ export class Leader implements LeaderControl {
       check: (networkId) => this.#checks.of(networkId),
       faults: (networkId) => this.#checks.faults.of(networkId),
       waiting: () => this.#admission.waiting(),
+      rolloutHosts: (rollout) => this.#rollouts.hostsOf(rollout),
+      upgrade: (nodeId) => this.#rollouts.saidBy(nodeId),
       traffic: () => this.#traffic.ask(this.#log.state),
       paths: () => reportedPaths(this.#log.state, (nodeId) => this.#presence.pathsOf(nodeId)),
       faultsOfNode: (nodeId) => this.#checks.faults.linesFor(nodeId),
@@ -495,6 +506,7 @@ export class Leader implements LeaderControl {
     await this.#keys.take(nodeId, report);
     this.#traffic.take(nodeId, report, this.#paces.of(nodeId));
     const credentials = report.credentials && await this.#renewals.take(node, report.credentials);
+    const upgrade = await this.#rollouts.take(node, report);
     const objection = this.#reports.refusalOf(nodeId) ?? this.#copies.faultOf(nodeId);
     const { facts } = this.#log.state.nodes.get(nodeId) ?? node;
     return {
@@ -506,6 +518,7 @@ export class Leader implements LeaderControl {
       ...(!sameAddresses(facts, report.facts) && { keepsOldAddresses: true }),
       ...(this.#reports.awaitsProof(nodeId) && { awaitsProof: true }),
       ...(credentials && { credentials }),
+      ...(upgrade && { upgrade }),
       ...(this.#traffic.isWatched && { wantsRates: true }),
     };
   }

@@ -33,6 +33,13 @@ import { jsonOf } from "./outcome.ts";
 import { recoverCluster } from "./recover.ts";
 import { reject, Rejected } from "./rejected.ts";
 import type { AnsweredRequests } from "./requests.ts";
+import {
+  addKeyStatement,
+  admitHost,
+  settleTurn,
+  startRollout,
+  updateRollout,
+} from "./rollout/rollouts.ts";
 import { addRoute, deleteRoute } from "./routes/routes.ts";
 import { changeRules } from "./rules/rules.ts";
 import { deleteService, drainEndpoint, setService, setVerdicts } from "./services/services.ts";
@@ -60,6 +67,11 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "site.rename": renameSite,
   "site.delete": deleteSite,
   "contacts.set": setContacts,
+  "rollout.start": startRollout,
+  "rollout.update": updateRollout,
+  "rollout.admit": admitHost,
+  "rollout.settle": settleTurn,
+  "release-keys.add": addKeyStatement,
   "node.retire-key": retireKey,
   "ca.rotate": rotateRoot,
   "ca.finish": finishRotation,

@@ -5,6 +5,7 @@ import { array, type Check, flag, integer, nullable, object, text } from "./chec
 import { optionChangeChecks, optionChecks } from "./networks/options.ts";
 import { subnet } from "./networks/subnet.ts";
 import { lastContact } from "./nodes/contacts.ts";
+import { rolloutBodies } from "./rollout/checks.ts";
 import { kubernetesRanges, newRoute, routePrefix } from "./routes/checks.ts";
 import { ruleChange } from "./rules/checks.ts";
 import { namedService, newService, verdict } from "./services/checks.ts";
@@ -120,6 +121,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
   "site.update": object({ site, isSpoke: flag }, { force: flag }),
   "site.rename": object({ site, name: site }, { ifRevision: revision }),
   "site.delete": object({ site }, { force: flag, ifRevision: revision }),
+  ...rolloutBodies,
   "contacts.set": object({
     silent: array(lastContact, 0, MAX_DELETED),
     back: array(id, 0, MAX_DELETED),

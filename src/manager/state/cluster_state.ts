@@ -40,6 +40,7 @@ import { AnsweredRequests } from "./requests.ts";
 import { contestedAddresses, countNotKept, isNotKept } from "./networks/kept_places.ts";
 import { spokeOfEnd } from "./projection/network_parts.ts";
 import { revisionOf } from "./projection/project_keys.ts";
+import type { RolloutFacts } from "./rollout/rollout_table.ts";
 import { endpointOfRoute } from "./routes/routes.ts";
 import { tryRuleChange } from "./rules/trial.ts";
 import { allSites } from "./sites/site_table.ts";
@@ -218,6 +219,16 @@ export class ClusterState {
   /** The hosts, tokens, routes and rules of a site. */
   partsOfSite(name: string): SiteParts {
     return partsOfSite(this.#tables, name);
+  }
+
+  /** The newest rollout, and the statements about release keys. */
+  get rollouts(): RolloutFacts {
+    return this.#tables.rollouts;
+  }
+
+  /** The routes of which a node is a router. */
+  routesOfNode(nodeId: Id): readonly NetworkRoute[] {
+    return this.#tables.routes.ofNode(nodeId);
   }
 
   /** When a leader has last heard a node, if it has noted that the node is silent. */

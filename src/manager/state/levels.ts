@@ -223,6 +223,7 @@ const KEPT_PLACE: Feature = { level: Level.services, what: "A kept endpoint" };
 
 const STORED_SITE = [{ level: Level.fleets, what: "This change of a site", isIn: () => true }];
 
+const ROLLOUT = [{ level: Level.fleets, what: "A rollout", isIn: () => true }];
 const TRANSIT = [{ level: Level.sites, what: "A transit key", isIn: () => true }];
 
 /**
@@ -271,6 +272,11 @@ const COMMAND_FEATURES: {
         (isSpoke === true && site === undefined) || needsApproval !== undefined,
     },
   ],
+  "rollout.start": ROLLOUT,
+  "rollout.update": ROLLOUT,
+  "rollout.admit": ROLLOUT,
+  "rollout.settle": ROLLOUT,
+  "release-keys.add": ROLLOUT,
   "site.create": STORED_SITE,
   "site.update": [{ ...SPOKE, isIn: () => true }],
   "site.rename": STORED_SITE,

@@ -65,3 +65,4 @@ export { meetsConditions } from "./nodes/conditions.ts";
 export { mergeNetworkUpdate, mergeNodeUpdate } from "./patches.ts";
 export { clusterPrefixOf } from "./networks/ipv6.ts";
 export { refusalOfToken } from "./nodes/tokens.ts";
+export type { RolloutFacts } from "./rollout/rollout_table.ts";

@@ -9,6 +9,7 @@ import type {
   NetworkService,
   Node,
   Operator,
+  RolloutCommands,
   Settings,
   Site,
   SpecResult,
@@ -16,7 +17,8 @@ import type {
 } from "../../model/mod.ts";
 
 /** What an accepted command answers: the object itself, as it was right after the command. */
-export interface CommandValues {
+export interface CommandValues
+  extends Readonly<Record<keyof RolloutCommands, Record<never, never>>> {
   /** Id of the first node. */
   readonly "cluster.create": { readonly id: Id };
   /** The level from now on. */

@@ -46,6 +46,7 @@ import type { HubsPart, ListsOfNetwork } from "./projection/network_parts.ts";
 import type { KnownHolders } from "./projection/project_keys.ts";
 import type { MemberLists, TransitPiece } from "./projection/project_sites.ts";
 import { ScopedLists } from "./projection/scoped_lists.ts";
+import { RolloutTable } from "./rollout/rollout_table.ts";
 import { ipv4Prefix, RouteTable, withoutRouter } from "./routes/route_table.ts";
 import { namesSubnet, RuleTable } from "./rules/rule_table.ts";
 import { ServiceTable } from "./services/service_table.ts";
@@ -155,6 +156,7 @@ export class Tables {
   /** By name. Read them through `sites/site_table.ts`. */
   readonly storedSites: Map<string, Site> = new Map();
   readonly lastContacts: Map<Id, LastContact> = new Map();
+  readonly rollouts: RolloutTable = new RolloutTable();
   readonly operators: Map<Id, Operator> = new Map();
   readonly events: EventList = new EventList();
   readonly former: FormerAddresses = new FormerAddresses((one) => this.#freeAddress(one));
@@ -319,6 +321,7 @@ export class Tables {
     this.#freeHostPrefixes(node);
     this.nodes.delete(node.id);
     this.lastContacts.delete(node.id);
+    this.rollouts.deleteTurn(node.id);
     this.#replaceInSites(node, undefined);
     this.#nodeIndex.delete(node.id);
     this.projectedSubnets.clear();

@@ -12,14 +12,16 @@ import { ApiProblem, type ProblemOptions } from "./problem.ts";
 
 /** Maximum length of a body, unless the route has its own limit. */
 export const MAX_BODY_BYTES = 64 * 1024;
-/** Maximum length of a body that has all rules of a network. */
+/** Maximum length of a body that has all rules of a network, or a part of a program. */
 export const MAX_RULES_BODY_BYTES = 1024 * 1024;
 /** Maximum number of faults of a body that the answer lists. */
 const MAX_NAMED_FAULTS = 16;
 
 /** The limit of a client's body, for those who read it without knowing its route. */
 export function bodyLimitBytesAt(path: string): number {
-  return /^\/v1\/networks\/[^/]+\/(rules|spec)$/.test(path) ? MAX_RULES_BODY_BYTES : MAX_BODY_BYTES;
+  return /^\/v1\/(networks\/[^/]+\/(rules|spec)|programs\/[^/]+)$/.test(path)
+    ? MAX_RULES_BODY_BYTES
+    : MAX_BODY_BYTES;
 }
 
 /** Whether HTTP itself ends the body within `limitBytes` (RFC 9112 section 6.3). */

@@ -38,3 +38,11 @@ export type {
   SiteView,
   WaitingHostView,
 } from "./site.ts";
+export type {
+  ProgramPart,
+  RolloutPatch,
+  RolloutRequest,
+  RolloutView,
+  UpgradeView,
+  UploadView,
+} from "./releases/rollout.ts";

@@ -44,6 +44,7 @@ import {
   wholeNumber,
 } from "./parts.ts";
 import { peerPath } from "./path.ts";
+import { reportedUpgrade, upgradeOrder } from "./releases/rollout.ts";
 import { workloadVerdict } from "./service.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
@@ -455,6 +456,7 @@ export const nodeReport: z.ZodType<NodeReport> = named(
       16,
     ).optional(),
     paths: listOf(peerPath, 0, MAX_REPORTED_PATHS).optional(),
+    upgrade: reportedUpgrade.optional(),
     credentials: modelShape("ReportedCredentials", {
       serial: lineOfText(0, 64),
       rootsDigest: digest,
@@ -470,6 +472,7 @@ export const reportReply: z.ZodType<ReportReply> = modelShape("ReportReply", {
   stateTimeMs: wholeNumber,
   steadyMs: wholeNumber.exactOptional(),
   seenBefore: wholeNumber,
+  upgrade: upgradeOrder.optional(),
   credentials: modelShape("CredentialsOrder", { roots, renew: z.boolean() }).optional(),
   faults: peerFaults,
   objection: z.string().optional(),

@@ -25,6 +25,7 @@ import { systemRandom as random } from "../../../src/lib/sys/mod.ts";
 import { Dialer, type DialRequest } from "../../../src/lib/tls/mod.ts";
 import type { CheckOrder, CheckReport, NodeFacts, Projection } from "../../../src/model/mod.ts";
 import { OWN_LEVEL } from "../../../src/protocol/mod.ts";
+import { LightUpgrades } from "./light_upgrades.ts";
 import { inTurn, ownClock } from "./own_time.ts";
 import { underlayAddressOf } from "./places.ts";
 
@@ -130,6 +131,7 @@ export class LightMember {
   /** When it has last got the order for a check. */
   checkedAtMs = 0;
   agent: HostAgent | null = null;
+  upgrades: LightUpgrades | null = null;
   readonly #facts: NodeFacts;
   readonly #files = new MemoryFiles();
   readonly #clock = ownClock();
@@ -186,7 +188,14 @@ export class LightMember {
       ...ports,
     });
     const overlay = new SlowOverlay(bootKeys, () => true);
+    const upgrades = this.upgrades = new LightUpgrades({
+      ...ports,
+      files: this.#files,
+      fetch: (path) => agent.fetchFromAny(path),
+      onChange: () => agent.factsChanged(),
+    }, this.#facts.agentVersion);
     const agent = this.agent = new HostAgent({
+      upgrades,
       ...ports,
       files: this.#files,
       attachmentsPath: IN_MEMORY,
@@ -195,7 +204,7 @@ export class LightMember {
       boot,
       bootKeys,
       ownLeader: null,
-      facts: () => this.#facts,
+      facts: () => ({ ...this.#facts, agentVersion: upgrades.version }),
       addresses: {
         change: null,
         fault: () => null,

@@ -4,6 +4,7 @@ import { ClusterHost } from "../../lab/cluster/cluster.ts";
 import { Socket } from "../../lab/cluster/socket.ts";
 import { pause, waitFor } from "../../lab/cluster/wait.ts";
 import type { TestLab } from "../../lab/hosts.ts";
+import { KEYS_DIRECTORY } from "./light_upgrades.ts";
 import type { Census, Commands, Job, Newcomer } from "./members_process.ts";
 import { MEMBERS_PREFIX, places } from "./places.ts";
 
@@ -129,6 +130,17 @@ export class Members {
 
   async stateOf(place: number): Promise<{ readonly bytes: number; readonly peers: number }> {
     return (await this.#ask("states", (isOwn) => ({ places: [place].filter(isOwn) }))).flat()[0];
+  }
+
+  /** Gives all members this release key. Call it before they start. */
+  async trust(publicKey: string): Promise<void> {
+    await this.#host.sh(
+      `mkdir ${KEYS_DIRECTORY}; echo '${publicKey}' >${KEYS_DIRECTORY}/release-keys`,
+    );
+  }
+
+  async upgrades() {
+    return (await this.#ask("upgrades", () => undefined)).flat();
   }
 
   async start(): Promise<void> {

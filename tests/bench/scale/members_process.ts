@@ -171,6 +171,14 @@ const commands = {
     return { ...own, connected, back, informed, changedAtMs, checkedAtMs };
   },
 
+  /** For each member, the programs that it has fetched a part of, and the versions that it has tried. */
+  upgrades() {
+    return [...members.values()].map(({ upgrades }) => ({
+      fetched: [...upgrades.received.keys()],
+      tried: upgrades.tried,
+    }));
+  },
+
   /** The troubles since the last call. */
   troubles() {
     const all = [...troubles];

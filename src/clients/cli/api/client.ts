@@ -15,6 +15,7 @@ import type {
   ManagerAddress,
   OfflineOutlook,
   Settings,
+  SignedText,
   Trace,
   TraceRequest,
 } from "../../../model/mod.ts";
@@ -43,7 +44,10 @@ import type {
   OperatorView,
   PathsView,
   PlanView,
+  ProgramPart,
   ProjectionView,
+  RolloutPatch,
+  RolloutRequest,
   RootRotationRequest,
   RouteRequest,
   RouteView,
@@ -64,6 +68,8 @@ import type {
   TokenRequest,
   TokenView,
   TrafficView,
+  UpgradeView,
+  UploadView,
   WaitingHostView,
 } from "../../../protocol/schema/mod.ts";
 import { RefusedError } from "../errors.ts";
@@ -449,6 +455,31 @@ export class AgentClient extends ApiCaller {
   /** `DELETE /v1/sites/{site}` */
   async deleteSite(site: string, { force }: { readonly force: boolean }): Promise<void> {
     await this.delete(`/v1/sites/${encodeURIComponent(site)}${force ? "?force=true" : ""}`);
+  }
+
+  /** `GET /v1/upgrade` */
+  upgrade(): Promise<UpgradeView> {
+    return this.get("/v1/upgrade");
+  }
+
+  /** `POST /v1/upgrade` */
+  startRollout(body: RolloutRequest): Promise<UpgradeView> {
+    return this.send("POST", "/v1/upgrade", body);
+  }
+
+  /** `PATCH /v1/upgrade` */
+  updateRollout(body: RolloutPatch): Promise<UpgradeView> {
+    return this.send("PATCH", "/v1/upgrade", body);
+  }
+
+  /** `POST /v1/upgrade/keys` */
+  replaceReleaseKeys(body: SignedText): Promise<UpgradeView> {
+    return this.send("POST", "/v1/upgrade/keys", body);
+  }
+
+  /** `PUT /v1/programs/{sha256}` */
+  uploadProgram(sha256: string, body: ProgramPart): Promise<UploadView> {
+    return this.send("PUT", `/v1/programs/${sha256}`, body);
   }
 
   /** `GET /v1/waiting-hosts` */

@@ -49,17 +49,21 @@ async function observeCluster(agent: AgentClient): Promise<Omit<Observation, "no
     cluster,
     nodes,
     networks,
-    ...((cluster.level ?? 0) >= Level.fleets && await observeSites(agent)),
+    ...((cluster.level ?? 0) >= Level.fleets && await observeFleet(agent)),
     ...(hasServices && { services: await agent.services() }),
     ...(hasRoutes && { routes: await agent.routes() }),
   };
 }
 
-async function observeSites(
+async function observeFleet(
   agent: AgentClient,
-): Promise<Pick<Observation, "sites" | "waitingHosts">> {
-  const [sites, waiting] = await Promise.all([agent.sites(), agent.waitingHosts()]);
-  return { sites, waitingHosts: waiting.length };
+): Promise<Pick<Observation, "sites" | "waitingHosts" | "rollout">> {
+  const [sites, waiting, { rollout }] = await Promise.all([
+    agent.sites(),
+    agent.waitingHosts(),
+    agent.upgrade(),
+  ]);
+  return { sites, waitingHosts: waiting.length, ...(rollout && { rollout }) };
 }
 
 async function observeManagers(

@@ -1,4 +1,4 @@
-import type { Bytes } from "../../../base/mod.ts";
+import { type Bytes, encodeUtf8 } from "../../../base/mod.ts";
 import { F_SETFD, SIG_DFL, SIG_IGN, SIGPIPE } from "../constants.ts";
 import { check, SyscallError } from "../errors.ts";
 import { addressOf, lastErrno, libc, pinnedBytes } from "../libc.ts";
@@ -30,6 +30,20 @@ export function becomeCommand(options: CommandOptions): never {
     options.prepare();
     return execute(options);
   });
+}
+
+/** Becomes a program with exactly these variables. It does not return. @throws {SyscallError} */
+export function becomeProgram(
+  argv: readonly [string, ...string[]],
+  variables: Readonly<Record<string, string>>,
+): never {
+  const pairs = Object.entries(variables).map(([name, value]) => `${name}=${value}`);
+  libc.execvpe(
+    encodeUtf8(`${argv[0]}\0`),
+    pointerArray(argv.map(encodeUtf8)),
+    pointerArray(pairs.map(encodeUtf8)),
+  );
+  throw new SyscallError("execvpe", lastErrno(), argv[0]);
 }
 
 function execute({ argv, keepFds }: CommandOptions): never {

@@ -70,6 +70,12 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "PATCH /v1/sites/{site}": WRITE,
   "DELETE /v1/sites/{site}": WRITE,
   "POST /v1/sites/{site}/convert": WRITE,
+  "GET /v1/upgrade": READ,
+  "POST /v1/upgrade": WRITE,
+  "PATCH /v1/upgrade": WRITE,
+  "POST /v1/upgrade/keys": WRITE,
+  "PUT /v1/programs/{sha256}": WRITE,
+  "GET /v1/programs/{sha256}": "worker manager",
   "GET /v1/waiting-hosts": READ,
   "POST /v1/waiting-hosts/{host}/approve": WRITE,
   "DELETE /v1/nodes/{node}": "worker* manager operator",
@@ -142,11 +148,16 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     .replace("{operator}", "alice")
     .replace("{site}", method === "DELETE" ? "closed" : method === "PATCH" ? "shop7" : "default")
     .replace("{host}", "aaaa-aaaa-aaaa-aaaa")
+    .replace("{sha256}", "0".repeat(64))
     .replace("{node}", node)
     .replace("{token}", token);
   const bodies: Readonly<Record<string, Json>> = {
     "PATCH /v1/cluster": { settings: { keyRotationIntervalMs: 60_000 } },
     "POST /v1/reclaim": { v: 1, nodeId: node, csr: bytesText("csr"), keyLinks: [] },
+    "POST /v1/upgrade": { release: { text: "list", signature: "none" } },
+    "PATCH /v1/upgrade": { state: "paused" },
+    "POST /v1/upgrade/keys": { text: "keys", signature: "none" },
+    "PUT /v1/programs/{sha256}": { sizeBytes: 1, offset: 0, data: "" },
     "POST /v1/ca/rotate": {},
     "POST /v1/ca/renew": { node },
     "POST /v1/ca/give-up": { node },

@@ -216,6 +216,8 @@ export class TestControl implements Control, LeaderControl {
       traffic: () => ({ items: [], plainNetworks: [] }),
       unready: () => [],
       waiting: () => this.waiting,
+      rolloutHosts: () => [],
+      upgrade: () => null,
       faultsOfNode: () => [],
       pace: (nodeId) => this.paces.get(nodeId) ?? QUICK_PACE,
       contact: (nodeId) => this.contacts.get(nodeId) ?? { silentForMs: 0, heardForMs: Infinity },

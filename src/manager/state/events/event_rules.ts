@@ -4,6 +4,7 @@ import { fingerprintOf, isLan, Level, optionsOf } from "../../../protocol/mod.ts
 import { fieldsOf } from "../spec/fields.ts";
 import { siteNamed } from "../sites/site_table.ts";
 import type { Tables } from "../tables.ts";
+import { showRollout } from "./show_rollouts.ts";
 import { showRules } from "./show_rules.ts";
 import { showDrain, showService } from "./show_services.ts";
 
@@ -57,6 +58,17 @@ export const EVENT_RULES: {
   },
   "site.delete": { action: "removed", show: showSite },
   "contacts.set": null,
+  "rollout.start": { action: "started", show: showRollout },
+  "rollout.update": { action: "changed", show: (tables) => showRollout(tables, {}) },
+  "rollout.admit": { action: "changed", show: showRollout },
+  "rollout.settle": { action: "changed", show: showRollout },
+  "release-keys.add": {
+    action: "changed",
+    show: (tables) => {
+      const { number, signer } = tables.rollouts.statements.at(-1) ?? {};
+      return showCluster(tables, { releaseKeys: number, signer });
+    },
+  },
   "node.publish-key": null,
   "node.retire-key": null,
   "ca.rotate": { action: "rotated", show: showAuthority },

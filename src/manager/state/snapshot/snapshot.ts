@@ -10,6 +10,7 @@ import { lastContact } from "../nodes/contacts.ts";
 import { formerAddress } from "../nodes/former_addresses.ts";
 import { Rejected, UnknownField } from "../rejected.ts";
 import { AnsweredRequests } from "../requests.ts";
+import { keyStatement, savedTurn } from "../rollout/checks.ts";
 import { savedRoute } from "../routes/checks.ts";
 import { savedRules } from "../rules/checks.ts";
 import { savedService, verdict } from "../services/checks.ts";
@@ -57,6 +58,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
   const drained = [...tables.services.drained];
   const verdicts = [...tables.services.verdicts.values()];
   const sites = [...tables.storedSites.values()];
+  const { current: rollout, turns, statements } = tables.rollouts;
   const contacts = [...tables.lastContacts.values()];
   const snapshot: Head & Omit<Lists, (typeof LATER_LISTS)[number]> = {
     v: tables.level,
@@ -76,6 +78,8 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     ...(revoked.length > 0 && { revoked }),
     ...(sites.length > 0 && { sites }),
     ...(contacts.length > 0 && { contacts }),
+    ...(rollout !== null && { rollout, turns: [...turns.values()] }),
+    ...(statements.length > 0 && { keyStatements: [...statements] }),
     formerAddresses: tables.former.all(),
     tokens: [...tables.tokens.values()],
     operators: [...tables.operators.values()],
@@ -179,6 +183,8 @@ const LATER_LISTS = [
   "revoked",
   "sites",
   "contacts",
+  "turns",
+  "keyStatements",
 ] as const;
 
 /** How an item of each list is restored. Lists are ordered by age, oldest first. */
@@ -194,6 +200,8 @@ const LISTS = {
   revoked: list(revokedPlace, ({ tables }, one) => tables.revoked.add(one)),
   sites: list(savedSite, ({ tables }, one) => tables.storedSites.set(one.name, one)),
   contacts: list(lastContact, ({ tables }, one) => tables.lastContacts.set(one.id, one)),
+  turns: list(savedTurn, ({ tables }, one) => tables.rollouts.putTurn(one)),
+  keyStatements: list(keyStatement, ({ tables }, one) => tables.rollouts.statements.push(one)),
   formerAddresses: list(formerAddress, ({ tables }, one) => tables.former.add(one)),
   tokens: list(token, ({ tables }, one) => tables.putToken(newIn(tables.tokens, one))),
   operators: list(
@@ -233,6 +241,7 @@ function restoreHead(tables: Tables, from: Head): void {
   tables.steadyMs = from.steadyMs;
   tables.revision = from.revision;
   tables.autolock = from.autolock;
+  tables.rollouts.current = from.rollout ?? null;
   tables.setCluster(from.cluster);
   if (from.transit !== undefined) restoreTransit(tables, from.transit);
   restoreNumbers(tables, from);

@@ -17,6 +17,7 @@ import type { RoundRobinState } from "../networks/round_robin.ts";
 import { optionChecks } from "../networks/options.ts";
 import { subnet } from "../networks/subnet.ts";
 import { rejectValue } from "../rejected.ts";
+import { savedRollout } from "../rollout/checks.ts";
 import { kubernetesRanges } from "../routes/checks.ts";
 import { settings } from "../settings.ts";
 import type { Cluster } from "../tables.ts";
@@ -192,4 +193,4 @@ export const head = object({
   nodeIndexes: roundRobin(1, 65535),
   slots: roundRobin(0, SLOTS - 1),
   vnis: roundRobin(4096, 2 ** 24 - 1),
-}, { transit: savedTransit });
+}, { transit: savedTransit, rollout: savedRollout });

@@ -10,12 +10,18 @@ import { joinCommand, noteToken } from "../../join_command.ts";
 import { duration, labelOptions, text } from "../../options.ts";
 import { siteChoice, siteName } from "../../place_options.ts";
 import type { Membership, Ports } from "../../ports.ts";
-import { print } from "../../print.ts";
+import { note, print } from "../../print.ts";
 import { type Begin, begin, beginOptions, noteHowItRuns, sayTo, stay } from "./begin.ts";
 import { recoverHere, requireNone, restoreHere } from "./recover.ts";
 
 /** The first join token. It expires after a day, the default; `agent token create` makes further ones. */
 const FIRST_TOKEN = { role: "worker", uses: 100 } as const;
+
+const releaseKey = option(
+  "--release-key",
+  text("FILE"),
+  "A public key of OpenSSH. The host then runs the releases that it has signed: see agent upgrade trust.",
+);
 
 /** `agent init` */
 export const init = command("init", {
@@ -32,6 +38,7 @@ export const init = command("init", {
   ],
   parameters: {
     ...begin,
+    releaseKey,
     pool: option(
       "--pool",
       text("CIDR"),
@@ -48,14 +55,19 @@ export const init = command("init", {
     ),
     dryRun: flag("--dry-run", "With --recover: only show what would be kept and discarded."),
   },
-  run: async (ports, { pool, recover, restore, dryRun, ...options }) => {
+  run: async (ports, { pool, recover, restore, dryRun, releaseKey, ...options }) => {
+    if (recover || restore !== undefined) {
+      requireNone("a recovery", { "--release-key": releaseKey });
+    }
     if (recover) return await recoverHere(ports, { ...options, pool, restore, dryRun });
     if (restore !== undefined) {
       return await restoreHere(ports, { ...options, pool, restore, dryRun });
     }
     requireNone("a new cluster", { "--dry-run": dryRun });
+    const pin = await keyPinner(ports, options, releaseKey);
     const lifecycle = await ports.lifecycle();
     const membership = await lifecycle.init({ ...beginOptions(options), pool }, sayTo(ports));
+    await pin();
     const announce = () =>
       (membership.found ? announceNode : announceCluster)(ports, options, membership);
     if (options.foreground) return await stay(ports, lifecycle, options, announce);
@@ -77,6 +89,7 @@ export const join = command("join", {
   ],
   parameters: {
     ...begin,
+    releaseKey,
     address: argument(
       text("ADDRESS"),
       "Address or host name of a manager, with or without a port.",
@@ -106,8 +119,12 @@ export const join = command("join", {
       "How long to try again while no manager answers, or none leads.",
     ),
   },
-  run: async (ports, { address, token, tokenFile, labels, newSite, waitMs = 0, ...options }) => {
+  run: async (
+    ports,
+    { address, token, tokenFile, labels, newSite, waitMs = 0, releaseKey, ...options },
+  ) => {
     const secret = readJoinToken(ports, token, tokenFile);
+    const pin = await keyPinner(ports, options, releaseKey);
     const lifecycle = await ports.lifecycle();
     const membership = await lifecycle.join(
       {
@@ -120,12 +137,30 @@ export const join = command("join", {
       },
       sayTo(ports),
     );
+    await pin();
     const announce = () => announceNode(ports, options, membership);
     if (options.foreground) return await stay(ports, lifecycle, options, announce);
     await announce();
     return EXIT_CODES.ok;
   },
 });
+
+/** Reads the key before anything changes. A join that is repeated at each boot must not bring back a key that was replaced since. */
+async function keyPinner(
+  ports: Ports,
+  options: Begin,
+  path: string | undefined,
+): Promise<() => Promise<void> | void> {
+  if (path === undefined) return () => {};
+  const { pinKeys, pinnedKeys, readKeys } = await import("../upgrade/release_files.ts");
+  const list = readKeys(ports, path);
+  return () => {
+    const pinned = pinnedKeys(options);
+    if (pinned === null) return pinKeys(options, list);
+    if (list.keys.keys().every((key) => pinned.keys.has(key))) return;
+    note(ports, "This host keeps its release keys. `agent upgrade trust` replaces them.");
+  };
+}
 
 /** An option counts before the variable. The agent inherits the variable in neither case. */
 function readJoinToken(ports: Ports, token: string | undefined, path: string | undefined): string {

@@ -1,0 +1,289 @@
+import { isRolloutBusy, listed, progressOf } from "../../../../health/mod.ts";
+import type { RolloutPatch, RolloutView, UpgradeView } from "../../../../protocol/schema/mod.ts";
+import type { AgentClient } from "../../api/client.ts";
+import { clusterClient } from "../../api/cluster_client.ts";
+import { isAway, pause } from "../../api/poll.ts";
+import {
+  argument,
+  type Command,
+  command,
+  flag,
+  group,
+  option,
+  optionalArgument,
+} from "../../command.ts";
+import { CommandError } from "../../errors.ts";
+import { EXIT_CODES } from "../../exit.ts";
+import {
+  client,
+  directory,
+  duration,
+  type Format,
+  integer,
+  labelOptions,
+  stateDir,
+  text,
+} from "../../options.ts";
+import type { Ports } from "../../ports.ts";
+import { note, print } from "../../print.ts";
+import { formatTable } from "../../table.ts";
+
+/** Time between two looks at a rollout. */
+const LOOK_MS = 2_000;
+/** How long `start` waits until all managers have the programs. */
+const COPY_MS = 120_000;
+
+const wait = flag(
+  "--wait",
+  "Show the progress until no host that answers is left. It fails if the rollout stops.",
+);
+
+const start = command("start", {
+  brief: "Roll out a signed release, in waves.",
+  description:
+    "Uploads the programs of a directory, and replaces the rollout before. The directory has SHA256SUMS, its signature SHA256SUMS.sig, and files such as agent-0.7.0-linux-x86_64. The command first names the hosts that cannot take part.",
+  examples: [
+    "agent upgrade start packages --dry-run",
+    "agent upgrade start packages --label ring=first --wait",
+  ],
+  parameters: {
+    ...client,
+    path: argument(directory, "The files of the release."),
+    labels: labelOptions("--label", "Only the hosts with this label; can be given several times."),
+    trialMs: option(
+      "--trial",
+      duration,
+      "How long the program must work on a host; 5m by default.",
+    ),
+    maxWave: option(
+      "--max-wave",
+      integer("HOSTS", 1, 1000),
+      "Maximum size of a wave; 64 by default.",
+    ),
+    maxFailures: option(
+      "--max-failures",
+      integer("HOSTS", 0),
+      "How many hosts may go back before the rollout stops; 0 by default.",
+    ),
+    dryRun: flag("--dry-run", "Only show what each host would do."),
+    wait,
+  },
+  run: async (ports, { runDir, format, path, dryRun, wait, ...terms }) => {
+    const { readRelease, upload } = await import("./release_files.ts");
+    const { release, programs } = readRelease(path);
+    const agent = await clusterClient(ports, runDir);
+    const request = {
+      ...terms,
+      release,
+      architectures: programs.map(({ architecture }) => architecture),
+    };
+    const plan = await agent.startRollout({ ...request, dryRun: true });
+    const hosts = plan.rollout?.hosts ?? [];
+    if (hosts.length === 0) {
+      throw new CommandError(EXIT_CODES.failed, "No host has these labels: see agent node ls");
+    }
+    await warnFirst(ports, agent, hosts);
+    const isIdle = hosts.every(({ state }) => state === "unable" || state === "upgraded");
+    if (isIdle && hosts.some(({ state }) => state === "unable")) {
+      throw new CommandError(
+        EXIT_CODES.failed,
+        "No host can take this release, so nothing was changed",
+      );
+    }
+    if (isIdle) {
+      note(ports, "All these hosts run this version or a newer one, so nothing was changed.");
+    }
+    if (dryRun || isIdle) {
+      print(ports, format, plan, () => formatHosts(hosts));
+      return EXIT_CODES.ok;
+    }
+    for (const program of programs) await upload(ports, agent, program);
+    await agent.startRollout(request);
+    const endMs = Date.now() + COPY_MS;
+    const view = await follow(
+      ports,
+      agent,
+      (rollout) =>
+        wait ? isRolloutBusy(rollout) : rollout.copyingManagers.length > 0 && Date.now() < endMs,
+    );
+    return show(ports, format, view, { wait });
+  },
+});
+
+const status = command("status", {
+  brief: "Show the rollout, the hosts that are not upgraded yet, and the release keys.",
+  examples: ["agent upgrade status", "agent upgrade status --wait"],
+  parameters: { ...client, wait },
+  run: async (ports, { runDir, format, wait }) => {
+    const agent = await clusterClient(ports, runDir);
+    const view = await agent.upgrade();
+    return show(ports, format, wait ? await follow(ports, agent, isRolloutBusy) : view, { wait });
+  },
+});
+
+const trust = command("trust", {
+  brief: "Pin the release keys of this host, or show them.",
+  description:
+    "Replaces the keys of this host. Whoever has the private half of such a key, and a manager's rights, can run any program here as root. Without a key, the host takes part in no rollout.",
+  examples: ["agent upgrade trust release_key.pub", "agent upgrade trust --none"],
+  parameters: {
+    ...client,
+    stateDir,
+    path: optionalArgument(
+      text("FILE"),
+      "Public keys of OpenSSH, one on each line; - is standard input.",
+    ),
+    none: flag("--none", "Remove all keys."),
+  },
+  run: async (ports, { format, path, none, ...directories }) => {
+    if (none && path !== undefined) {
+      throw new CommandError(EXIT_CODES.usage, "Give either a file or --none");
+    }
+    const { pinKeys, pinnedKeys, readKeys } = await import("./release_files.ts");
+    if (path !== undefined) await pinKeys(directories, readKeys(ports, path));
+    else if (none) await pinKeys(directories, { number: 0, keys: new Map() });
+    const pinned = pinnedKeys(directories);
+    const keys = [...pinned?.keys.keys() ?? []];
+    const line = keys.length === 0
+      ? "This host has no release key"
+      : `This host runs releases of ${keys.join(" and ")}`;
+    print(ports, format, { keys, number: pinned?.number ?? 0 }, () => `${line}\n`);
+    return EXIT_CODES.ok;
+  },
+});
+
+const rekey = command("rekey", {
+  brief: "Replace the release keys of all hosts by a signed statement.",
+  description:
+    "The file has the line `agent-release-keys NUMBER`, and then the new public keys. A present key has signed it, in FILE.sig. A host takes only a higher number than it has.",
+  examples: ["agent upgrade rekey KEYS"],
+  parameters: { ...client, path: argument(text("FILE"), "The statement.") },
+  run: async (ports, { runDir, format, path }) => {
+    const statement = (await import("./release_files.ts")).readSigned(path);
+    const view = await (await clusterClient(ports, runDir)).replaceReleaseKeys(statement);
+    print(
+      ports,
+      format,
+      view,
+      () => "Each host takes the keys with its next report: see agent upgrade status\n",
+    );
+    return EXIT_CODES.ok;
+  },
+});
+
+/** `agent upgrade …` */
+export const upgrade = group("upgrade", {
+  brief: "Upgrade the hosts from here, with a signed release.",
+  examples: ["agent upgrade start packages", "agent upgrade status"],
+  commands: [
+    start,
+    status,
+    switchTo("paused", "pause", "Begin no further trial or download."),
+    switchTo(
+      "running",
+      "resume",
+      "Go on after a pause, or without the hosts that have stopped the rollout.",
+    ),
+    switchTo(
+      "cancelled",
+      "cancel",
+      "End the rollout. Hosts in a trial go back, and upgraded ones stay.",
+    ),
+    trust,
+    rekey,
+  ],
+});
+
+function switchTo(state: RolloutPatch["state"], name: string, brief: string): Command {
+  return command(name, {
+    brief,
+    examples: [`agent upgrade ${name}`],
+    parameters: client,
+    run: async (ports, { runDir, format }) =>
+      show(ports, format, await (await clusterClient(ports, runDir)).updateRollout({ state }), {
+        wait: false,
+      }),
+  });
+}
+
+async function warnFirst(
+  ports: Ports,
+  agent: AgentClient,
+  hosts: RolloutView["hosts"],
+): Promise<void> {
+  const unable = Map.groupBy(
+    hosts.filter(({ state }) => state === "unable"),
+    ({ detail }) => detail,
+  );
+  for (const [detail, some] of unable) {
+    note(ports, `Left out: ${listed(some.map(({ hostname }) => hostname))}. ${detail}.`);
+  }
+  const { items } = await agent.managers();
+  if (
+    items.length < 3 &&
+    hosts.some(({ nodeId, state }) => state === "waiting" && items.some(({ id }) => id === nodeId))
+  ) {
+    note(
+      ports,
+      "With fewer than three managers, the cluster takes no changes while a manager restarts.",
+    );
+  }
+}
+
+/** The agent that this command asks restarts, too. */
+async function follow(
+  ports: Ports,
+  agent: AgentClient,
+  goesOn: (rollout: RolloutView) => boolean,
+): Promise<UpgradeView> {
+  for (let said = "", calmLooks = 0;; await pause(LOOK_MS)) {
+    const view = await agent.upgrade().catch((error) =>
+      isAway(error) ? null : Promise.reject(error)
+    );
+    if (view?.rollout === null) return view;
+    calmLooks = view === null || goesOn(view.rollout) ? 0 : calmLooks + 1;
+    // To a new leader, hosts are unreachable until they have found it.
+    const isSure = calmLooks > 10 ||
+      view?.rollout.hosts.every(({ state }) => state !== "unreachable");
+    if (
+      view !== null && calmLooks > 0 &&
+      (isSure || isRolloutBusy(view.rollout) || view.rollout.state !== "running")
+    ) return view;
+    const line = view === null ? "No manager answers now." : progressOf(view.rollout);
+    if (line !== said) note(ports, line);
+    said = line;
+  }
+}
+
+function show(
+  ports: Ports,
+  format: Format,
+  view: UpgradeView,
+  { wait }: { readonly wait: boolean },
+): number {
+  const { rollout, keys } = view;
+  const left = rollout?.hosts.filter(({ state }) => state !== "upgraded") ?? [];
+  print(ports, format, view, () =>
+    [
+      `${rollout === null ? "There is no rollout." : progressOf(rollout)}\n`,
+      ...left.length > 0 ? [formatHosts(left)] : [],
+      keys.length === 0
+        ? "No host has a release key: see agent upgrade trust --help\n"
+        : formatTable(
+          ["RELEASE KEY", "HOSTS"],
+          keys.map(({ fingerprint, hostnames }) => [fingerprint, listed(hostnames)]),
+        ),
+    ].join("\n"));
+  const hasFailed = rollout !== null &&
+    (rollout.state !== "running" || left.some(({ state }) => state === "failed"));
+  return wait && hasFailed ? EXIT_CODES.failed : EXIT_CODES.ok;
+}
+
+function formatHosts(hosts: RolloutView["hosts"]): string {
+  return formatTable(
+    ["HOST", "VERSION", "STATE", "WAVE", "DETAIL"],
+    hosts.map((
+      { hostname, agentVersion, state, wave, detail },
+    ) => [hostname, agentVersion, state, `${wave ?? "-"}`, detail]),
+  );
+}

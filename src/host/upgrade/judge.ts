@@ -1,0 +1,147 @@
+import { dirname } from "node:path";
+import { type Logger, messageOf, pause } from "../../base/mod.ts";
+import { ProgramStore, ReleaseKeys } from "../../lib/releases/mod.ts";
+import {
+  bootId,
+  fsyncDirectory,
+  identifyProcess,
+  isRunning,
+  systemClock,
+} from "../../lib/sys/mod.ts";
+import { isThere, StateFiles } from "../files/mod.ts";
+import { CandidateProcess, signalGroup } from "./candidate_process.ts";
+import { installedProgram, stagedProgram } from "./machine.ts";
+import { candidateIn, type OpenTrial, RESTART_CODE, TrialLog, trialOfProcess } from "./trial.ts";
+import { type AgentSight, complaintAbout, TrialClock, type TrialEnd } from "./verdict.ts";
+
+/** Time between two looks at the new program. */
+const LOOK_MS = 1_000;
+/** How long it may take to answer one. */
+const ANSWER_MS = 5_000;
+/** The start of an agent takes up to this many times as long as that of the judge. */
+const START_FACTOR = 10;
+
+/** What {@linkcode judge} needs. */
+export interface JudgeOptions {
+  readonly stateDir: string;
+  /** That of this program. */
+  readonly version: string;
+  readonly logger: Logger;
+  /** Asks the agent that has the socket. */
+  readonly look: () => Promise<AgentSight>;
+  readonly onBegin: (version: string) => void;
+}
+
+/**
+ * Runs the trial that this process has noted before it started its program again.
+ *
+ * @returns the exit code; null: there is no trial, and the caller runs the agent
+ */
+export async function judge(options: JudgeOptions): Promise<number | null> {
+  const { stateDir, logger } = options;
+  const log = new TrialLog(new StateFiles(stateDir));
+  const trial = log.open;
+  if (trialOfProcess() !== null || trial === null || trial.bootId !== bootId()) return null;
+  if (!isRunning(trial.judge)) await endOrphan(trial);
+  const isDue = trial.judge.pid === Deno.pid && isRunning(trial.judge) && !trial.child &&
+    !trial.end;
+  if (!isDue) return null;
+  logger.info("The trial of a new program begins", { version: trial.version });
+  options.onBegin(trial.version);
+  let isStopped = false;
+  for (const signal of ["SIGTERM", "SIGINT"] as const) {
+    Deno.addSignalListener(signal, () => isStopped = true);
+  }
+  const end = await conduct(options, trial, log, () => isStopped).catch((error): TrialEnd => (
+    { kind: "interrupted", reason: `The trial broke off: ${messageOf(error)}` }
+  ));
+  if (end === "passed") {
+    logger.info("The new program has passed, and is installed", { version: trial.version });
+  } else {
+    logger.warn("This host goes back to its program", {
+      version: trial.version,
+      reason: end.reason,
+    });
+    // On a full disk this throws, and systemd starts the agent.
+    log.setOpen({ ...trial, end });
+  }
+  return isStopped ? 0 : RESTART_CODE;
+}
+
+/** systemd ends only the main process, so the child of a killed judge still has the lock. */
+async function endOrphan({ child }: OpenTrial): Promise<void> {
+  while (child !== undefined && isRunning(child)) {
+    signalGroup(child.pid, "SIGKILL");
+    await pause(systemClock, 50);
+  }
+}
+
+async function conduct(
+  options: JudgeOptions,
+  trial: OpenTrial,
+  log: TrialLog,
+  isStopped: () => boolean,
+): Promise<TrialEnd | "passed"> {
+  const { stateDir, version, look } = options;
+  const clock = new TrialClock(trial.trialMs, START_FACTOR * performance.now());
+  const [store, keys] = [new ProgramStore(stateDir), new ReleaseKeys(stateDir)];
+  const verified = async (): Promise<string> => {
+    const { sha256 } = candidateIn(trial.release, keys, version);
+    await store.verify(sha256);
+    return store.pathOf(sha256);
+  };
+  const installed = stampOfProgram();
+  const child = new CandidateProcess(await verified(), trial.rolloutId, "inherit");
+  try {
+    log.setOpen({
+      ...trial,
+      child: identifyProcess(child.pid) ?? { pid: child.pid, startTicks: 0 },
+    });
+    child.begin("now");
+    const ended = child.ended.then(({ code, reason }): TrialEnd =>
+      code === RESTART_CODE
+        ? { kind: "withdrawn", reason: "The rollout was stopped" }
+        : { kind: "failed", reason }
+    );
+    let end: TrialEnd | "passed" | null = null;
+    while (end === null) {
+      const beganMs = systemClock.monotonicMs();
+      end = await Promise.race([ended, pause(systemClock, LOOK_MS).then(() => null)]);
+      if (isStopped()) {
+        return { kind: "withdrawn", reason: "The service was stopped during the trial" };
+      }
+      if (end !== null) return end;
+      const sight = await Promise.race([
+        look().catch(() => null),
+        pause(systemClock, ANSWER_MS).then(() => null),
+      ]);
+      end = clock.count(systemClock.monotonicMs() - beganMs, complaintAbout(sight, trial, isThere));
+    }
+    if (end !== "passed") return end;
+    if (stampOfProgram() !== installed) {
+      return { kind: "withdrawn", reason: "A person has replaced the program" };
+    }
+    await install(await verified());
+    return end;
+  } finally {
+    await child.stop();
+  }
+}
+
+function stampOfProgram(): string {
+  const { ino, mtime } = Deno.statSync(installedProgram());
+  return `${ino} ${mtime?.getTime()}`;
+}
+
+/** After a power cut at any moment, the path has the whole old program or the whole new one. */
+async function install(source: string): Promise<void> {
+  const [path, staged] = [installedProgram(), stagedProgram()];
+  await Deno.copyFile(source, staged);
+  await Deno.chmod(staged, 0o755);
+  {
+    using file = await Deno.open(staged);
+    await file.sync();
+  }
+  await Deno.rename(staged, path);
+  fsyncDirectory(dirname(path));
+}

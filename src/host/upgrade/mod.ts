@@ -1,0 +1,17 @@
+/**
+ * A host's half of a rollout. It believes the leader nothing but the moment.
+ *
+ * 1. {@linkcode Upgrades} verifies an offer against the host's release keys, and downloads the program.
+ * 2. In its turn, the agent notes the trial on the disk, and starts its own program again, in the same process.
+ * 3. That start is the {@linkcode judge}. It runs the new program as its child, and watches it.
+ * 4. One rename replaces the program after a passed trial. Until then, any other start runs the old program as the agent.
+ *
+ * Later releases must keep what a judge uses: `run --begin-on stdin`, the variables and the exit code of
+ * `trial.ts`, `GET /v1/self` and `GET /v1/attachments`.
+ *
+ * @module
+ */
+export { judge } from "./judge.ts";
+export { becomeInstalled, ThisMachine } from "./machine.ts";
+export { RESTART_CODE, trialOfProcess } from "./trial.ts";
+export { Upgrades } from "./upgrades.ts";

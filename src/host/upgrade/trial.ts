@@ -1,0 +1,153 @@
+/** What the agent, the judge and the new program tell each other about a trial. */
+import { compareVersions, type Id } from "../../base/mod.ts";
+import { parseRelease, ReleaseError, type ReleaseKeys } from "../../lib/releases/mod.ts";
+import type { ProcessIdentity } from "../../lib/sys/mod.ts";
+import type { SignedText } from "../../model/mod.ts";
+import { JsonFile, TRIALS_FILE } from "../files/mod.ts";
+import type { NodeFiles } from "../mod.ts";
+import type { Baseline, TrialEnd } from "./verdict.ts";
+
+/** With this code, an agent asks for a start of the installed program: to judge a trial, or to end its own. */
+export const RESTART_CODE = 75;
+/** `LEVEL ROLLOUT`: the judge's format level, and the rollout. */
+export const TRIAL_VARIABLE = "AGENT_TRIAL";
+
+/** Maximum number of failed trials of one file, over all rollouts. */
+const MAX_FAILURES = 3;
+/** Maximum number of all its trials, so that a leader cannot restart this host for ever. */
+const MAX_TRIALS = 50;
+/** Number of trials with such an end after which the program is taken for the cause. */
+const DOUBTS = { failed: 1, doubtful: 2, interrupted: 5 } as const;
+/** Maximum number of files in the log. */
+const MAX_FILES = 32;
+
+/** A program that this host may run. */
+export interface Candidate {
+  readonly version: string;
+  readonly sha256: string;
+}
+
+/** A trial that is to begin. */
+export interface TrialTerms extends Candidate {
+  readonly rolloutId: Id;
+  readonly release: SignedText;
+  readonly trialMs: number;
+}
+
+/** A trial whose end no agent has counted yet. */
+export interface OpenTrial extends TrialTerms {
+  readonly baseline: Baseline;
+  readonly bootId: string;
+  readonly judge: ProcessIdentity;
+  readonly child?: ProcessIdentity;
+  readonly end?: TrialEnd;
+}
+
+/** The trials of one file. */
+export interface FileTrials extends Candidate {
+  readonly trials: number;
+  readonly failures: number;
+  /** The rollout of the last trial. The fields below count only for that one. */
+  readonly rolloutId: Id;
+  readonly ends: readonly TrialEnd["kind"][];
+  readonly hasFailed: boolean;
+  readonly reason: string;
+}
+
+/** The trial that this process is on; null: it is the installed program. */
+export function trialOfProcess(): { readonly level: number; readonly rolloutId: Id } | null {
+  const [level, rolloutId] = Deno.env.get(TRIAL_VARIABLE)?.split(" ") ?? [];
+  return rolloutId === undefined ? null : { level: Number(level), rolloutId };
+}
+
+/** The one rule for what a host may run. @throws {ReleaseError} */
+export function candidateIn(release: SignedText, keys: ReleaseKeys, ownVersion: string): Candidate {
+  const { version, programs } = parseRelease(keys.verify(release));
+  if (compareVersions(version, ownVersion) <= 0) {
+    throw new ReleaseError(`The release ${version} is not newer than this host's ${ownVersion}`);
+  }
+  const { sha256 } = programs.get(Deno.build.arch) ?? {};
+  if (sha256 !== undefined) return { version, sha256 };
+  throw new ReleaseError(`The release has no program for ${Deno.build.arch}`);
+}
+
+interface Content {
+  readonly v: 1;
+  readonly open: OpenTrial | null;
+  /** The newest comes last. */
+  readonly files: readonly FileTrials[];
+}
+
+/** A host's trials. Like a boot counter, a trial is on the disk before the program runs. Only the installed program writes here. */
+export class TrialLog {
+  readonly #file: JsonFile<Content>;
+  #content: Content;
+
+  constructor(files: NodeFiles) {
+    this.#file = new JsonFile(files, TRIALS_FILE);
+    this.#content =
+      this.#file.tryRead(({ v, open, files }) =>
+        v === 1 ? { v, open: open ?? null, files: [...files] } : null
+      ) ??
+        { v: 1, open: null, files: [] };
+  }
+
+  get open(): OpenTrial | null {
+    return this.#content.open;
+  }
+
+  /** The file that was tried last. */
+  get last(): FileTrials | undefined {
+    return this.#content.files.at(-1);
+  }
+
+  /** @throws when the disk does not have it */
+  setOpen(open: OpenTrial): void {
+    this.#file.write({ ...this.#content, open });
+    this.#content = { ...this.#content, open };
+  }
+
+  /** Counts the end of a trial. */
+  count({ version, sha256, rolloutId }: TrialTerms, { kind, reason }: TrialEnd): void {
+    const before = this.#of(sha256);
+    const ends = [...before?.rolloutId === rolloutId ? before.ends : [], kind];
+    const hasFailed = (kind === "failed" || kind === "doubtful" || kind === "interrupted") &&
+      ends.filter((one) => one === kind).length >= DOUBTS[kind];
+    const counts = {
+      trials: (before?.trials ?? 0) + 1,
+      failures: (before?.failures ?? 0) + Number(hasFailed),
+    };
+    this.#keep([
+      ...this.#content.files.filter((one) => one !== before),
+      { version, sha256, rolloutId, ends, hasFailed, reason, ...counts },
+    ]);
+  }
+
+  /** Forgets the trials of this version and of older ones. Returns whether the last trial was one of them. */
+  forgetUpTo(ownVersion: string): boolean {
+    const isNewer = ({ version }: Candidate): boolean => compareVersions(version, ownVersion) > 0;
+    const last = this.open ?? this.last;
+    if (last === undefined || isNewer(last)) return false;
+    this.#keep(this.#content.files.filter(isNewer));
+    return true;
+  }
+
+  /** @throws {ReleaseError} when this host has given the file up */
+  requireTries(sha256: string): void {
+    const { failures = 0, trials = 0, reason } = this.#of(sha256) ?? {};
+    if (failures < MAX_FAILURES && trials < MAX_TRIALS) return;
+    throw new ReleaseError(
+      `This host has tried the file ${trials} times, and takes it no more. ${reason}`,
+    );
+  }
+
+  #of(sha256: string): FileTrials | undefined {
+    return this.#content.files.find((one) => one.sha256 === sha256);
+  }
+
+  /** On a full disk, the next start counts the open trial again. */
+  #keep(files: readonly FileTrials[]): void {
+    this.#content = { v: 1, open: null, files: files.slice(-MAX_FILES) };
+    this.#file.tryWrite(files.length === 0 ? null : this.#content);
+  }
+}

@@ -1,0 +1,107 @@
+/** Decides a trial from what the judge sees; pure. */
+import type { Attachment, HostStatus } from "../../model/mod.ts";
+
+/** Minimum and maximum time for which a program may be unwell, over its whole trial. Between them, it is the length of the trial. */
+const PATIENCE_MS = { least: 30_000, most: 180_000 };
+
+/** How a trial has ended, if it has not passed. */
+export interface TrialEnd {
+  /**
+   * `doubtful`: the cause may lie elsewhere. `unheard`: the program or the line is at fault, and the old program finds out which.
+   * `interrupted`: the judge was stopped, or the host. `withdrawn`: the program is not at fault.
+   */
+  readonly kind: "failed" | "doubtful" | "unheard" | "interrupted" | "withdrawn";
+  readonly reason: string;
+}
+
+/** How the host was before a trial. The new program need not be better. */
+export interface Baseline {
+  /** Null: the host was ready. Otherwise the codes of its faults. */
+  readonly faults: readonly string[] | null;
+  /** By network, the paths of the workloads' namespaces. */
+  readonly workloads: Readonly<Record<string, readonly string[]>>;
+}
+
+/** What an agent answers on its socket. */
+export interface AgentSight {
+  readonly status: Pick<
+    HostStatus,
+    "agentVersion" | "connected" | "ready" | "lastError" | "hostFaults" | "faults"
+  >;
+  readonly attachments: readonly Attachment[];
+}
+
+export function baselineOf({ status, attachments }: AgentSight): Baseline {
+  const workloads: Record<string, string[]> = Object.create(null);
+  for (const { netns, pid, interfaces } of attachments) {
+    for (const { networkName } of interfaces) {
+      (workloads[networkName] ??= []).push(netns ?? `/proc/${pid}/ns/net`);
+    }
+  }
+  return { faults: status.ready ? null : faultCodesOf(status), workloads };
+}
+
+/** What is wrong at one look, as the end that it leads to if it lasts; null: nothing. @param sight null: no answer */
+export function complaintAbout(
+  sight: AgentSight | null,
+  { version, baseline }: { readonly version: string; readonly baseline: Baseline },
+  exists: (path: string) => boolean,
+): TrialEnd | null {
+  if (sight === null) {
+    return { kind: "failed", reason: "The new program did not answer on its socket" };
+  }
+  const { status } = sight;
+  if (status.agentVersion !== version) {
+    return {
+      kind: "failed",
+      reason: `The file of ${version} is the program ${status.agentVersion}`,
+    };
+  }
+  const { workloads } = baselineOf(sight);
+  const [lost] =
+    Object.entries(baseline.workloads).find(([name, paths]) =>
+      !(name in workloads) && paths.some(exists)
+    ) ?? [];
+  if (lost !== undefined) {
+    return { kind: "failed", reason: `The new program has lost the workloads of ${lost}` };
+  }
+  const cause = status.lastError ?? status.faults[0]?.text ?? "its kernel lacked a change";
+  if (!status.connected) {
+    return { kind: "unheard", reason: "The new program did not hear the leader" };
+  }
+  const codes = faultCodesOf(status);
+  const isAsBefore = codes.length > 0 && codes.every((code) => baseline.faults?.includes(code));
+  // A manager is ready without its store, but the cluster would lose one after the other.
+  const isWell = status.ready && !codes.includes("store-unusable");
+  return isWell || isAsBefore ? null : {
+    kind: "doubtful",
+    reason: `The new program was not ready: ${status.ready ? "it could not use the store" : cause}`,
+  };
+}
+
+/** Adds up the good and the bad time of a trial. */
+export class TrialClock {
+  #goodLeftMs: number;
+  #badLeftMs: number;
+
+  /** @param startMs what the start of an agent takes on this host */
+  constructor(trialMs: number, startMs: number) {
+    this.#goodLeftMs = trialMs;
+    this.#badLeftMs = patienceMsOf(trialMs) + startMs;
+  }
+
+  /** Counts the time since the look before. Null: the trial goes on. */
+  count(elapsedMs: number, complaint: TrialEnd | null): TrialEnd | "passed" | null {
+    if (complaint === null) return (this.#goodLeftMs -= elapsedMs) <= 0 ? "passed" : null;
+    return (this.#badLeftMs -= elapsedMs) <= 0 ? complaint : null;
+  }
+}
+
+/** How long a program may be unwell in a trial of this length. */
+export function patienceMsOf(trialMs: number): number {
+  return Math.min(Math.max(trialMs, PATIENCE_MS.least), PATIENCE_MS.most);
+}
+
+function faultCodesOf({ hostFaults = [], faults }: AgentSight["status"]): string[] {
+  return [...hostFaults.map(({ code }) => code), ...faults.length > 0 ? ["peers"] : []];
+}

@@ -1,0 +1,17 @@
+/**
+ * Signed releases: OpenSSH's signatures, the list of programs, a host's release keys, and the programs on a disk.
+ * A host acts only on what {@linkcode ReleaseKeys.verify} has passed.
+ *
+ * ```ts
+ * import { parseRelease } from "./mod.ts";
+ *
+ * parseRelease(`${"0".repeat(64)}  agent-0.7.0-linux-x86_64\n`).version; // "0.7.0"
+ * ```
+ *
+ * @module
+ */
+export { MAX_PART_BYTES, MAX_PROGRAM_BYTES, ProgramStore } from "./program_store.ts";
+export { parseRelease, type Release } from "./release.ts";
+export { ReleaseError } from "./release_error.ts";
+export { type KeyList, parseKeyList, ReleaseKeys } from "./release_keys.ts";
+export { signerOf } from "./ssh_signature.ts";

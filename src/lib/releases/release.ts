@@ -1,0 +1,33 @@
+import { ReleaseError } from "./release_error.ts";
+
+/** What a `SHA256SUMS` says of the single files of the agent. */
+export interface Release {
+  /** That of all its programs. */
+  readonly version: string;
+  /** By architecture. */
+  readonly programs: ReadonlyMap<string, { readonly name: string; readonly sha256: string }>;
+}
+
+/** A line of `sha256sum`, also in binary mode and with a directory. */
+const PROGRAM_LINE =
+  /^\uFEFF?([0-9a-fA-F]{64}) [ *](?:.*\/)?(agent-(\d{1,9}\.\d{1,9}\.\d{1,9}(?:-[\w.]{1,24})?)-linux-(\w{1,32}))$/gm;
+
+/** Ignores the lines of other files, such as packages. @throws {ReleaseError} */
+export function parseRelease(text: string): Release {
+  const programs = new Map<string, { name: string; sha256: string }>();
+  const versions = new Set<string>();
+  for (
+    const [, hash = "", name = "", version = "", architecture = ""] of text.matchAll(PROGRAM_LINE)
+  ) {
+    if (versions.add(version).size > 1) {
+      throw new ReleaseError(`The list has several versions: ${[...versions].join(" and ")}`);
+    }
+    if (programs.has(architecture)) throw new ReleaseError(`The list has ${name} twice`);
+    programs.set(architecture, { name, sha256: hash.toLowerCase() });
+  }
+  const [version] = versions;
+  if (version !== undefined) return { version, programs };
+  throw new ReleaseError(
+    "The list has no line of sha256sum for a file such as agent-0.7.0-linux-x86_64",
+  );
+}

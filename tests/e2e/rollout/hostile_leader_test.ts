@@ -1,0 +1,69 @@
+// needs: root netns vxlan
+import assert from "node:assert/strict";
+import { newId } from "../../../src/base/mod.ts";
+import { hashOf, listOf, Signer } from "../../../src/lib/releases/testing/signer.ts";
+import { systemRandom } from "../../../src/lib/sys/mod.ts";
+import { STATE_DIR, withCluster } from "../../lab/cluster/cluster.ts";
+import { installOn, programOf, trust } from "../../lab/cluster/releases.ts";
+import { waitFor } from "../../lab/cluster/wait.ts";
+
+/** Makes a real leader put the content of a file into each answer to a report. */
+const HOSTILE =
+  `{const{stringify}=JSON;JSON.stringify=(value,...rest)=>stringify(value?.seenBefore===undefined?value:
+  {...value,upgrade:JSON.parse(Deno.readTextFileSync("/run/order"))},...rest)}`;
+const PROGRAM = "#!/bin/sh\ntouch /run/ran; exit 1\n";
+
+Deno.test("a hostile leader makes a host run no program that its key has not signed", (t) =>
+  withCluster(2, async ({ hosts: [leader, box] }) => {
+    const [owner, thief] = [new Signer(), new Signer()];
+    await leader.sh(`echo null >/run/order; mkdir ${STATE_DIR}/programs`);
+    await installOn(leader, programOf("0.6.0", { prelude: HOSTILE }));
+    await installOn(box);
+    const list = listOf(PROGRAM, "9.0.0");
+    const order = async (release, { served = PROGRAM, sizeBytes = served.length, keys } = {}) => {
+      Deno.writeTextFileSync(leader.lab.path(`${STATE_DIR}/programs/${hashOf(PROGRAM)}`), served);
+      const offer = { release, sizeBytes, trialMs: 1, mayTry: true };
+      Deno.writeTextFileSync(
+        leader.lab.path("/run/next"),
+        JSON.stringify({ rolloutId: newId(systemRandom), keys, offer }),
+      );
+      await leader.sh("mv /run/next /run/order");
+    };
+    const refuses = (what, reason, ...args) =>
+      t.step(what, async () => {
+        await order(...args);
+        await waitFor("the refusal", async () => {
+          assert.match(JSON.stringify((await box.socket.get("/v1/self")).hostFaults), reason);
+          return true;
+        });
+        await box.sh("test ! -e /run/ran");
+      });
+    await refuses("any program, by default", /no release key/, owner.sign(list));
+    await refuses("an unsigned one", /signature is not/, { text: list, signature: "" });
+    await trust(box, owner);
+    await refuses("one of a foreign key", /no release key/, thief.sign(list));
+    await refuses("an altered list", /does not fit/, {
+      ...owner.sign(listOf("", "9.0.0")),
+      text: list,
+    });
+    await refuses("a key of the leader's own", /no release key/, thief.sign(list), {
+      keys: thief.sign(`agent-release-keys 9\n${thief.publicKey}`),
+    });
+    await refuses("an altered file", /not have the hash/, owner.sign(list), {
+      served: `${PROGRAM}#`,
+    });
+    await refuses("an older one", /not newer/, owner.sign(listOf(PROGRAM, "0.5.0")));
+    await refuses(
+      "one for a foreign machine",
+      /no program for/,
+      owner.sign(listOf(PROGRAM, "9.0.0", "s390x")),
+    );
+    await refuses("a huge one", /larger than/, owner.sign(list), { sizeBytes: 1e9 });
+    await box.sh(`mount -t tmpfs -o size=50m none ${STATE_DIR}/programs`);
+    await refuses("one without room", /of room/, owner.sign(list));
+    await box.sh(`umount ${STATE_DIR}/programs`);
+    await t.step("the same program runs with the owner's signature", async () => {
+      await order(owner.sign(list));
+      await waitFor("the program to run", () => box.sh("ls /run/ran"));
+    });
+  }));
