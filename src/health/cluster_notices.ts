@@ -3,6 +3,7 @@ import { reportedFaults, siteOf } from "../protocol/mod.ts";
 import type { NodeView } from "../protocol/schema/mod.ts";
 import { faultNotices } from "./fault_notices.ts";
 import { packetNotices } from "./host_notices.ts";
+import { networkNotices } from "./network_notices.ts";
 import type { Notice, Observation } from "./notice.ts";
 import { contestedNotices } from "./place_notices.ts";
 import { routeNotices } from "./route_notices.ts";
@@ -44,6 +45,7 @@ export function* clusterNotices(observation: Observation): Iterable<Notice> {
   yield* observation.nodes?.flatMap(contestedNotices) ?? [];
   yield* ruleNotices(observation);
   yield* keyNotices(observation);
+  for (const network of observation.networks ?? []) yield* networkNotices(network);
   yield* authorityNotices(observation);
   yield* upgradeNotices(nodes);
   for (const notice of offBoxNotices(observation)) yield { ...notice, subject: "spokes" };

@@ -471,8 +471,11 @@ export type RejectionCode =
   | "node-copied";
 
 /** What a node may know of a network before it has an endpoint there, if it is allowed to have one. */
-export interface JoinableNetwork
-  extends Pick<Network, "id" | "name" | "subnet" | "subnet6" | "ipRange" | "compose" | "internal"> {
+export interface JoinableNetwork extends
+  Pick<
+    Network,
+    "id" | "name" | "subnet" | "subnet6" | "addedSubnets" | "ipRange" | "compose" | "internal"
+  > {
   /** Maximum MTU of its workloads. Absent: what the underlay carries. */
   readonly mtuBytes?: number;
   /** Whether its packets are encrypted between hosts. */

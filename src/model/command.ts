@@ -204,6 +204,8 @@ export interface CommandBodies
   };
   /** Absent fields do not change. Attached nodes must stay allowed. */
   readonly "network.update": NetworkOptionChanges & {
+    /** True: the cluster adds a subnet from its pool. */
+    readonly grow?: boolean;
     readonly id: Id;
     readonly labels?: Labels;
     readonly labelsPatch?: LabelsPatch;

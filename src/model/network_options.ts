@@ -21,6 +21,8 @@ export interface ProjectedOptions extends BorderActions {
   readonly guardsBridges?: boolean;
   /** The prefixes of outside clients that no published port lets in, whatever the rules say. Ordered. Absent: none. */
   readonly banned?: readonly string[];
+  /** The subnets that it has got beside its first one, oldest first. None is ever taken away. Absent: none. */
+  readonly addedSubnets?: readonly string[];
 }
 
 /** What a network can have beyond open IPv4 unicast. It has no field for an option that it does not have. */

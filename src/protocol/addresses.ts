@@ -1,5 +1,5 @@
 /** Rules about addresses and names that managers and hosts both apply. */
-import { type Cidr, formatMac, type Id, IpAddress, type MacText, parseMac } from "../base/mod.ts";
+import { Cidr, formatMac, type Id, IpAddress, type MacText, parseMac } from "../base/mod.ts";
 import type { EndpointNames, NodeAddresses, PublishedPort } from "../model/mod.ts";
 
 /** Whole ranges for private use that are longer than /8 (RFC 1918, RFC 6598). */
@@ -21,6 +21,37 @@ export function nameServerIn(subnet: Cidr): IpAddress {
   return subnet.at(1n);
 }
 
+/** A network, as far as its addresses go. */
+export interface WithSubnets {
+  /** The first subnet, which has the name server. */
+  readonly subnet: string;
+  /** Absent: it has not grown. */
+  readonly addedSubnets?: readonly string[] | undefined;
+  /** Absent: it has only IPv4. */
+  readonly subnet6?: string | undefined;
+}
+
+/** All IPv4 subnets of a network, oldest first. They are one link. */
+export function subnetsOf({ subnet, addedSubnets = [] }: WithSubnets): readonly string[] {
+  return [subnet, ...addedSubnets];
+}
+
+/** The subnet of an endpoint with this address. */
+export function subnetAt({ subnet, addedSubnets }: WithSubnets, ip: string): string {
+  return addedSubnets?.find((one) => Cidr.parse(one).contains(IpAddress.parse(ip))) ?? subnet;
+}
+
+/** The subnets to which that endpoint needs a route on its link. */
+export function subnetsBeside(network: WithSubnets, ip: string): readonly string[] {
+  const own = subnetAt(network, ip);
+  return subnetsOf(network).filter((one) => one !== own);
+}
+
+/** Number of addresses for endpoints and services. Three of each subnet are never given out. */
+export function capacityOf(network: WithSubnets): number {
+  return subnetsOf(network).reduce((sum, one) => sum + Number(Cidr.parse(one).size) - 3, 0);
+}
+
 /**
  * The default MAC for an address of a network: `02`, the VNI's low byte, the IPv4 address. So an address
  * that is used again keeps its MAC, and a stale neighbour entry is still right.
@@ -36,21 +67,35 @@ export const IPV4_GROUPS: readonly string[] = ["224.0.0.0/4", "255.255.255.255/3
 
 /**
  * The IPv6 address that goes with an IPv4 address of a network: the prefix plus its offset in the subnet. So
- * 10.64.0.7 of 10.64.0.0/24 has `PREFIX::7`. Undefined: the network has only IPv4.
+ * 10.64.0.7 of 10.64.0.0/24 has `PREFIX::7`. In an added subnet, the offset is the whole IPv4 address.
+ * Undefined: the network has only IPv4.
  *
  * All texts are canonical (RFC 5952). A host asks this for thousands of endpoints, so few of them are parsed.
  */
 export function ipv6AddressOf(
-  { subnet, subnet6 }: { readonly subnet: string; readonly subnet6?: string | undefined },
+  { subnet, subnet6 }: WithSubnets,
   ip: string,
 ): string | undefined {
   if (subnet6 === undefined) return undefined;
-  const size = 2 ** (32 - Number(subnet.slice(subnet.indexOf("/") + 1)));
-  const offset = Number(IpAddress.parse(ip).value) % size;
+  const [start = "", length] = subnet.split("/");
+  const value = Number(IpAddress.parse(ip).value);
+  const within = value - Number(IpAddress.parse(start).value);
+  // No subnet is larger than 0.0.0.0/8 or lies in it, so the two kinds of offset never meet.
+  const offset = within >= 0 && within < 2 ** (32 - Number(length)) ? within : value;
   const prefix = subnet6.slice(0, subnet6.indexOf("/"));
   // The prefix ends with `::`, and three groups of zeros are still the longest run.
   if (offset > 0 && offset <= 0xffff) return prefix + offset.toString(16);
   return `${new IpAddress(6, IpAddress.parse(prefix).value + BigInt(offset))}`;
+}
+
+/** Undoes {@linkcode ipv6AddressOf}; null: no IPv4 address of the network goes with this one. */
+export function ipv4AddressOf(network: WithSubnets, address: IpAddress): IpAddress | null {
+  const prefix = network.subnet6 === undefined ? null : Cidr.parse(network.subnet6);
+  if (!prefix?.contains(address)) return null;
+  const [offset, first] = [address.value - prefix.address.value, Cidr.parse(network.subnet)];
+  if (offset < first.size) return first.at(offset);
+  const whole = offset >> 32n === 0n ? new IpAddress(4, offset) : null;
+  return whole && subnetAt(network, `${whole}`) !== network.subnet ? whole : null;
 }
 
 /** The link-local address of an interface with this MAC address (RFC 4291 appendix A). */

@@ -3,7 +3,7 @@ import type { JoinableNetwork, Network } from "../model/mod.ts";
 
 /** A network as it is in the list of those that a node may join. */
 export function joinableOf(
-  { id, name, subnet, subnet6, ipRange, compose, mtuBytes, internal, keys }:
+  { id, name, subnet, addedSubnets, subnet6, ipRange, compose, mtuBytes, internal, keys }:
     & Pick<Network, Exclude<keyof JoinableNetwork, "encrypted">>
     & { readonly keys: object | null },
 ): JoinableNetwork {
@@ -11,6 +11,7 @@ export function joinableOf(
     id,
     name,
     subnet,
+    ...(addedSubnets && { addedSubnets }),
     ...(subnet6 !== undefined && { subnet6 }),
     ...(ipRange !== undefined && { ipRange }),
     ...(compose !== undefined && { compose }),

@@ -99,6 +99,7 @@ export const Level = {
    * - A rule can name the interfaces of the spokes' hosts, and the internet. A network can ban clients.
    * - A replica can be drained on a network without its service.
    * - The cluster can have a rollout, and statements about release keys. Reports and their answers carry upgrades.
+   * - A network can have further subnets, and a plain one can become encrypted.
    * - A host says since when it has counted, and whether an outside address is on one of its links.
    */
   fleets: 12,

@@ -18,10 +18,12 @@
  */
 export {
   ALL_OF_IPV6,
+  capacityOf,
   defaultMac,
   DNS_PORT,
   GATEWAY_PREFIX6,
   IPV4_GROUPS,
+  ipv4AddressOf,
   ipv6AddressOf,
   isForIpv6,
   isSamePort,
@@ -30,7 +32,11 @@ export {
   nameServerIn,
   sameAddresses,
   sharesName,
+  subnetAt,
+  subnetsBeside,
+  subnetsOf,
   takenNames,
+  type WithSubnets,
   WORKLOAD_DOMAIN,
 } from "./addresses.ts";
 export {

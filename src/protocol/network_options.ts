@@ -59,6 +59,7 @@ export const NETWORK_OPTIONS: { readonly [Name in keyof NetworkOptions]-?: Netwo
     absent: false,
   },
   banned: { level: Level.fleets, what: "A ban", isRestriction: true, absent: [] },
+  addedSubnets: { level: Level.fleets, what: "A further subnet", isRestriction: true, absent: [] },
 };
 
 /** Their names, in that order. */
@@ -140,5 +141,6 @@ export function settingsOf(
     compose: network.compose ?? false,
     guardsBridges: network.guardsBridges ?? false,
     banned: network.banned ?? [],
+    addedSubnets: network.addedSubnets ?? [],
   };
 }

@@ -8,7 +8,10 @@ import type { AttachmentInterface, JoinableNetwork } from "../../model/mod.ts";
 import { PluginError } from "./errors.ts";
 
 /** The prefixes of a network. */
-export type NetworkPrefixes = Pick<JoinableNetwork, "id" | "name" | "subnet" | "subnet6">;
+export type NetworkPrefixes = Pick<
+  JoinableNetwork,
+  "id" | "name" | "subnet" | "subnet6" | "addedSubnets"
+>;
 
 /** The addresses of an interface with their prefix lengths. IPv4 comes first: Nomad and Kubernetes take the first. */
 export function formatAddresses({ ip, prefixLength, ip6 }: AttachmentInterface): readonly string[] {
@@ -38,13 +41,21 @@ export async function chooseAddress(
   return refuse(`An interface has ${rule}: choose one of ${ips.join(", ")}`);
 }
 
-function ipv4Of({ name, subnet, subnet6 }: NetworkPrefixes, ip6: string): string {
+function ipv4Of(
+  { name, subnet, subnet6, addedSubnets = [] }: NetworkPrefixes,
+  ip6: string,
+): string {
   if (subnet6 === undefined) {
     refuse(`${name} has no IPv6: leave out ${ip6}, or run \`agent network update ${name} --ipv6\``);
   }
   const [four, six] = [Cidr.parse(subnet), Cidr.parse(subnet6)];
   const offset = parse(ip6).value - six.address.value;
   if (offset >= 0n && offset < four.size) return `${four.at(offset)}`;
+  for (const added of addedSubnets.map((one) => Cidr.parse(one))) {
+    if (offset >= added.address.value && offset <= added.last.value) {
+      return `${new IpAddress(4, offset)}`;
+    }
+  }
   // The first address is the name server's, and the last is for broadcasts.
   return refuse(
     `The IPv6 addresses of ${name} are ${six.at(2n)} to ${six.at(four.size - 2n)}, not ${ip6}`,

@@ -49,6 +49,7 @@ export function networkCards(
       colour,
       traits: [
         subnet,
+        ...network.view.addedSubnets ?? [],
         ...(subnet6 === undefined ? [] : [subnet6]),
         encrypted ? "encrypted" : "not encrypted",
         ...(internal ? ["internal"] : []),

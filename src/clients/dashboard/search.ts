@@ -88,8 +88,8 @@ export function find(
     ...nodes.filter(({ hostname, vtepAddress, role, site = "", labels }) =>
       matches(hostname, vtepAddress, role, showsSites ? site : "", ...labelTexts(labels))
     ),
-    ...networks.filter(({ name, subnet, subnet6 = "", labels }) =>
-      matches(name, subnet, subnet6, ...labelTexts(labels))
+    ...networks.filter(({ name, subnet, addedSubnets = [], subnet6 = "", labels }) =>
+      matches(name, subnet, subnet6, ...addedSubnets, ...labelTexts(labels))
     ),
   ].map(({ id }) => id));
   for (const { counts } of rulesOfPort) matching.add(counts.networkId);

@@ -55,7 +55,10 @@ export class Containers {
   async synchronize(): Promise<ContainersReport> {
     // Read before dockerd is asked, so that dockerd knows each one that has joined.
     const attachments = dockerAttachments(this.#host);
-    const members = await findMembers(attachments.flatMap(({ interfaces }) => interfaces));
+    const members = await findMembers(
+      this.#host,
+      attachments.flatMap(({ interfaces }) => interfaces),
+    );
     const restarting: RestartingContainer[] = [];
     const problems: string[] = [];
     const warnings: string[] = [];
@@ -149,12 +152,17 @@ async function inspect(
 
 /** Docker's endpoints on the networks of these interfaces, by the `container` of their attachments. */
 async function findMembers(
+  host: Pick<DockerHost, "network">,
   interfaces: readonly AttachmentInterface[],
 ): Promise<ReadonlyMap<string, Member>> {
   const members = new Map<string, Member>();
   if (interfaces.length === 0) return members;
   const used = interfaces.map(({ networkId: id, networkName: name, ip, prefixLength }) => (
-    { id, name, subnet: `${Cidr.containing(IpAddress.parse(ip), prefixLength)}` }
+    {
+      id,
+      name,
+      subnet: host.network(id)?.subnet ?? `${Cidr.containing(IpAddress.parse(ip), prefixLength)}`,
+    }
   ));
   for (const network of await engine.networks()) {
     if (!used.some((one) => leadsTo(network, one))) continue;

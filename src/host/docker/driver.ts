@@ -15,6 +15,7 @@
  */
 import * as z from "zod";
 import {
+  Cidr,
   type Id,
   IpAddress,
   type JsonObject,
@@ -23,7 +24,7 @@ import {
   present,
 } from "../../base/mod.ts";
 import type { Attachment, AttachmentInterface } from "../../model/mod.ts";
-import { IPV4_GROUPS } from "../../protocol/mod.ts";
+import { IPV4_GROUPS, subnetsBeside, subnetsOf } from "../../protocol/mod.ts";
 import { type AddressTurns } from "./address_turns.ts";
 import { CONTAINER_PREFIX, type DockerHost, hasCode } from "./host.ts";
 import { firstNames, type KnownContainer } from "./identity.ts";
@@ -208,7 +209,7 @@ async function createEndpoint(
     await host.detach(own.id);
     throw new Error("dockerd was too slow to get the container's IPv6 address: start it again");
   }
-  if (MacAddress !== "" && !isGenerated(MacAddress, own)) {
+  if (MacAddress !== "" && !isGenerated(host, MacAddress, own)) {
     await host.detach(own.id);
     throw new Error(
       "On an agent network the MAC address follows from the IP address: leave out --mac-address",
@@ -228,31 +229,40 @@ async function createEndpoint(
  * Whether the cluster has derived this MAC address from an address of the interface's network. A container that was made
  * from `docker inspect` asks for such a one. It starts, and the agent puts the right one on its interface.
  */
-function isGenerated(asked: string, { ip, prefixLength, mac }: AttachmentInterface): boolean {
+function isGenerated(
+  host: DockerHost,
+  asked: string,
+  { networkId, ip, prefixLength, mac }: AttachmentInterface,
+): boolean {
   const [bytes, own] = [parseMac(asked), parseMac(mac)];
   const owner = IpAddress.parse(bytes.slice(2).join("."));
-  const hostBits = BigInt(32 - prefixLength);
+  const network = host.network(networkId) ??
+    { subnet: `${Cidr.containing(IpAddress.parse(ip), prefixLength)}` };
   return bytes[0] === own[0] && bytes[1] === own[1] &&
-    owner.value >> hostBits === IpAddress.parse(ip).value >> hostBits;
+    subnetsOf(network).some((one) => Cidr.parse(one).contains(owner));
 }
 
 async function join(host: DockerHost, call: z.infer<typeof joinCall>): Promise<JsonObject> {
   await host.started();
-  const { id, networkId, interface: SrcName } = requireInterface(findClaimed(host, call));
+  const { id, networkId, ip, interface: SrcName } = requireInterface(findClaimed(host, call));
   host.claim(id, { container: CONTAINER_PREFIX + call.EndpointID, netns: call.SandboxKey });
   // Otherwise the container's port on Docker's bridge could be taken for that of a stranger.
   await host.guarded(networkId);
   const hasMulticast = (id: Id): boolean => host.network(id)?.multicast !== undefined;
-  const isFirstWithMulticast = hasMulticast(networkId) &&
-    !host.attachments().some((other) =>
-      other.id !== id && other.netns === call.SandboxKey &&
-      other.interfaces.some((one) => hasMulticast(one.networkId))
-    );
+  const joined = host.attachments().filter((other) =>
+    other.id !== id && other.netns === call.SandboxKey
+  )
+    .flatMap(({ interfaces }) => interfaces.map((one) => one.networkId));
+  const isFirstWithMulticast = hasMulticast(networkId) && !joined.some(hasMulticast);
+  const network = joined.includes(networkId) ? undefined : host.network(networkId);
   return {
     InterfaceName: { SrcName, DstPrefix: "eth" },
     // The agent's own routes come a moment after the start, and a program joins its groups only once. dockerd refuses
     // the same route a second time.
-    StaticRoutes: (isFirstWithMulticast ? IPV4_GROUPS : [])
+    StaticRoutes: [
+      ...isFirstWithMulticast ? IPV4_GROUPS : [],
+      ...network ? subnetsBeside(network, ip) : [],
+    ]
       .map((Destination) => ({ Destination, RouteType: CONNECTED })),
     DisableGatewayService: host.network(networkId)?.internal !== false,
   };

@@ -4,6 +4,7 @@
  */
 import { Cidr, type Id } from "../../base/mod.ts";
 import type { JoinableNetwork } from "../../model/mod.ts";
+import { subnetsOf } from "../../protocol/mod.ts";
 import { type DockerNetwork, engine } from "./engine.ts";
 
 /** A bridge and a network. */
@@ -20,11 +21,9 @@ export async function findOverlaps(
   found: readonly DockerNetwork[],
 ): Promise<readonly Overlap[]> {
   const overlaps: Overlap[] = [];
-  const subnets = networks.map(({ id, name, subnet }) => ({
-    id,
-    name,
-    subnet: Cidr.parse(subnet),
-  }));
+  const subnets = networks.flatMap((one) =>
+    subnetsOf(one).map((subnet) => ({ ...one, subnet: Cidr.parse(subnet) }))
+  );
   for (const { Id, Name, IPAM } of found.filter(({ Driver }) => Driver === "bridge")) {
     for (const prefix of (IPAM.Config ?? []).flatMap(({ Subnet = "" }) => prefixOf(Subnet))) {
       for (const { id, name, subnet } of subnets.filter(({ subnet }) => subnet.overlaps(prefix))) {

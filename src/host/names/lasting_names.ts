@@ -185,12 +185,13 @@ function encodeNames(
 ): Names {
   return {
     networks: networks.map((
-      { id, name, internal, subnet, subnet6, endpoints, services, egress },
+      { id, name, internal, addedSubnets, subnet, subnet6, endpoints, services, egress },
     ) => ({
       id,
       name,
       internal,
       subnet,
+      ...(addedSubnets && { addedSubnets }),
       ...(subnet6 && { subnet6 }),
       ...(services && { services }),
       ...(egress && { egress }),

@@ -5,7 +5,7 @@ import type {
   HostInterfaceRequest,
   HostTarget,
 } from "../../model/mod.ts";
-import { describeUses, ipv6AddressOf, Level, nameServerIn } from "../../protocol/mod.ts";
+import { describeUses, ipv6AddressOf, Level, nameServerIn, subnetAt } from "../../protocol/mod.ts";
 import type { HostAgentOptions } from "../host_agent_options.ts";
 import { HostError } from "../host_error.ts";
 import type { NewestProjection } from "../leader/newest_projection.ts";
@@ -232,7 +232,7 @@ export class HostInterfaces {
       name: endpoint ? endpoint.name : record.name,
       interface: interfaceName,
       ip,
-      prefixLength: cidr.prefixLength,
+      prefixLength: Cidr.parse(subnetAt(network ?? { subnet }, ip)).prefixLength,
       ...(ip6 !== undefined && { ip6 }),
       openPorts,
       hasPods,

@@ -7,7 +7,7 @@ import type {
   Projection,
   WorkloadDns,
 } from "../../model/mod.ts";
-import { ipv6AddressOf, nameServerIn, WORKLOAD_DOMAIN } from "../../protocol/mod.ts";
+import { ipv6AddressOf, nameServerIn, subnetAt, WORKLOAD_DOMAIN } from "../../protocol/mod.ts";
 import type { HostDns, OverlayStatus } from "../ports.ts";
 import type { AttachedEndpoint, AttachmentRecord } from "./attachment_store.ts";
 
@@ -64,7 +64,7 @@ function viewInterface(
     networkName: network.name,
     interface: status.attached.has(endpointId) ? interfaceName : null,
     ip: endpoint.ip,
-    prefixLength: Cidr.parse(network.subnet).prefixLength,
+    prefixLength: Cidr.parse(subnetAt(network, endpoint.ip)).prefixLength,
     ...(ip6 !== undefined && { ip6 }),
     mac: endpoint.mac,
     mtuBytes: network.mtuBytes,

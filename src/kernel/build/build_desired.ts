@@ -9,6 +9,8 @@ import {
   nameServerIn,
   projectedOptionsOf,
   reachIn,
+  subnetAt,
+  subnetsBeside,
 } from "../../protocol/mod.ts";
 import { buildBorder } from "../border/mod.ts";
 import { buildGateway } from "./build_gateway.ts";
@@ -103,9 +105,11 @@ function buildEndpoint(
     network.routes?.filter((route) =>
       (route.routers ?? [route]).some((one) => one.endpointId === endpointId)
     ) ?? [];
-  const toOthers = behind.length === 0
+  const toRouters = behind.length === 0
     ? allRoutes
     : allRoutes.filter(({ prefix }) => !behind.some((own) => own.prefix === prefix));
+  const beside = subnetsBeside(network, endpoint.ip).map((prefix) => ({ prefix }));
+  const toOthers = beside.length === 0 ? toRouters : [...beside, ...toRouters];
   const { multicast } = network;
   // The host's own multicast belongs to its LAN.
   const ofBoth = multicast === undefined || target.kind === "host"
@@ -122,7 +126,7 @@ function buildEndpoint(
     target,
     interfaceName,
     ip: endpoint.ip,
-    prefixLength: nameServer.prefixLength,
+    prefixLength: Number(subnetAt(network, endpoint.ip).split("/")[1]),
     mac: endpoint.mac,
     mtuBytes: network.mtuBytes,
     nameServer,

@@ -22,6 +22,7 @@ import {
   ofChangedHosts,
   projectedRoutersOf,
   type ReachOf,
+  subnetsOf,
 } from "../../protocol/mod.ts";
 import type { DesiredGrants, GrantedAddress, GrantedHost } from "../round/mod.ts";
 
@@ -48,7 +49,7 @@ export function buildGrants(
   network: ProjectedNetwork,
   reachOf: ReachOf,
 ): DesiredGrants {
-  const { subnet, subnet6, endpoints, leftOut, routes = [] } = network;
+  const { subnet, addedSubnets, subnet6, endpoints, leftOut, routes = [] } = network;
   const hosts = otherHostsOf(projection, network, reachOf);
   const prefixes = routes.flatMap((route) =>
     projectedRoutersOf(route).flatMap(({ nodeId, endpointId }) => {
@@ -64,7 +65,7 @@ export function buildGrants(
     running(endpoints, hosts),
     ...leftOut ? [stopped(leftOut, hosts)] : [],
   );
-  return { subnet, subnet6, addresses, prefixes };
+  return { subnet, subnet6, ...(addedSubnets && { addedSubnets }), addresses, prefixes };
 }
 
 function grantOf({ ip, mac, nodeId }: LeftOutEndpoint, hosts: GrantedHosts): GrantedAddress {
@@ -95,13 +96,15 @@ function otherHostsOf(
 }
 
 /** Each host has these addresses for its own workloads, so no frame between hosts comes from them. */
-function reservedIn({ subnet, vni, services = [] }: ProjectedNetwork): readonly GrantedAddress[] {
-  const prefix = Cidr.parse(subnet);
+function reservedIn(network: ProjectedNetwork): readonly GrantedAddress[] {
+  const { vni, services = [] } = network;
   const reserve = (ip: IpAddress): GrantedAddress => (
     { ip: `${ip}`, mac: defaultMac(vni, Number(ip.value)), sender: null }
   );
   return [
-    ...[prefix.address, nameServerIn(prefix), prefix.at(prefix.size - 1n)].map(reserve),
+    ...subnetsOf(network).map((one) => Cidr.parse(one)).flatMap((
+      prefix,
+    ) => [prefix.address, nameServerIn(prefix), prefix.last]).map(reserve),
     ...services.map((one) =>
       ofServices.getOrInsertComputed(one, ({ ip }) => reserve(IpAddress.parse(ip)))
     ),

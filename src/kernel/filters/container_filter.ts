@@ -47,9 +47,12 @@ export function containerShare(desired: Desired, forwarded: readonly Cidr[]): Ho
   const used = new Set(endpoints.filter((one) => one.isContainer).map((one) => one.networkId));
   if (used.size === 0) return null;
   const subnets = networks.filter(({ id }) => used.has(id))
-    .map(({ nameServer: { ip, prefixLength } }) =>
-      Cidr.containing(IpAddress.parse(ip), prefixLength)
-    );
+    .flatMap((
+      { nameServer: { ip, prefixLength }, addedSubnets = [] },
+    ) => [
+      Cidr.containing(IpAddress.parse(ip), prefixLength),
+      ...addedSubnets.map((one) => Cidr.parse(one)),
+    ]);
   const overlay = prefixSet("overlay", gateway.overlayPrefixes.map((one) => Cidr.parse(one)));
   const [ofDocker, ofAll] = [dockerRoutesShare(desired), routesShare(forwarded)];
   return {

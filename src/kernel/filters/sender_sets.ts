@@ -7,7 +7,7 @@ import {
   type NftStatement,
   packetField,
 } from "../../lib/netlink/mod.ts";
-import type { Reach } from "../../protocol/mod.ts";
+import { type Reach, subnetsOf } from "../../protocol/mod.ts";
 import { Memo } from "../access/mod.ts";
 import { TUNNEL_VNI } from "../gateway/mod.ts";
 import {
@@ -107,7 +107,9 @@ export class SenderPlanner {
     const subnets = prefixSets(
       "subnets",
       [VNI],
-      networks.map(({ vni, grants }) => ({ key: [vni], prefix: grants.subnet })),
+      networks.flatMap(({ vni, grants }) =>
+        subnetsOf(grants).map((prefix) => ({ key: [vni], prefix }))
+      ),
     );
     return {
       sets: [

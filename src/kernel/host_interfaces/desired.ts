@@ -1,4 +1,5 @@
 import type { ProjectedNetwork, Projection } from "../../model/mod.ts";
+import { subnetsOf } from "../../protocol/mod.ts";
 import { POD_BRIDGE } from "../access/mod.ts";
 import {
   type DesiredEndpoint,
@@ -39,9 +40,10 @@ export function buildHostInterfaces(
       name: interfaceName,
       ip,
       subnet: network.subnet,
+      ...(network.addedSubnets && { addedSubnets: network.addedSubnets }),
       ...(ip6 && network.subnet6 && { ipv6: { ip: ip6, subnet: network.subnet6 } }),
       openPorts: target.openPorts,
-      prefixes: [network.subnet, ...reachedBy(network)],
+      prefixes: [...subnetsOf(network), ...reachedBy(network)],
       routes: [...routes, ...toServices],
       lans: behind.filter(({ isPods }) => !isPods)
         .map(({ prefix, to, keepsSource = false }) =>

@@ -11,6 +11,7 @@ import {
   packetField,
   prefixSet,
 } from "../../lib/netlink/mod.ts";
+import { subnetsOf } from "../../protocol/mod.ts";
 import { HOOKS, POD_BRIDGE } from "../access/mod.ts";
 import { dropRules, ICMP_ERRORS, ICMPV6, type SubnetGuard } from "../filters/mod.ts";
 import { LINK_LOCAL, toPorts } from "../gateway/mod.ts";
@@ -141,13 +142,15 @@ function arriving({ links, guard }: InterfaceFacts): readonly NftRule[] {
   const ofRouters = links.flatMap((link) => {
     const ways = planLanWays(link, guard.own);
     return [...new Set(ways.map(({ interfaceName }) => interfaceName))].flatMap((name) =>
-      ICMP_ERRORS.map((error): NftRule => [
-        ...error,
-        from(name),
-        { field: ipDaddr, isNot: IpAddress.parse(link.ip) },
-        { field: ipDaddr, is: Cidr.parse(link.subnet) },
-        "accept",
-      ])
+      subnetsOf(link).flatMap((subnet) =>
+        ICMP_ERRORS.map((error): NftRule => [
+          ...error,
+          from(name),
+          { field: ipDaddr, isNot: IpAddress.parse(link.ip) },
+          { field: ipDaddr, is: Cidr.parse(subnet) },
+          "accept",
+        ])
+      )
     );
   });
   return [

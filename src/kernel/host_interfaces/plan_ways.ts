@@ -1,7 +1,7 @@
 /** How the host's links fit among the host's own routes. Pure. */
 import { addressBits, Cidr, IpAddress } from "../../base/mod.ts";
 import { type NewRoute, type NftRule, packetField, type Route } from "../../lib/netlink/mod.ts";
-import { mapAddress, nameServerIn } from "../../protocol/mod.ts";
+import { mapAddress, nameServerIn, subnetAt } from "../../protocol/mod.ts";
 import { type OwnRoute, prefixFinder, type SubnetGuard, subtractPrefixes } from "../filters/mod.ts";
 import { from, to } from "../host_namespace/mod.ts";
 import type { DesiredInterface, DesiredRoute } from "../round/mod.ts";
@@ -60,11 +60,12 @@ export function planLinkRoutes(
  * @returns null when it is there, or when the address is not
  */
 export function planSubnetRoute(
-  { ip, subnet }: Pick<DesiredInterface, "ip" | "subnet">,
+  link: Pick<DesiredInterface, "ip" | "subnet" | "addedSubnets">,
   found: readonly Route[],
   index: number,
 ): NewRoute | null {
   const has = (prefix: string) => found.some(({ destination }) => `${destination}` === prefix);
+  const [{ ip }, subnet] = [link, subnetAt(link, link.ip)];
   const own = IpAddress.parse(ip);
   if (has(subnet) || !has(`${ip}/${addressBits(own.family)}`)) return null;
   return { destination: Cidr.parse(subnet), index, preferredSource: own };

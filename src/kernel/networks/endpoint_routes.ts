@@ -3,6 +3,7 @@
  *
  * ```
  * 192.168.7.0/24 via 10.64.0.5 dev eth0 metric 4278095 onlink
+ * 10.64.9.0/24 dev eth0 metric 4278095                 # each other subnet of a network that has grown
  * 224.0.0.0/4 dev eth0 metric 4278095                  # these three on a network with multicast
  * 255.255.255.255 dev eth0 metric 4278095
  * ff00::/8 dev eth0 table local metric 255

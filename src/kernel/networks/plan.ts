@@ -1,5 +1,6 @@
-import { IpAddress } from "../../base/mod.ts";
+import { Cidr, IpAddress } from "../../base/mod.ts";
 import type { Link, SourcePorts, VxlanInfo } from "../../lib/netlink/mod.ts";
+import { nameServerIn } from "../../protocol/mod.ts";
 import {
   followsNamespace,
   ipv6SwitchOf,
@@ -196,6 +197,7 @@ class Planner {
     }
     this.#planSourcePort();
     const bridge = this.#planBridge();
+    this.#planAddedSubnets(bridge);
     const vxlan = this.#planNear(bridge);
     this.#planIpv6(vxlan);
     const far = this.#planFar(bridge);
@@ -275,6 +277,15 @@ class Planner {
       { kind: "add-bridge-address", device, ip, prefixLength },
     );
     return device;
+  }
+
+  /** The bridge has the first address of each subnet, so the name server has a route to all its clients. */
+  #planAddedSubnets(bridge: Device): void {
+    for (const subnet of (this.#network.addedSubnets ?? []).map((one) => Cidr.parse(one))) {
+      const address = { ip: `${nameServerIn(subnet)}`, prefixLength: subnet.prefixLength };
+      if (hasAddress(this.#sandbox.addresses, bridge, address)) continue;
+      this.#devices.push({ kind: "add-bridge-address", device: deviceOf(bridge), ...address });
+    }
   }
 
   #planNear(bridge: Device): Device {

@@ -120,7 +120,7 @@ export interface DesiredNetwork extends IpsecNetwork, ProjectedOptions {
 }
 
 /** The addresses of a network that have an owner. Each member may send with the subnet's other addresses. */
-export interface DesiredGrants {
+export interface DesiredGrants extends Pick<ProjectedOptions, "addedSubnets"> {
   readonly subnet: string;
   /** Absent: this host has only IPv4 on the network. */
   readonly subnet6?: string | undefined;
@@ -221,7 +221,7 @@ export interface DesiredRoute {
 }
 
 /** The host's own interface on a network. */
-export interface DesiredInterface {
+export interface DesiredInterface extends Pick<ProjectedOptions, "addedSubnets"> {
   readonly endpointId: Id;
   readonly networkId: Id;
   /** Its name in the host's namespace. */

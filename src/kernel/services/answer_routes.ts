@@ -23,6 +23,7 @@ import {
   replaceRoute,
   type Request,
 } from "../../lib/netlink/mod.ts";
+import { IPV4_GROUPS } from "../../protocol/mod.ts";
 import { type Host, isRoute } from "../access/mod.ts";
 import { inTarget } from "../networks/mod.ts";
 import {
@@ -124,6 +125,10 @@ export class AnswerRoutesPart implements KernelPart {
   }
 }
 
+function isOfGroups(prefix: string): boolean {
+  return prefix.includes(":") || IPV4_GROUPS.includes(prefix);
+}
+
 /** Null: the workload should have something, and lacks its address of this family. */
 function planFamily(
   connection: Connection,
@@ -136,9 +141,13 @@ function planFamily(
   if (keeper && index === undefined) return null;
   const via = (gateway: IpAddress) => ({ gateway, onLink: true });
   const routes: readonly NewRoute[] = !keeper || index === undefined ? [] : [
-    { destination: subnet },
+    { destination: family === 4 ? Cidr.containing(address, endpoint.prefixLength) : subnet },
     ...(family === 4 ? endpoint.routes ?? [] : []).flatMap((one) =>
-      one.via ? { destination: Cidr.parse(one.prefix), ...via(IpAddress.parse(one.via)) } : []
+      one.via
+        ? { destination: Cidr.parse(one.prefix), ...via(IpAddress.parse(one.via)) }
+        : isOfGroups(one.prefix)
+        ? []
+        : { destination: Cidr.parse(one.prefix) }
     ),
     { destination: Cidr.containing(address, 0), ...via(addressOf(keeper.via.ip)) },
   ].map((route) => ({ ...route, index, table }));

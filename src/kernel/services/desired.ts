@@ -119,6 +119,7 @@ export function buildBalancer(
   const keepers = (keeping.length > 0 ? local : []).flatMap((one) => keeperOf(one, keeping, macOf));
   return {
     subnet,
+    ...(network.addedSubnets && { addedSubnets: network.addedSubnets }),
     ...(subnet6 !== undefined && { subnet6 }),
     mtuBytes,
     ownIp: `${nameServerIn(prefix)}`,

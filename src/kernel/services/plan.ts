@@ -193,12 +193,16 @@ function planNeighbours(
 
 /** The main table leads to the clients. The gateway may add a default route to it. */
 function planRoutes(
-  { routes }: DesiredBalancer,
+  { routes, addedSubnets = [] }: DesiredBalancer,
   { version, subnet }: BalancerFamily,
   observed: ObservedBalancer,
 ): readonly Request[] {
   const wanted: readonly NewRoute[] = [
     { destination: subnet, index: FRONT.index },
+    ...(version === 4 ? addedSubnets : []).map((one) => ({
+      destination: Cidr.parse(one),
+      index: FRONT.index,
+    })),
     { destination: Cidr.containing(subnet.address, 0), index: BACK.index, table: TO_BACK },
     ...(version === 4 ? routes : []).map(({ prefix, via }) => ({
       destination: Cidr.parse(prefix),

@@ -153,6 +153,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
       allowedNodes,
       allowedNodesPatch: object({}, { ids: nodeIds, labels: labelsPatch }),
       keepsMulticast: flag,
+      grow: flag,
       unguardedNodes: nodeIds,
       rotationIntervalMs: nullable(rotationIntervalMs),
       ipv6: flag,

@@ -226,6 +226,12 @@ export class ClusterState {
     return this.#tables.rollouts;
   }
 
+  /** Number of a network's addresses that no new workload can get. A kept place gives its address up. */
+  usedAddressesOf(networkId: Id): number {
+    const { endpoints, kept } = this.#tables.networkIndex(networkId);
+    return endpoints.size - kept.size + this.#tables.services.of(networkId).size;
+  }
+
   /** The routes of which a node is a router. */
   routesOfNode(nodeId: Id): readonly NetworkRoute[] {
     return this.#tables.routes.ofNode(nodeId);

@@ -315,6 +315,9 @@ const COMMAND_FEATURES: {
   "transit.retire": TRANSIT,
   "network.create": [POD_RANGE, UNDERSCORE, ...OPTIONS],
   "network.update": [...OPTIONS, {
+    ...NETWORK_OPTIONS.addedSubnets,
+    isIn: ({ grow }) => grow !== undefined,
+  }, {
     ...PATCH,
     isIn: ({ labelsPatch, allowedNodesPatch, keepsMulticast }) =>
       [labelsPatch, allowedNodesPatch, keepsMulticast].some((field) => field !== undefined),

@@ -93,7 +93,8 @@ export interface ProjectedViews {
 
 /** Indexes for fast look-ups in one network. */
 export interface NetworkIndex {
-  readonly prefix: Ipv4Prefix;
+  /** Its subnets, oldest first. */
+  prefixes: readonly Ipv4Prefix[];
   readonly endpoints: EndpointSet;
   readonly byIp: Map<number, Endpoint>;
   readonly byMac: Map<string, Endpoint>;
@@ -328,13 +329,13 @@ export class Tables {
     this.ports.projected = null;
   }
 
-  /** Adds a network or replaces it: name, VNI, slot, subnet and ranges never change. */
+  /** Adds a network or replaces it: its name, VNI, first subnet and ranges never change. */
   putNetwork(network: Network): void {
     if (this.networks.has(network.id)) this.networkIndex(network.id).projected = null;
     else {
       const prefix = toIpv4Prefix(Cidr.parse(network.subnet));
       this.#networkIndex.set(network.id, {
-        prefix,
+        prefixes: [prefix],
         endpoints: new EndpointSet(),
         byIp: new Map(),
         byMac: new Map(),
@@ -351,6 +352,7 @@ export class Tables {
       for (const [index, held] of this.#prefixesOf(network)) index.add(held, network.id);
       this.projectedSubnets.clear();
     }
+    this.#setAddedSubnets(network.id, network.addedSubnets ?? []);
     if (network.subnet6 !== undefined && this.networks.get(network.id)?.subnet6 === undefined) {
       this.subnets6.set(Cidr.parse(network.subnet6).address.value, network.id);
       this.ports.projected = null;
@@ -408,6 +410,7 @@ export class Tables {
     for (const former of this.former.of(network.id).values()) this.former.forget(former);
     for (const route of this.routes.ofNetwork(network.id)) this.deleteRoute(route);
     this.rules.set(network.id, []);
+    this.#setAddedSubnets(network.id, []);
     for (const service of this.services.of(network.id).values()) this.deleteService(service);
     for (const [index, held] of this.#prefixesOf(network)) index.remove(held, network.id);
     if (network.subnet6 !== undefined) {
@@ -579,6 +582,19 @@ export class Tables {
     this.changedSpokes.add(this.spokeOfNode(nodeId));
     // Which spokes get such a rule depends on the routes.
     if (this.rules.of(networkId).some(namesSubnet)) this.changedSpokes.add(undefined);
+  }
+
+  /** The list changes only at its end. It gets shorter only after a rehearsal, and when its network goes. */
+  #setAddedSubnets(networkId: Id, subnets: readonly string[]): void {
+    const index = this.networkIndex(networkId);
+    if (index.prefixes.length === subnets.length + 1) return;
+    for (const prefix of index.prefixes.slice(1)) this.subnets.remove(prefix, networkId);
+    index.prefixes = [...index.prefixes.slice(0, 1), ...subnets.map(ipv4Prefix)];
+    for (const prefix of index.prefixes.slice(1)) {
+      this.subnets.add(prefix, networkId);
+      this.#freeAddress({ networkId, ip: prefix.start + 2 });
+    }
+    this.projectedSubnets.clear();
   }
 
   /** The prefixes that a network has for its whole life, each with its index. */

@@ -272,6 +272,7 @@ export const projection = named(
       name: networkName,
       vni: wholeNumber,
       subnet: addressText,
+      addedSubnets: z.array(addressText).exactOptional(),
       subnet6: addressText.exactOptional(),
       mtuBytes: wholeNumber,
       port: wholeNumber,

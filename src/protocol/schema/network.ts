@@ -24,6 +24,7 @@ const ids = z.array(id).max(1000);
 const nodes = z.array(
   z.string().regex(/^.{1,253}$/, { error: "A node is named by its id or its hostname" }),
 ).max(1000);
+const addedSubnets = z.array(addressText).max(15).readonly();
 const banned = z.array(addressText).max(MAX_RULES.bans).readonly();
 const rotationIntervalMs = duration("rotationInterval");
 const mtuBytes = z.int().min(576).max(65535);
@@ -99,10 +100,18 @@ const askedOptions = {
     banned.optional(),
     "The addresses and prefixes of outside clients that no published port lets in, whatever the rules say. It replaces the list.",
   ],
+  addedSubnets: [
+    addedSubnets.optional(),
+    "Subnets beside `subnet`. The network keeps those that it has, also if the list leaves them out.",
+  ],
 } as const satisfies OptionFields & { readonly ipv6: unknown };
 
 /** The options in an answer. */
 const shownOptions = {
+  addedSubnets: [
+    addedSubnets.optional(),
+    "The subnets that it has beside `subnet`, oldest first. Absent: none.",
+  ],
   subnet6: [
     addressText.optional(),
     "The IPv6 addresses of its workloads, a /64. Absent: it has only IPv4.",
@@ -225,6 +234,10 @@ export const networkPatch = named(
       rotationIntervalMs.nullish(),
       "How often an encrypted network gets a new key. Null: the cluster's `keyRotationIntervalMs`.",
     ],
+    grow: [
+      z.boolean().optional(),
+      "True: add a subnet from the pool, at least as large as all that it has.",
+    ],
     ...askedOptions,
     multicast: [
       multicastRequest.nullish(),
@@ -302,6 +315,13 @@ export const networkView = named(
       name.optional(),
       "The set of `agent apply` that has made it, and may prune it. Absent: none.",
     ],
+    addresses: [
+      shape({
+        used: [wholeNumber, "Those of running endpoints, spares and services."],
+        total: [wholeNumber, "Those of all its subnets."],
+      }).optional(),
+      "Absent: less than 80 % are in use, or this is no answer to a `GET`.",
+    ],
     serviceCount: [
       wholeNumber.optional(),
       "Number of its services. Absent: none, or this is no answer to a `GET`.",
@@ -327,6 +347,7 @@ export const joinableNetwork: z.ZodType<JoinableNetwork> = named(
     name: networkName,
     subnet: addressText,
     subnet6: addressText.exactOptional(),
+    addedSubnets: addedSubnets.exactOptional(),
     ipRange: addressText.exactOptional(),
     compose: z.boolean().exactOptional(),
     mtuBytes: wholeNumber.exactOptional(),

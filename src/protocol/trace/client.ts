@@ -1,6 +1,7 @@
 /** Warns of what may make a real client fail although the probe passes. */
 import { Cidr, IpAddress } from "../../base/mod.ts";
 import type { TraceStep } from "../../model/mod.ts";
+import { subnetAt } from "../mod.ts";
 import { warn } from "./finding.ts";
 import type { TracePlan } from "./plan.ts";
 import type { Sights } from "./way.ts";
@@ -15,7 +16,7 @@ export function judgeClient(plan: TracePlan, { sender }: Sights): readonly Trace
     ) => ip),
   );
   const gone = unanswered.filter((one) =>
-    Cidr.parse(network.subnet).contains(IpAddress.parse(one)) && !running.has(one) &&
+    Cidr.parse(subnetAt(network, one)).contains(IpAddress.parse(one)) && !running.has(one) &&
     one !== `${to.address}`
   );
   const asked = name?.text ?? `${to.address}`;

@@ -8,6 +8,7 @@ import {
   isReplicaOf,
   isSameContainer,
   type Spoke,
+  subnetsOf,
   WORKLOAD_DOMAIN,
 } from "../mod.ts";
 import { bad, onHost, onManager, type TraceFinding } from "./finding.ts";
@@ -212,9 +213,9 @@ function endsAt(
   const has = (prefix: string | undefined) =>
     prefix !== undefined && Cidr.parse(prefix).contains(address);
   for (const network of world.networks) {
-    const { name, subnet, subnet6, endpoints, routes = [], kubernetes } = network;
+    const { name, subnet6, endpoints, routes = [], kubernetes } = network;
     const at = { label, network, address };
-    if (has(subnet) || has(subnet6)) {
+    if (subnetsOf(network).some(has) || has(subnet6)) {
       const isAt = ({ ip }: { readonly ip: string }) =>
         label === (address.family === 4 ? ip : ipv6AddressOf(network, ip));
       const terms = network.services?.find(isAt);

@@ -1,6 +1,6 @@
 /** The cause, if no filter has dropped a packet and it has not arrived. */
 import type { KernelCount, TraceSighting } from "../../model/mod.ts";
-import { CARRIER_PORT } from "../mod.ts";
+import { CARRIER_PORT, subnetsOf } from "../mod.ts";
 import { judgeDrop } from "./drops.ts";
 import { bad, onHost, onManager, type TraceFinding, unknown } from "./finding.ts";
 import { commandOf } from "./plan.ts";
@@ -226,7 +226,9 @@ export function beyond({ plan }: TraceLeg, { station, sighting }: LastSeen): Tra
       step,
       summary:
         `${left}. It may still have its source address, so ${to.label} or its router needs a ` +
-        `route to ${network.subnet} by ${via}. If that is there, a firewall of ${to.label} drops it.`,
+        `route to ${
+          subnetsOf(network).join(" and ")
+        } by ${via}. If that is there, a firewall of ${to.label} drops it.`,
       remedy: onHost(to.label, `ip route get ${plan.from.address}`),
     };
   }

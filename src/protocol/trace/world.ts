@@ -22,6 +22,7 @@ export interface TraceNetwork extends
     | "egress"
     | "ingress"
     | "banned"
+    | "addedSubnets"
     | "routes"
     | "kubernetes"
     | "services"

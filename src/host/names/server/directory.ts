@@ -19,6 +19,7 @@ import {
   BY_SPOKE,
   chooseBackends,
   findStackService,
+  ipv4AddressOf,
   ipv6AddressOf,
   isIpv4Only,
   isReplicaOf,
@@ -29,6 +30,8 @@ import {
   type ReadinessOf,
   replicasOf,
   type StackService,
+  subnetAt,
+  type WithSubnets,
 } from "../../../protocol/mod.ts";
 import { TYPE_A, TYPE_AAAA } from "./constants.ts";
 import type { FormerNames } from "./former_names.ts";
@@ -50,7 +53,7 @@ export type NamedEndpoint = Pick<
 export interface NetworkNames extends
   Pick<
     ProjectedNetwork,
-    "id" | "name" | "internal" | "subnet" | "subnet6" | "services" | "egress"
+    "id" | "name" | "internal" | "subnet" | "addedSubnets" | "subnet6" | "services" | "egress"
   > {
   /** Ordered by id. */
   readonly endpoints: Table<NamedEndpoint>;
@@ -194,7 +197,7 @@ export class NamedNetwork {
   readonly egress: NetworkNames["egress"];
   readonly #subnet: Cidr;
   readonly #subnet6: Cidr | null;
-  readonly #subnets: Pick<NetworkNames, "subnet" | "subnet6">;
+  readonly #subnets: WithSubnets;
   readonly #endpoints: NetworkNames["endpoints"];
   readonly #former: FormerNames;
   readonly #choice: Choice;
@@ -203,7 +206,8 @@ export class NamedNetwork {
   readonly #addresses = new Map<string, readonly AnswerRecord[]>();
 
   constructor(
-    { id, name, internal, egress, subnet, subnet6, endpoints, services = [] }: NetworkNames,
+    { id, name, internal, egress, subnet, subnet6, addedSubnets, endpoints, services = [] }:
+      NetworkNames,
     former: FormerNames,
     choice: Choice,
   ) {
@@ -213,7 +217,7 @@ export class NamedNetwork {
     this.egress = egress;
     this.#subnet = Cidr.parse(subnet);
     this.#subnet6 = subnet6 === undefined ? null : Cidr.parse(subnet6);
-    this.#subnets = { subnet, ...(subnet6 && { subnet6 }) };
+    this.#subnets = { subnet, subnet6, addedSubnets };
     this.#endpoints = endpoints;
     this.#former = former;
     this.#choice = choice;
@@ -359,7 +363,8 @@ export class NamedNetwork {
   /** Whether the address is in the network's subnet or IPv6 prefix. */
   contains(ip: string): boolean {
     const address = IpAddress.parse(ip);
-    return this.#subnet.contains(address) || this.#subnet6?.contains(address) === true;
+    return this.#subnet.contains(address) || this.#subnet6?.contains(address) === true ||
+      subnetAt(this.#subnets, ip) !== this.#subnets.subnet;
   }
 
   /** A name that leads to this address alone; null when there is none. */
@@ -406,9 +411,7 @@ export class NamedNetwork {
 
   /** The address that has the same place in the IPv4 subnet; null: there is none. */
   #ipv4Of(address: IpAddress): string | null {
-    if (this.#subnet6?.contains(address) !== true) return null;
-    const offset = address.value - this.#subnet6.address.value;
-    return offset < this.#subnet.size ? `${this.#subnet.at(offset)}` : null;
+    return ipv4AddressOf(this.#subnets, address)?.toString() ?? null;
   }
 
   #choose(name: string): readonly AnswerRecord[] {

@@ -60,6 +60,7 @@ const NETWORK: Rows<ProjectedNetwork> = {
   compose: "lazy",
   guardsBridges: "urgent",
   banned: "urgent",
+  addedSubnets: "urgent",
   spareHosts: "lazy",
   signers: "lazy",
   leftOut: "lazy",

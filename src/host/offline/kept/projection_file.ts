@@ -18,7 +18,7 @@ const VERSION = 1;
 const WITH_BORDER = 2;
 /** The same for a mapped route, and for a spoke. */
 const OF_SPOKES = 3;
-/** The version of a file with a ban. A program that knows no bans refuses the file. */
+/** The version of a file with a ban, an added subnet or a switchover. A program that would ignore them refuses the file. */
 const OF_FLEETS = 4;
 
 /** Content of the file: a line with the format and a checksum, then this as a line. */
@@ -62,7 +62,7 @@ export function decodeProjectionFile(bytes: Bytes): ProjectionFile {
 }
 
 function versionOf({ networks, sites, node }: Projection): number {
-  if (networks.some(({ banned }) => banned !== undefined)) return OF_FLEETS;
+  if (networks.some(({ banned, addedSubnets }) => banned ?? addedSubnets)) return OF_FLEETS;
   const hasSpoke = node.isSpoke || sites?.hosts.some(({ isSpoke }) => isSpoke) ||
     networks.some(({ endpoints }) => BY_SPOKE.all(endpoints).length > 0);
   if (hasSpoke || networks.some(({ routes = [] }) => routes.some(isMapped))) return OF_SPOKES;

@@ -1,6 +1,12 @@
 /** Hosts close subnets, and the routes and ranges of their own networks. They are asked first what they would lose. */
 import { Cidr, type Id } from "../../../base/mod.ts";
-import type { ClosingPrefix, Command, CommandBodies, NetworkRoute } from "../../../model/mod.ts";
+import type {
+  ClosingPrefix,
+  Command,
+  CommandBodies,
+  Network,
+  NetworkRoute,
+} from "../../../model/mod.ts";
 import { ApiProblem, assertOwn, type Route } from "../../../protocol/http/mod.ts";
 import { closingRanges, describeUses, knowEachOther, spokeOf } from "../../../protocol/mod.ts";
 import { nothing } from "../../../protocol/schema/parts.ts";
@@ -20,7 +26,10 @@ export interface Closing {
 
 /** What hosts may close for a new network. The pool belongs to the cluster, so the leader asks no host about a subnet in it. */
 export function closingOf(
-  { subnet, kubernetes }: Pick<CommandBodies["network.create"], "subnet" | "kubernetes">,
+  { subnet, addedSubnets = [], kubernetes }: Pick<
+    CommandBodies["network.create"],
+    "subnet" | "addedSubnets" | "kubernetes"
+  >,
   addressPool: string,
 ): readonly ClosingPrefix[] {
   const isOutside = (prefix: string) => {
@@ -32,11 +41,21 @@ export function closingOf(
     }
   };
   return [
-    ...subnet !== undefined && isOutside(subnet)
-      ? [{ prefix: subnet, role: "subnet" } as const]
-      : [],
+    ...[subnet ?? [], addedSubnets].flat().filter(isOutside).map((
+      prefix,
+    ) => ({ prefix, role: "subnet" } as const)),
     ...kubernetes ? closingRanges(kubernetes) : [],
   ];
+}
+
+/** The same for the subnets that a network does not have yet. */
+export function closingOfGrowth(
+  state: View["state"],
+  network: Network | undefined,
+  asked: readonly string[] = [],
+): readonly ClosingPrefix[] {
+  const addedSubnets = asked.filter((one) => !network?.addedSubnets?.includes(one));
+  return closingOf({ addedSubnets }, state.settings.addressPool);
 }
 
 /** Whether a host gets a route of its network. One of a spoke lacks those of other spokes. */

@@ -1,6 +1,6 @@
 import type { MemberReport, Network } from "../../../model/mod.ts";
 import { type Answer, ApiProblem, assertOwn, type Route } from "../../../protocol/http/mod.ts";
-import { joinableOf, optionsOf } from "../../../protocol/mod.ts";
+import { capacityOf, joinableOf, optionsOf } from "../../../protocol/mod.ts";
 import type { NetworkView } from "../../../protocol/schema/mod.ts";
 import {
   joinableNetwork,
@@ -41,10 +41,13 @@ import {
   withNodeIds,
 } from "../spec/network_request.ts";
 import { askedBy } from "../written_back.ts";
-import { closingOf, listClosingPrefixes, requireUnused } from "./closing.ts";
+import { closingOf, closingOfGrowth, listClosingPrefixes, requireUnused } from "./closing.ts";
 import { encryptionView } from "./encryption_view.ts";
 
 const IN_PATH = { in: "path", field: "network" } as const;
+
+/** The share of its addresses from which a network needs a look. */
+const NEARLY_FULL = 0.8;
 
 const createNetwork = clusterRoute({
   method: "POST",
@@ -180,7 +183,7 @@ const updateNetwork = clusterRoute({
     "upgrade-needed",
   ],
   body: takingBack(networkPatch, networkView),
-  query: noQuery,
+  query: closingQuery,
   reply: networkView,
   handle: (call) =>
     patching(call, async (found) => {
@@ -200,6 +203,10 @@ const updateNetwork = clusterRoute({
         ...mergeNetworkUpdate(object ?? { labels: {}, allowedNodes: "any" }, update),
         ...found.revisionFor(object),
       };
+      await requireUnused(call, {
+        command: { kind: "network.update", body },
+        prefixes: closingOfGrowth(view.state, object, patch.addedSubnets),
+      });
       const value = await submit(call, { kind: "network.update", body }, {
         found,
         fieldOf: idFromPath,
@@ -284,11 +291,13 @@ function presentViewOf(network: Network, view: View): NetworkView {
   const routeCount = view.state.routeCount(network.id);
   const serviceCount = view.state.services(network.id).length;
   const ruleCount = view.state.rules(network.id).length;
+  const addresses = { used: view.state.usedAddressesOf(network.id), total: capacityOf(network) };
   return {
     ...liveViewOf(network, view),
     ...(routeCount > 0 && { routeCount }),
     ...(serviceCount > 0 && { serviceCount }),
     ...(ruleCount > 0 && { ruleCount }),
+    ...(addresses.used >= NEARLY_FULL * addresses.total && { addresses }),
   };
 }
 

@@ -5,12 +5,14 @@ import {
   CLIENT_PORTS,
   formatRuleCommand,
   formatRuleEnd,
+  ipv4AddressOf,
   lastingNameOf,
   linkLocalOf,
   matcherOf,
   type RuleMatcher,
   type RuleParty,
   spellRule,
+  subnetAt,
   trustsEnds,
   UNKNOWN_ADDRESS,
 } from "../../../protocol/mod.ts";
@@ -221,18 +223,14 @@ function partyFinder(
   network: Network,
   subjects: RuleSubjects,
 ): (address: string) => Party {
-  const subnet = Cidr.parse(network.subnet);
   const subnet6 = network.subnet6 === undefined ? null : Cidr.parse(network.subnet6);
   const endpoints = walk(state.endpointsOf(network.id));
   const byAddress = new Map(endpoints.map((one) => [one.ip, one]));
   if (subnet6 !== null) { for (const one of endpoints) byAddress.set(linkLocalOf(one.mac), one); }
-  const ipv4Of = (address: IpAddress) => {
-    const offset = subnet6?.contains(address) ? address.value - subnet6.address.value : subnet.size;
-    return offset < subnet.size ? subnet.at(offset) : address;
-  };
   return (text) => {
     const address = IpAddress.parse(text);
-    const own = ipv4Of(address);
+    const own = ipv4AddressOf(network, address) ?? address;
+    const subnet = Cidr.parse(subnetAt(network, `${own}`));
     const endpoint = byAddress.get(`${own}`);
     if (endpoint?.isHost === true) {
       return { address, endpoint, names: [], end: { kind: "host", nodeId: endpoint.nodeId } };

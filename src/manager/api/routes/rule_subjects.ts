@@ -21,6 +21,7 @@ import {
   PUBLIC,
   ruleNamesOf,
   spellRule,
+  subnetAt,
 } from "../../../protocol/mod.ts";
 import type { RuleView } from "../../../protocol/schema/mod.ts";
 import { isAllowed } from "../../state/mod.ts";
@@ -71,8 +72,8 @@ export class RuleSubjects {
         else others.push(endpoint);
       }
     }
-    const { subnet, subnet6 } = this.#network ?? {};
-    this.#prefixes = [subnet, subnet6, ...routes.map(({ prefix }) => prefix)]
+    const { subnet, subnet6, addedSubnets = [] } = this.#network ?? {};
+    this.#prefixes = [subnet, ...addedSubnets, subnet6, ...routes.map(({ prefix }) => prefix)]
       .flatMap((prefix) => prefix === undefined ? [] : [Cidr.parse(prefix)]);
   }
 
@@ -208,14 +209,16 @@ export class RuleSubjects {
   #inIpv6(end: RuleEnd): RuleEnd | null {
     if (end.kind !== "subnet") return end;
     if (this.#network?.subnet6 === undefined) return null;
-    const [prefix, subnet] = [Cidr.parse(end.prefix), Cidr.parse(this.#network.subnet)];
+    const prefix = Cidr.parse(end.prefix);
+    const subnet = Cidr.parse(subnetAt(this.#network, `${prefix.address}`));
     // The last address is that of broadcasts.
     if (!subnet.overlaps(prefix) || prefix.address.equals(subnet.last)) return null;
-    if (prefix.prefixLength <= subnet.prefixLength) {
+    if (prefix.prefixLength <= subnet.prefixLength && !this.#network.addedSubnets) {
       return { kind: "subnet", prefix: this.#network.subnet6 };
     }
-    const first = ipv6AddressOf(this.#network, `${prefix.address}`);
-    return { kind: "subnet", prefix: `${first}/${96 + prefix.prefixLength}` };
+    const inner = prefix.prefixLength > subnet.prefixLength ? prefix : subnet;
+    const first = ipv6AddressOf(this.#network, `${inner.address}`);
+    return { kind: "subnet", prefix: `${first}/${96 + inner.prefixLength}` };
   }
 
   #guess(name: string): string {

@@ -82,6 +82,7 @@ export function changesOf(patch: NetworkPatch): Omit<CommandBodies["network.upda
     ...(allowedNodes !== undefined && allowedChangeOf(allowedNodes ?? "any")),
     ...(unguardedNodes !== undefined && { unguardedNodes: unguardedNodes ?? [] }),
     ...(rotationIntervalMs !== undefined && { rotationIntervalMs }),
+    ...(patch.grow && { grow: true }),
     ...(ipv6 !== undefined && { ipv6 }),
     ...optionChangesOf({ ...patch, multicast: multicast && multicastOf(multicast) }),
     ...(multicast && multicast.packetsPerSecond === undefined && { keepsMulticast: true }),

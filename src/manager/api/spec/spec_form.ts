@@ -40,6 +40,7 @@ export function specOf(
     compose: network.compose,
     guardsBridges: network.guardsBridges,
     banned: network.banned,
+    addedSubnets: network.addedSubnets,
     allowedNodes: allowed === "any"
       ? allowed
       : { ids: allowed.ids.map(hostnameOf).sort(), labels: allowed.labels },

@@ -16,6 +16,7 @@ import type { View } from "../control.ts";
 import {
   type Closing,
   closingOf,
+  closingOfGrowth,
   closingRoute,
   knowsRoute,
   requireUnused,
@@ -112,8 +113,11 @@ const putSpec = clusterRoute({
       ...found.tagAsked(),
     };
     const closing = closingBy(state, put);
-    const tried = dryRun === "true" || closing.prefixes.length > 0 ? state.tryPut(put) : null;
-    if (tried?.ok) await requireUnused(call, closing);
+    const growth = { prefixes: closingOfGrowth(state, network, put.addedSubnets) };
+    const tried = dryRun === "true" || closing.prefixes.length + growth.prefixes.length > 0
+      ? state.tryPut(put)
+      : null;
+    for (const one of tried?.ok ? [closing, growth] : []) await requireUnused(call, one);
     const isDryRun = dryRun === "true" && tried !== null;
     const outcome = isDryRun ? tried : await control.leader().putNetwork(originOf(call), put);
     const { changes, kept, ...result } = valueOf(

@@ -91,6 +91,7 @@ function networkOf(
     internal,
     ...borderActionsOf(network),
     ...(network.banned && { banned: network.banned }),
+    ...(network.addedSubnets && { addedSubnets: network.addedSubnets }),
     ...(subnet6 !== undefined && { subnet6 }),
     ...(kubernetes !== undefined && { kubernetes }),
     endpoints: walk(state.endpointsOf(id)).map((one) => one.kept ? { ...one, isKept: true } : one),

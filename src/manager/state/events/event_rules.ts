@@ -241,6 +241,7 @@ function showNetwork(tables: Tables, { id }: Identified): Shown | undefined {
     multicastRate: multicast?.packetsPerSecond,
     ...otherOptions,
     banned: network.banned?.join(),
+    addedSubnets: network.addedSubnets?.join(),
     allowedNodes: allowed === "any" ? allowed : hostnames(tables, allowed.ids),
     allowedLabels: allowed === "any" ? null : pairs(allowed.labels),
     unguardedNodes: hostnames(tables, network.unguardedNodes),

@@ -9,8 +9,10 @@ import type { NameDraft } from "./endpoint_names.ts";
 import { requireUsableAddress } from "./free_address.ts";
 import {
   automaticAddresses,
+  automaticSpans,
   defaultMacOwner,
   formatIpv4,
+  howToGrow,
   isWithin,
   lowestFreeAddress,
 } from "./ipam.ts";
@@ -116,11 +118,11 @@ function firstFree(places: readonly Endpoint[], { ips }: Draft): number | undefi
 function automaticAddress(tables: Tables, one: Planned, all: readonly Planned[]): number {
   const { node, draft, field } = one;
   const { index, ips, network, revoked } = draft;
-  const span = automaticAddresses(network);
+  const spans = automaticSpans(network);
   const ofKeptPlace = (): number | undefined =>
     firstFree(
       placesInTurn(index).filter((place) =>
-        yieldsTo(node, place) && isWithin(span, ipv4Number(place.ip))
+        yieldsTo(node, place) && isWithin(spans, ipv4Number(place.ip))
       ),
       draft,
     );
@@ -132,16 +134,20 @@ function automaticAddress(tables: Tables, one: Planned, all: readonly Planned[])
   }
   const former = tables.former.of(network.id);
   const isTaken = (ip: number): boolean =>
-    ips.has(ip) || tables.isVirtualIp(network.id, ip) || !isWithin(span, ip);
-  const lowest = lowestFreeAddress(
-    span,
-    draft.lowestFree,
-    (candidate) =>
-      index.byIp.has(candidate) || isTaken(candidate) || former.has(candidate) ||
-      revoked.has(candidate),
-  );
+    ips.has(ip) || tables.isVirtualIp(network.id, ip) || !isWithin(spans, ip);
+  const lowest = spans.values().map((span) =>
+    lowestFreeAddress(
+      span,
+      draft.lowestFree,
+      (candidate) =>
+        index.byIp.has(candidate) || isTaken(candidate) || former.has(candidate) ||
+        revoked.has(candidate),
+    )
+  ).find((ip) => ip !== null) ?? null;
   // Addresses below a range may be free, and the range can change.
-  if (lowest !== null && draft.lowestFree >= span.first) draft.lowestFree = lowest + 1;
+  const skipsNone = network.ipRange === undefined ||
+    (spans.length === 1 && draft.lowestFree >= automaticAddresses(network).first);
+  if (lowest !== null && skipsNone) draft.lowestFree = lowest + 1;
   const ip = lowest ?? former.keys().find((ip) => !isTaken(ip) && !revoked.has(ip)) ??
     revokedFor(tables, one).values().find((ip) => !isTaken(ip) && !index.byIp.has(ip)) ??
     ofKeptPlace();
@@ -149,11 +155,9 @@ function automaticAddress(tables: Tables, one: Planned, all: readonly Planned[])
     reject(
       "subnet-exhausted",
       `All addresses of ${
-        network.ipRange ?? network.subnet
+        [network.ipRange ?? network.subnet, ...network.addedSubnets ?? []].join(", ")
       } are taken in ${network.name}: delete endpoints, or ` +
-        (network.ipRange === undefined
-          ? "create a network with a larger subnet"
-          : "widen its --ip-range") +
+        (network.ipRange === undefined ? "" : "widen its --ip-range, or ") + howToGrow(network) +
         spareAdvice(tables, network),
       { field },
     );
@@ -170,7 +174,11 @@ export function macOf({ asked, node, draft, field, resumed, ip }: Planned): MacT
   if (asked.mac === undefined) return defaultMac(network.vni, own);
   const at = `${field}/mac`;
   // Otherwise the next endpoint with that address could not have its default MAC.
-  const owner = defaultMacOwner({ vni: network.vni, prefix: index.prefix }, parseMac(asked.mac));
+  const mac = parseMac(asked.mac);
+  const owner =
+    index.prefixes.map((prefix) => defaultMacOwner({ vni: network.vni, prefix }, mac)).find((ip) =>
+      ip !== null
+    ) ?? null;
   if (owner !== null && owner !== own) {
     reject("mac-taken", `${asked.mac} belongs to the address ${formatIpv4(owner)}`, { field: at });
   }

@@ -1,4 +1,5 @@
 import type { Network } from "../../../model/mod.ts";
+import { subnetAt, subnetsOf } from "../../../protocol/mod.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import { ipv4Number, type Tables } from "../tables.ts";
 import { isInside, isReserved } from "./ipam.ts";
@@ -6,19 +7,24 @@ import { isInside, isReserved } from "./ipam.ts";
 /** Checks that an endpoint could have this address, if no other endpoint has it. @throws {Rejected} */
 export function requireUsableAddress(
   tables: Tables,
-  { id, name, subnet }: Network,
+  network: Network,
   address: string,
   field: string,
 ): void {
-  const { prefix } = tables.networkIndex(id);
+  const { id, name } = network;
   const ip = ipv4Number(address);
-  if (!isInside(prefix, ip)) {
-    reject("address-outside-subnet", `${address} is not in ${subnet}`, { field });
+  const prefix = tables.networkIndex(id).prefixes.find((one) => isInside(one, ip));
+  if (prefix === undefined) {
+    reject("address-outside-subnet", `${address} is not in ${subnetsOf(network).join(" or ")}`, {
+      field,
+    });
   }
   if (isReserved(prefix, ip)) {
     rejectValue(
       field,
-      `${address} is never given out: in ${subnet} the lowest address, the one above it ` +
+      `${address} is never given out: in ${
+        subnetAt(network, address)
+      } the lowest address, the one above it ` +
         "and the highest are reserved",
     );
   }

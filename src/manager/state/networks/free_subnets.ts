@@ -1,9 +1,9 @@
-/** Finds and checks the subnet of a new network. */
+/** Finds and checks the subnets of a network. */
 import { Cidr, type Id, present } from "../../../base/mod.ts";
-import type { KubernetesRanges } from "../../../model/mod.ts";
-import { podPrefixesOf } from "../../../protocol/mod.ts";
+import type { CommandBodies, KubernetesRanges, Network } from "../../../model/mod.ts";
+import { capacityOf, podPrefixesOf, subnetsOf, type WithSubnets } from "../../../protocol/mod.ts";
 import { bindingPrefixes } from "../nodes/host_routes.ts";
-import { reject } from "../rejected.ts";
+import { reject, rejectValue } from "../rejected.ts";
 import { requireUnclaimed } from "../routes/claims.ts";
 import type { Tables } from "../tables.ts";
 import { lowestFreeSubnet } from "./ipam.ts";
@@ -14,6 +14,9 @@ import {
   prefixSize,
   toIpv4Prefix,
 } from "./prefix_index.ts";
+
+/** Maximum number of subnets that a network has beside its first. Each is a route in every workload. */
+export const MAX_ADDED_SUBNETS = 15;
 
 /** The lowest free subnet of the pool. That of a pod network has about one address for each prefix of its pod range. */
 export function automaticSubnet(tables: Tables, kubernetes: KubernetesRanges | undefined): string {
@@ -37,6 +40,49 @@ export function automaticSubnet(tables: Tables, kubernetes: KubernetesRanges | u
   return formatIpv4Prefix(found ?? subnetOverRoutes(tables, pool, subnetPrefixLength));
 }
 
+/** The added subnets of a network after a command. @throws {Rejected} when a new one is not free */
+export function addedSubnetsAfter(
+  tables: Tables,
+  network: Pick<Network, "name" | "subnet" | "addedSubnets">,
+  { addedSubnets: asked = [], grow }: Pick<
+    CommandBodies["network.update"],
+    "addedSubnets" | "grow"
+  >,
+): readonly string[] {
+  const [all, field] = [[...subnetsOf(network)], "/addedSubnets"];
+  for (
+    const subnet of [
+      ...new Set(asked).difference(new Set(network.addedSubnets)),
+      ...grow ? [nextSubnet(tables, network)] : [],
+    ]
+  ) {
+    const own = all.find((one) => Cidr.parse(one).overlaps(Cidr.parse(subnet)));
+    if (own !== undefined) {
+      rejectValue(field, `${subnet} overlaps ${own}, which ${network.name} has`);
+    }
+    if (asked.includes(subnet)) chosenSubnet(tables, subnet, field);
+    if (all.push(subnet) > MAX_ADDED_SUBNETS + 1) {
+      rejectValue(field, `A network has at most ${MAX_ADDED_SUBNETS + 1} subnets`);
+    }
+  }
+  return all.slice(1);
+}
+
+/** At least doubles a network, so that few subnets are enough. A pool without that room gives its largest part. */
+function nextSubnet(tables: Tables, network: WithSubnets): string {
+  const { addressPool, subnetPrefixLength: usual } = tables.requireCluster().settings;
+  const pool = toIpv4Prefix(Cidr.parse(addressPool));
+  for (
+    let length = Math.max(pool.length, Math.min(usual, Math.clz32(capacityOf(network))));
+    length <= usual;
+    length++
+  ) {
+    const found = lowestFreeSubnet(pool, length, [tables.subnets, tables.hostPrefixes], pool.start);
+    if (found !== null) return formatIpv4Prefix(found);
+  }
+  return formatIpv4Prefix(subnetOverRoutes(tables, pool, Math.max(pool.length, usual)));
+}
+
 /** A subnet that overlaps only routes which are not binding. */
 function subnetOverRoutes(tables: Tables, pool: Ipv4Prefix, length: number): Ipv4Prefix {
   const { settings } = tables.requireCluster();
@@ -56,9 +102,9 @@ function subnetOverRoutes(tables: Tables, pool: Ipv4Prefix, length: number): Ipv
 }
 
 /** The subnet that a person has chosen. @throws {Rejected} when it is not free */
-export function chosenSubnet(tables: Tables, subnet: string): string {
-  requireUnclaimed(tables, subnet, "/subnet");
-  requireFreeOnHosts(tables, subnet, "/subnet");
+export function chosenSubnet(tables: Tables, subnet: string, field = "/subnet"): string {
+  requireUnclaimed(tables, subnet, field);
+  requireFreeOnHosts(tables, subnet, field);
   return subnet;
 }
 

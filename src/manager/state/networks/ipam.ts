@@ -55,9 +55,24 @@ export function automaticAddresses(
   };
 }
 
+/** The same for each subnet of a network, ascending. A range limits only the first subnet. */
+export function automaticSpans(
+  network: Pick<Network, "subnet" | "ipRange" | "addedSubnets">,
+): readonly AddressSpan[] {
+  return [network, ...(network.addedSubnets ?? []).map((subnet) => ({ subnet }))].map(
+    automaticAddresses,
+  )
+    .sort((one, other) => one.first - other.first);
+}
+
+/** What helps a network whose addresses run out. */
+export function howToGrow({ name, kubernetes }: Network): string {
+  return kubernetes ? "use a larger subnet" : `run \`agent network update ${name} --grow\``;
+}
+
 /** Whether the address is one of these. */
-export function isWithin({ first, last }: AddressSpan, ip: number): boolean {
-  return ip >= first && ip <= last;
+export function isWithin(spans: readonly AddressSpan[], ip: number): boolean {
+  return spans.some(({ first, last }) => ip >= first && ip <= last);
 }
 
 /** The lowest of these addresses from `from` on that is not taken, or null. */

@@ -141,7 +141,12 @@ export const updateNetwork = (
         !isSameIds(next.unguardedNodes, network.unguardedNodes);
       return {
         value: next,
-        touched: projected ? { nodes: members, subnets: getsIpv6 } : {},
+        touched: projected
+          ? {
+            nodes: members,
+            subnets: getsIpv6 || next.addedSubnets?.length !== network.addedSubnets?.length,
+          }
+          : {},
       };
     },
   };

@@ -15,6 +15,7 @@ import { OPTIONS } from "../levels.ts";
 import { rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 import { defaultAction, multicast } from "../validate.ts";
+import { addedSubnetsAfter, MAX_ADDED_SUBNETS } from "./free_subnets.ts";
 import { automaticAddresses } from "./ipam.ts";
 import { subnet6After } from "./ipv6.ts";
 import { subnet, subnet6 } from "./subnet.ts";
@@ -38,6 +39,7 @@ export const optionChecks: {
   egress: defaultAction,
   ingress: defaultAction,
   ipRange: subnet(8, 32),
+  addedSubnets: array(subnet(8, 29), 0, MAX_ADDED_SUBNETS),
   compose: flag,
   guardsBridges: flag,
   banned: (value, at) => [...new Set(array(client, 0, MAX_RULES.bans)(value, at))].sort(),
@@ -54,7 +56,7 @@ export const optionChangeChecks = {
 export function optionsAfter(
   tables: Tables,
   before: NetworkOptions & Pick<Network, "name" | "subnet" | "kubernetes">,
-  body: Pick<CommandBodies["network.update"], "ipv6" | keyof NetworkOptions>,
+  body: Pick<CommandBodies["network.update"], "grow" | "ipv6" | keyof NetworkOptions>,
 ): NetworkOptions {
   const changes = optionChangesOf(body);
   const getsBorder = !hasBorder(before) && hasBorder(changes) && tables.level >= Level.spokes;
@@ -63,6 +65,7 @@ export function optionsAfter(
     ...(getsBorder && { guardsBridges: true }),
     ...changes,
     subnet6: subnet6After(tables, before, body),
+    addedSubnets: addedSubnetsAfter(tables, before, body),
   });
   const asked = OPTIONS.find((one) => one.isIn(after));
   if (asked !== undefined && before.kubernetes !== undefined) {

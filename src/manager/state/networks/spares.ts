@@ -4,10 +4,11 @@
  */
 import { present } from "../../../base/mod.ts";
 import type { Network, NewEndpoint } from "../../../model/mod.ts";
+import { capacityOf, subnetsOf } from "../../../protocol/mod.ts";
 import { requireLevel, SPARE } from "../levels.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
-import { prefixSize } from "./prefix_index.ts";
+import { howToGrow } from "./ipam.ts";
 
 /** The share of a subnet's addresses that new spares leave free. */
 const FREE_SHARE = 1 / 4;
@@ -19,7 +20,8 @@ export function requireRoomForSpares(tables: Tables, asked: readonly NewEndpoint
     const field = `/endpoints/${position}/isSpare`;
     if (Object.keys(chosen).length > 0) rejectValue(field, "Nothing can be chosen for a spare");
     requireLevel(tables, SPARE, present(tables.nodes.get(nodeId), "The node of a spare"), field);
-    const { name, subnet, spare = 0 } = present(tables.networks.get(networkId), "The network");
+    const network = present(tables.networks.get(networkId), "The network");
+    const { name, spare = 0 } = network;
     const added = asked.slice(0, position + 1).filter((one) => one.networkId === networkId);
     const own = [...tables.nodeIndex(nodeId).endpoints.ordered(), ...added].filter((one) =>
       one.isSpare && one.networkId === networkId && one.nodeId === nodeId
@@ -27,16 +29,17 @@ export function requireRoomForSpares(tables: Tables, asked: readonly NewEndpoint
     if (own.length > spare) {
       reject("quota-exceeded", `A host may have ${spare} spare endpoints on ${name}`, { field });
     }
-    const { prefix, endpoints, kept } = tables.networkIndex(networkId);
-    // Three addresses of a subnet are never given out.
+    const { endpoints, kept } = tables.networkIndex(networkId);
     if (
       endpoints.size - kept.size + added.length <=
-        (prefixSize(prefix.length) - 3) * (1 - FREE_SHARE)
+        capacityOf(network) * (1 - FREE_SHARE)
     ) return;
     reject(
       "subnet-exhausted",
-      `Spares leave a quarter of ${subnet} free, and ${name} has no room for more: lower the number ` +
-        `with \`agent network update ${name} --spare N\`, or use a larger subnet`,
+      `Spares leave a quarter of ${
+        subnetsOf(network).join(", ")
+      } free, and ${name} has no room for more: lower the number ` +
+        `with \`agent network update ${name} --spare N\`, or ${howToGrow(network)}`,
       { field },
     );
   });

@@ -1,7 +1,8 @@
 import { present } from "../../../base/mod.ts";
 import type { NewEndpoint, Node } from "../../../model/mod.ts";
+import { capacityOf } from "../../../protocol/mod.ts";
+import { howToGrow } from "../networks/ipam.ts";
 import { countNotKept, isNotKept } from "../networks/kept_places.ts";
-import { prefixSize } from "../networks/prefix_index.ts";
 import { reject } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 
@@ -41,13 +42,15 @@ function requireAddressesLeft(tables: Tables, node: Node, own: readonly NewEndpo
   const { workerSubnetPercent } = tables.requireCluster().settings;
   for (const [networkId, added] of Map.groupBy(own, ({ networkId }) => networkId)) {
     const index = tables.networkIndex(networkId);
-    // Three addresses of a subnet are never given out.
-    const most = Math.ceil((prefixSize(index.prefix.length) - 3) * workerSubnetPercent / 100);
+    const network = present(tables.networks.get(networkId), "The network of an endpoint");
+    const most = Math.ceil(capacityOf(network) * workerSubnetPercent / 100);
     if (countNotKept(index, node.id) + added.length <= most) continue;
-    const { name } = present(tables.networks.get(networkId), "The network of an endpoint");
+    const { name } = network;
     rejectOver(
       node,
-      `${most} addresses of ${name}, so that some are left for other hosts: use a larger subnet, or raise ` +
+      `${most} addresses of ${name}, so that some are left for other hosts: ${
+        howToGrow(network)
+      }, or raise ` +
         "the setting worker-subnet-percent",
     );
   }

@@ -200,6 +200,7 @@ const NETWORK: Rows<ProjectedNetwork> = {
   egress: [withheld(Level.services), ACTIONS],
   ingress: [withheld(Level.services), ACTIONS],
   banned: withheld(Level.fleets),
+  addedSubnets: withheld(Level.fleets),
   guardsBridges: ignored(Level.spokes, "the border on Docker's own bridges"),
   kubernetes: [withheld(Level.routes), { podRange: known, serviceRange: known }],
   subnet6: withheld(Level.rules),

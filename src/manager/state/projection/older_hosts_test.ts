@@ -39,6 +39,7 @@ const SAMPLES = [
   lines("change x egress=deny"),
   command("network.update", { id: idOf("x"), ingress: "deny" }),
   command("network.update", { id: idOf("x"), banned: ["203.0.113.9"] }),
+  command("network.update", { id: idOf("x"), grow: true }),
   lines("change x ipv6=yes"),
   lines("change x multicast=100"),
   lines(

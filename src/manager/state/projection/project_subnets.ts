@@ -93,7 +93,7 @@ function prepareBlocked(
   return (spoke) => {
     if (spoke === undefined) return ofHubs ??= block(routes, tables.subnets.merged());
     ofNetworks ??= merge([
-      ...networks.map(({ id }) => tables.networkIndex(id).prefix),
+      ...networks.flatMap(({ id }) => tables.networkIndex(id).prefixes),
       ...podRanges.map(ipv4Prefix),
     ]);
     const known = [...bySpoke.get(undefined) ?? [], ...bySpoke.get(spoke) ?? []];

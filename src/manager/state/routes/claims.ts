@@ -19,6 +19,7 @@ import {
   siteOf,
   type Spoke,
   spokeOf,
+  subnetsOf,
 } from "../../../protocol/mod.ts";
 import { isInside } from "../networks/ipam.ts";
 import { requireOutsideSubnets6 } from "../networks/ipv6.ts";
@@ -242,8 +243,8 @@ function claimOn(tables: Tables, prefix: Ipv4Prefix): Claim | null {
 }
 
 function claimOf(network: Network, prefix: string): Claim {
-  const { subnet, kubernetes } = network;
-  if (prefix === subnet) return { kind: "subnet", prefix, network };
+  const { kubernetes } = network;
+  if (subnetsOf(network).includes(prefix)) return { kind: "subnet", prefix, network };
   if (prefix === kubernetes?.podRange) return { kind: "pod range", prefix, network };
   return { kind: prefix === kubernetes?.serviceRange ? "service range" : "route", prefix, network };
 }

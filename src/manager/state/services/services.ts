@@ -16,7 +16,7 @@ import { requireKnownOn, SERVICE_OPTION } from "../levels.ts";
 import { dropEndpoints } from "../networks/endpoints.ts";
 import { placesInTurn } from "../networks/kept_places.ts";
 import { requireFreeAddress } from "../networks/free_address.ts";
-import { automaticAddresses, formatIpv4, isWithin } from "../networks/ipam.ts";
+import { automaticSpans, formatIpv4, howToGrow, isWithin } from "../networks/ipam.ts";
 import { requireFreeServicePorts } from "../networks/published_ports.ts";
 import { hostsOn } from "../nodes/sites.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
@@ -244,24 +244,28 @@ function requireRouted(tables: Tables, { id, name }: Network, body: Asked): void
 function highestFree(tables: Tables, network: Network): string {
   const { id, name, subnet, ipRange = subnet } = network;
   const { byIp } = tables.networkIndex(id);
-  const span = automaticAddresses(network);
+  const spans = automaticSpans(network);
   const former = tables.former.of(id);
   // Offline, a host may still use the address of a revoked place.
   const revoked = new Set(tables.revoked.ofNetwork(id).map(({ ip }) => ip));
   const isFree = (ip: number): boolean =>
-    isWithin(span, ip) && !byIp.has(ip) && !tables.isVirtualIp(id, ip);
-  for (let ip = span.last; ip >= span.first; ip--) {
-    if (isFree(ip) && !former.has(ip) && !revoked.has(ip)) return formatIpv4(ip);
+    isWithin(spans, ip) && !byIp.has(ip) && !tables.isVirtualIp(id, ip);
+  for (const span of spans.toReversed()) {
+    for (let ip = span.last; ip >= span.first; ip--) {
+      if (isFree(ip) && !former.has(ip) && !revoked.has(ip)) return formatIpv4(ip);
+    }
   }
   for (const ip of [...former.keys().filter((one) => !revoked.has(one)), ...revoked]) {
     if (isFree(ip)) return formatIpv4(ip);
   }
   const place = placesInTurn(tables.networkIndex(id)).find(({ ip }) =>
-    tables.services.at(ip) === undefined && isWithin(span, ipv4Number(ip))
+    tables.services.at(ip) === undefined && isWithin(spans, ipv4Number(ip))
   );
   if (place !== undefined) return place.ip;
   reject(
     "subnet-exhausted",
-    `All addresses of ${ipRange} are taken in ${name}: delete endpoints or services`,
+    `All addresses of ${ipRange} are taken in ${name}: delete endpoints or services, or ${
+      howToGrow(network)
+    }`,
   );
 }

@@ -37,6 +37,7 @@ export function fieldsOf(
     allowedNodes: allowed === "any" ? allowed : { ...allowed, ids: hostnames(allowed.ids) },
     unguardedNodes: hostnames(unguardedNodes).join() || null,
     banned: network.banned?.join(),
+    addedSubnets: network.addedSubnets?.join(),
     set: network.set,
   };
   return Object.fromEntries([

@@ -220,7 +220,14 @@ function resultOf(body: NetworkPut, before: SpecFields | null, after: SpecFields
     .filter(({ field, from, to }) => from !== to && (before !== null || !isDefault(field)))
     // The cluster chooses these, and may choose differently after a dry run.
     .filter(({ field }) => !field.startsWith("subnet") || field in body);
-  const lasting: readonly string[] = [...FIXED_SETTINGS, "ipv6", "subnet6", "set", "guardsBridges"];
+  const lasting: readonly string[] = [
+    ...FIXED_SETTINGS,
+    "ipv6",
+    "subnet6",
+    "set",
+    "guardsBridges",
+    "addedSubnets",
+  ];
   const kept = Object.keys(after).filter((field) => !isDefault(field)).map(sectionOf)
     .filter((name) => !(name in body) && !lasting.includes(name));
   const action = before === null ? "created" : changes.length > 0 ? "changed" : "unchanged";

@@ -1,9 +1,9 @@
 /** Keeps a host of a spoke from using up what other sites need. */
 import type { Endpoint, Network, Node } from "../../../model/mod.ts";
-import { siteOf, spokeAddressesOf } from "../../../protocol/mod.ts";
+import { capacityOf, siteOf, spokeAddressesOf } from "../../../protocol/mod.ts";
 import { isAllowed } from "../networks/allowed.ts";
 import type { Planned } from "../networks/choose_address.ts";
-import { prefixSize } from "../networks/prefix_index.ts";
+import { howToGrow } from "../networks/ipam.ts";
 import { reject } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 
@@ -46,7 +46,7 @@ export function requireWithinSpokeQuota(
     const most = quotaOn(tables, network);
     const remedy = most === spokeAddressesOf(tables.requireCluster().settings)
       ? "raise the setting spoke-addresses"
-      : "use a larger subnet";
+      : howToGrow(network);
     reject(
       "quota-exceeded",
       `${node.facts.hostname} is in a spoke, and may have at most ${most} addresses of ${network.name}: ` +
@@ -56,8 +56,7 @@ export function requireWithinSpokeQuota(
   }
 }
 
-function quotaOn(tables: Tables, { id }: Network): number {
-  // Three addresses of a subnet are never given out.
-  const share = Math.ceil((prefixSize(tables.networkIndex(id).prefix.length) - 3) * SUBNET_SHARE);
+function quotaOn(tables: Tables, network: Network): number {
+  const share = Math.ceil(capacityOf(network) * SUBNET_SHARE);
   return Math.min(share, spokeAddressesOf(tables.requireCluster().settings));
 }

@@ -158,6 +158,7 @@ const ls = command("ls", {
             id,
             name,
             subnet,
+            addedSubnets = [],
             subnet6,
             vni,
             mtuBytes,
@@ -169,9 +170,10 @@ const ls = command("ls", {
         ) => [
           id,
           name,
-          [subnet, subnet6 ?? [], kubernetes ? `pods ${kubernetes.podRange}` : []].flat().join(
-            ", ",
-          ),
+          [subnet, addedSubnets, subnet6 ?? [], kubernetes ? `pods ${kubernetes.podRange}` : []]
+            .flat().join(
+              ", ",
+            ),
           String(vni),
           String(effectiveMtuBytes ?? mtuBytes ?? "-"),
           encrypted ? "yes" : "no",

@@ -23,6 +23,7 @@ export function formatNetwork(network: NetworkView, names: Names): string {
     ["Network", name],
     ["Id", id],
     ["Subnet", subnet],
+    ...(network.addedSubnets ? [["Added subnets", network.addedSubnets.join(", ")] as const] : []),
     ...(network.ipRange === undefined ? [] : [["Automatic addresses", network.ipRange] as const]),
     ...(subnet6 === undefined ? [] : [["IPv6 prefix", subnet6] as const]),
     ...(kubernetes === undefined

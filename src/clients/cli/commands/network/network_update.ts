@@ -16,7 +16,8 @@ import {
 import { CommandError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { choice, client, duration, integer, labelOptions, reference, text } from "../../options.ts";
-import { print } from "../../print.ts";
+import type { Ports } from "../../ports.ts";
+import { note, print } from "../../print.ts";
 import { namesOf } from "./endpoint_rows.ts";
 import { extensionOptions, extensionsOf } from "./network_extensions.ts";
 import { formatNetwork } from "./network_text.ts";
@@ -52,6 +53,15 @@ const parameters = {
     "--rotation-interval",
     orDefault(duration),
     "How often an encrypted network gets a new key; `default`: as the cluster's setting says.",
+  ),
+  grow: flag(
+    "--grow",
+    "Add a subnet from the pool, at least as large as all that the network has.",
+  ),
+  addedSubnets: repeatedOption(
+    "--add-subnet",
+    text("CIDR"),
+    "Add this subnet; can be given several times.",
   ),
   ...extensionOptions,
   noMulticast: flag("--no-multicast", "Have it carry no more multicast and broadcast."),
@@ -118,6 +128,8 @@ export const update = command("update", {
         labels: labelsPatch(labels, removedLabels),
         mtuBytes,
         rotationIntervalMs,
+        ...(options.grow && { grow: true }),
+        ...(options.addedSubnets.length > 0 && { addedSubnets: options.addedSubnets }),
         ...extensions,
         ...(options.noMulticast && { multicast: null }),
         ...(options.bridges && { guardsBridges: options.bridges === "guard" }),
@@ -129,9 +141,28 @@ export const update = command("update", {
     if ((extensions.ipv6 ?? extensions.subnet6) !== undefined && (view.ruleCount ?? 0) > 0) {
       warnOfRules(ports, (await agent.rules(view.id)).items.flatMap(({ warnings }) => warnings));
     }
+    if (options.grow || options.addedSubnets.length > 0) await noteGrowth(ports, agent, view);
     return EXIT_CODES.ok;
   },
 });
+
+/** What names the old addresses does not follow by itself. */
+async function noteGrowth(ports: Ports, agent: AgentClient, view: NetworkView): Promise<void> {
+  const [{ items: rules }, routes] = await Promise.all([
+    agent.rules(view.id),
+    agent.routes(view.id),
+  ]);
+  const added = view.addedSubnets?.at(-1);
+  if (rules.some(({ from, to }) => [from, to].includes(view.subnet))) {
+    note(
+      ports,
+      `The rules for ${view.subnet} do not cover ${added}: see agent rule ls ${view.name}`,
+    );
+  }
+  if (routes.some(({ keepsSource }) => keepsSource)) {
+    note(ports, `A LAN that keeps the sources of ${view.name} needs a route to ${added}, too.`);
+  }
+}
 
 /** Undefined: no change. */
 function labelsPatch(set: Labels, removed: readonly string[]): NetworkPatch["labels"] {
