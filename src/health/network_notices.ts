@@ -1,9 +1,38 @@
+import { SWITCHOVER_STEPS } from "../protocol/mod.ts";
 import type { NetworkView } from "../protocol/schema/mod.ts";
 import type { Notice } from "./notice.ts";
+import { listed } from "./wording.ts";
+
+/** `step 3 of 6 (test), waits for host2`, for every view of a network. */
+export function formatSwitchover(
+  { step, waitsFor, givenUp }: NonNullable<NetworkView["switchover"]>,
+): string {
+  return [
+    step !== "done" &&
+    `step ${SWITCHOVER_STEPS.indexOf(step) + 1} of ${SWITCHOVER_STEPS.length - 1} (${step})`,
+    waitsFor.length > 0 && `waits for ${listed(waitsFor)}`,
+    givenUp.length > 0 && `${listed(givenUp)} may still send cleartext`,
+  ].filter(Boolean).join(", ");
+}
 
 /** What a network as a whole needs of a person. */
 export function* networkNotices(network: NetworkView): Iterable<Notice> {
-  const { name, addresses, kubernetes } = network;
+  const { name, addresses, kubernetes, switchover, encrypted } = network;
+  if (switchover !== undefined) {
+    const isTest = switchover.step === "test";
+    yield {
+      subject: "keys",
+      tone: "warn",
+      title: `${name} is ${encrypted ? "encrypted, but" : "not encrypted yet:"} ${
+        formatSwitchover(switchover)
+      }`,
+      text: encrypted
+        ? "The other hosts drop that cleartext. It ends when the host hears the leader. Remove a host that is gone for good."
+        : (isTest ? "ESP must pass between the hosts of each site. " : "") +
+          `Start or mend a host that holds up the step. To go on without it: agent network update ${name} --give-up HOST.`,
+      command: `agent network ${isTest ? "check" : "inspect"} ${name}`,
+    };
+  }
   // A pod network cannot grow, and has a notice of its own.
   if (addresses !== undefined && kubernetes === undefined) {
     yield {

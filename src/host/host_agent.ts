@@ -15,7 +15,7 @@ import type {
   ManagerAddress,
   WorkloadTarget,
 } from "../model/mod.ts";
-import { DEFAULT_SETTINGS, faultIf } from "../protocol/mod.ts";
+import { DEFAULT_SETTINGS } from "../protocol/mod.ts";
 import type { HostAgentOptions } from "./host_agent_options.ts";
 import { IdentityStore, type NodeRecord } from "./identity/identity.ts";
 import { ManagerContact } from "./identity/manager_contact.ts";
@@ -138,7 +138,6 @@ export class HostAgent {
     this.#faultSources = new FaultSources(clock);
     this.addFaults(() => this.workloads.faults());
     this.addFaults(() => unopenedPortFaults(this.interfaces.list(), this.#desired.leader.value));
-    this.addFaults(() => faultIf("projection-not-kept", this.#desired.kept.fault));
     this.#condition = new HostCondition(options, {
       contact: this.#contact,
       requests: this.#requests,

@@ -294,6 +294,21 @@ export interface WaitingNumber {
   readonly nodes: readonly Id[];
 }
 
+/** The steps by which a plain network becomes encrypted. `src/protocol/switchover/steps.ts` says what each does. */
+export type SwitchoverStep = "receive" | "connect" | "test" | "send" | "close" | "return" | "done";
+
+/** How far a network that was plain has become encrypted. */
+export interface Switchover {
+  /** The step that its hosts take now. */
+  readonly step: SwitchoverStep;
+  /** Revision at which that step began. */
+  readonly revision: number;
+  /** The VNI of the detour. It is below those of all networks. */
+  readonly vni: number;
+  /** The hosts for which no step waits, until they have confirmed the last one. Ordered. */
+  readonly givenUp: readonly Id[];
+}
+
 /** An isolated overlay network. */
 export interface Network extends NetworkOptions {
   /** For its whole life. */
@@ -314,8 +329,10 @@ export interface Network extends NetworkOptions {
   readonly unguardedNodes: readonly Id[];
   /** Whether the network's workloads have no egress: they reach each other, and nothing else. Chosen when it is made. */
   readonly internal: boolean;
-  /** Null: packets between hosts are in the clear. Chosen when the network is made. */
+  /** Null: packets between hosts are in the clear. During a switchover, they may be so in spite of keys. */
   readonly keys: NetworkKeys | null;
+  /** Absent: it is as plain or as encrypted as it was made. */
+  readonly switchover?: Switchover;
   /** Absent: it is no pod network. Chosen when it is made. */
   readonly kubernetes?: KubernetesRanges;
   /** The set of `agent apply` that has made it, and may prune it. Absent: none. */

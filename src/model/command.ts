@@ -9,6 +9,7 @@ import type {
   NodeFacts,
   PublishedPort,
   Settings,
+  SwitchoverStep,
   TokenGrants,
 } from "./cluster.ts";
 import type { NetworkOptionChanges, NetworkOptions, NetworkPut } from "./network_options.ts";
@@ -110,6 +111,12 @@ export interface NewNode extends Pick<NodePlace, "site" | "publicAddresses"> {
  */
 export interface CommandBodies
   extends AuthorityCommands, RolloutCommands, ServiceCommands, SiteCommands {
+  /** The hosts have confirmed this step of a switchover, so the next begins. After the last, `back` are no longer given up. */
+  readonly "network.step": {
+    readonly id: Id;
+    readonly confirmed: SwitchoverStep;
+    readonly back: readonly Id[];
+  };
   /** Always the first command, and never a later one. The node is the first manager. */
   readonly "cluster.create": {
     readonly clusterId: Id;
@@ -206,6 +213,10 @@ export interface CommandBodies
   readonly "network.update": NetworkOptionChanges & {
     /** True: the cluster adds a subnet from its pool. */
     readonly grow?: boolean;
+    /** Begins the switchover of a plain network: the secret of its epoch 1. An encrypted network ignores it. */
+    readonly secret?: string;
+    /** Further hosts for which its switchover does not wait. */
+    readonly giveUp?: readonly Id[];
     readonly id: Id;
     readonly labels?: Labels;
     readonly labelsPatch?: LabelsPatch;

@@ -52,7 +52,15 @@ export interface Multicast {
 export type SettingName =
   | Exclude<
     keyof Network,
-    "id" | "name" | "vni" | "keys" | "nextPodPrefix" | "set" | "createdAtMs" | "revision"
+    | "id"
+    | "name"
+    | "vni"
+    | "switchover"
+    | "keys"
+    | "nextPodPrefix"
+    | "set"
+    | "createdAtMs"
+    | "revision"
   >
   | "encrypted"
   | "rotationIntervalMs"
@@ -88,9 +96,9 @@ export interface NetworkPut
   readonly name: string;
   /** Its id, if it is new. */
   readonly newId: Id;
-  /** The secret of its epoch 1, if it is new and encrypted. */
+  /** The secret of its epoch 1, if it is to be encrypted and has no keys yet. */
   readonly secret?: string;
-  /** Never changes. */
+  /** True begins the switchover of a plain network. There is no way back. */
   readonly encrypted?: boolean;
   /** Null: it is no pod network. Never changes. */
   readonly kubernetes?: KubernetesRanges | null;

@@ -1,5 +1,5 @@
 import type { Id, MacText, Table } from "../base/mod.ts";
-import type { Cipher, EpochStance, PublishedPort } from "./cluster.ts";
+import type { Cipher, EpochStance, PublishedPort, Switchover, SwitchoverStep } from "./cluster.ts";
 import type { EndpointNames } from "./command.ts";
 import type { ProjectedOptions } from "./network_options.ts";
 import type { KubernetesRanges, ProjectedRoute, RealPrefix } from "./routes.ts";
@@ -20,6 +20,8 @@ export interface IngressPort extends Pick<PublishedPort, "protocol" | "hostPort"
   readonly nodeIds?: { readonly serving: readonly Id[]; readonly standby: readonly Id[] };
   /** True when the endpoints are on an encrypted network: then connections pass between hosts only in ESP. */
   readonly isEncrypted?: boolean;
+  /** The step of the network, if that was plain once. Connections from that time go on in ESP. */
+  readonly switchover?: SwitchoverStep;
   /**
    * How IPv6 clients reach the endpoints. `relayed`: their network has only IPv4, so the entry host connects to them in
    * the client's place. Absent: no endpoint has asked for such clients.
@@ -242,6 +244,8 @@ export interface ProjectedNetwork extends ProjectedOptions {
   readonly internal: boolean;
   /** How packets between hosts are encrypted; null: they are in the clear. */
   readonly encryption: ProjectedEncryption | null;
+  /** Present while it is becoming encrypted. Its other fields are then those of the encrypted network. */
+  readonly switchover?: Pick<Switchover, "step" | "vni">;
   /** All endpoints of the network, ordered by id. */
   readonly endpoints: Table<ProjectedEndpoint>;
   /** The prefixes behind its endpoints, ascending. Absent: none. */

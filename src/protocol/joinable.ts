@@ -1,11 +1,24 @@
 import { jsonDigest } from "../base/mod.ts";
 import type { JoinableNetwork, Network } from "../model/mod.ts";
+import { isEncryptedNetwork, type WithKeys } from "./switchover/steps.ts";
 
 /** A network as it is in the list of those that a node may join. */
 export function joinableOf(
-  { id, name, subnet, addedSubnets, subnet6, ipRange, compose, mtuBytes, internal, keys }:
+  {
+    id,
+    name,
+    subnet,
+    addedSubnets,
+    subnet6,
+    ipRange,
+    compose,
+    mtuBytes,
+    internal,
+    keys,
+    switchover,
+  }:
     & Pick<Network, Exclude<keyof JoinableNetwork, "encrypted">>
-    & { readonly keys: object | null },
+    & WithKeys,
 ): JoinableNetwork {
   return {
     id,
@@ -17,7 +30,7 @@ export function joinableOf(
     ...(compose !== undefined && { compose }),
     ...(mtuBytes !== null && { mtuBytes }),
     internal,
-    encrypted: keys !== null,
+    encrypted: isEncryptedNetwork({ keys, switchover }),
   };
 }
 

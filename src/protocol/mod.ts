@@ -273,3 +273,11 @@ export {
   unqualifiedName,
 } from "./endpoints/namesakes.ts";
 export { ipv4OnlyAliasOf, isIpv4Only } from "./endpoints/ipv4_only.ts";
+export {
+  isBefore,
+  isEncryptedNetwork,
+  needsSealedTunnel,
+  SWITCHOVER_STEPS,
+  usesTransit,
+  type WithKeys,
+} from "./switchover/steps.ts";

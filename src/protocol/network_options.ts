@@ -112,7 +112,7 @@ export type NetworkSettings = Required<Pick<NetworkPut, Exclude<SettingName, "su
   readonly subnet6: string | undefined;
 };
 
-/** The settings that only a new network can get. */
+/** The settings that only a new network can get. A plain network can become encrypted, too. */
 export const FIXED_SETTINGS = ["subnet", "encrypted", "internal", "kubernetes"] as const;
 
 /** Each setting as a specification has it. Exports, differences and `--if-not-exists` all use this. @param keys null: it is not encrypted */

@@ -186,6 +186,19 @@ const JOB: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     for (const name of ["plain", "vault"]) await manager.must("network", "check", name);
   },
 
+  async "a plain network becomes encrypted, and then carries every flow only in ESP"(scene) {
+    const { world } = scene;
+    await world.manager.createNetwork("later");
+    const members = [];
+    for (const host of world.hosts) members.push(await host.addWorkload("later", ["later"]));
+    const [first, near, far] = members;
+    await world.manager.must("network", "update", "later", "--encrypted", "--wait");
+    await onlyInEsp(scene, async () => {
+      for (const route of routesOf({ first, near, far })) await carriesEveryFlow(route);
+    });
+    await world.manager.must("network", "check", "later");
+  },
+
   async "the doctors are content, and no agent has anything to change or has repaired anything"(
     { world },
   ) {

@@ -40,7 +40,9 @@ const isDocker = ({ request }: Party): boolean => request?.runtime === "docker";
 
 /** docs/network/ipv6.md: the address follows from that of IPv4. */
 export function ipv6Of({ network, ip }: Pick<Endpoint, "network" | "ip">): string[] {
-  return network.stem6 ? [network.stem6 + Number(ip.split(".")[3]).toString(16)] : [];
+  const [a, b, c, d] = ip.split(".").map(Number);
+  const groups = ip.startsWith(network.stem) ? [d] : [a * 256 + b, c * 256 + d];
+  return network.stem6 ? [network.stem6 + groups.map((one) => one.toString(16)).join(":")] : [];
 }
 
 function hasEgress(party: Party, family: 4 | 6): boolean {

@@ -47,9 +47,11 @@ export interface Network {
   readonly name: string;
   /** How its addresses begin: `10.64.0.` */
   readonly stem: string;
+  /** The stems of the subnets that it has got later. */
+  addedStems?: readonly string[];
   stem6?: string;
   readonly isInternal: boolean;
-  readonly isEncrypted: boolean;
+  isEncrypted: boolean;
   denies: boolean;
   egress?: string;
   ingress?: string;

@@ -197,7 +197,11 @@ async function enter(
   const shown = await host.sh(`${inside} -4 -o address`);
   const addresses = [...shown.matchAll(/(\S+) +inet ([\d.]+)/g)];
   const endpoints = networks.map((network, index): Endpoint => {
-    const [, device, ip] = addresses.find(([, , ip]) => ip.startsWith(network.stem)) ??
+    const [, device, ip] = addresses.find(([, , ip]) =>
+      [network.stem, ...network.addedStems ?? []].some((stem) =>
+        ip.startsWith(stem)
+      )
+    ) ??
       assert.fail(`${id} has no address on ${network.name}:\n${shown}`);
     assert(!model.endpoints.some((one) => one.ip === ip), `${id} has got ${ip}, which is in use`);
     if (name !== "" && before[index]?.name === name) {

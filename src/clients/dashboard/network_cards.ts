@@ -1,4 +1,4 @@
-import { listed } from "../../health/mod.ts";
+import { formatSwitchover, listed } from "../../health/mod.ts";
 import type { Attachment, DirectionVerdict, PublishedPort } from "../../model/mod.ts";
 import { borderActionsOf, restrictionsOf } from "../../protocol/mod.ts";
 import type { EndpointView, RouteView, ServiceView } from "../../protocol/schema/mod.ts";
@@ -52,6 +52,7 @@ export function networkCards(
         ...network.view.addedSubnets ?? [],
         ...(subnet6 === undefined ? [] : [subnet6]),
         encrypted ? "encrypted" : "not encrypted",
+        ...(network.view.switchover ? [formatSwitchover(network.view.switchover)] : []),
         ...(internal ? ["internal"] : []),
         ...DEFAULT_TRAITS[network.view.defaultAction ?? "allow"],
         ...Object.entries(borderActionsOf(network.view)).map(([direction, action]) =>

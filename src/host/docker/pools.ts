@@ -275,18 +275,19 @@ function requireFulfilled(
   { encrypted, internal, mtuBytes }: Demands,
 ): void {
   const { name } = network;
-  const lacking = encrypted && !network.encrypted
-    ? "encrypted"
-    : internal && network.compose && !network.internal
-    ? "internal"
-    : null;
-  if (lacking !== null) {
+  if (encrypted && !network.encrypted) {
     throw new Error(
-      `The cluster's network ${name} is not ${lacking}, and only a new one can be. ` +
-        `Use a new name, or remove its containers, run \`agent network rm ${name}\` on a manager, and make it again` +
+      `The cluster's network ${name} is not encrypted. On a manager, run \`agent network update ${name} --encrypted --wait\`, which is final` +
         (network.compose
-          ? ". Compose has disconnected the containers: if you undo the edit, run `docker compose up -d --force-recreate`"
+          ? ". Compose has disconnected the containers: run `docker compose up -d --force-recreate` afterwards"
           : ""),
+    );
+  }
+  if (internal && network.compose && !network.internal) {
+    throw new Error(
+      `The cluster's network ${name} is not internal, and only a new one can be. ` +
+        `Use a new name, or remove its containers, run \`agent network rm ${name}\` on a manager, and make it again` +
+        ". Compose has disconnected the containers: if you undo the edit, run `docker compose up -d --force-recreate`",
     );
   }
   if (mtuBytes !== undefined && (network.mtuBytes ?? Infinity) > mtuBytes) {

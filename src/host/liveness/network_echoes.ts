@@ -148,7 +148,10 @@ export class NetworkEchoes {
     );
     // A takeover is told to idle hosts, too.
     const heard = this.#hasStandbys ? this.hosts : watched.map(([id]) => id);
-    this.#sockets.keep(new Set(heard.flatMap((id) => this.#hosts.get(id)?.side ?? [])));
+    this.#sockets.keep(
+      new Set(heard.flatMap((id) => this.#hosts.get(id)?.side ?? [])),
+      this.#network?.switchover?.step,
+    );
     const due = watched.filter(([id, { askedAtMs }]) =>
       used.has(id) || nowMs - askedAtMs >= IDLE_RETRY_MS
     )

@@ -263,6 +263,8 @@ export class HostCondition {
       ...faultIf("wrong-address", addressFault),
       ...faultIf("no-boot-key", bootKeys.fault),
       ...overlay.status.faults,
+      // Never from an earlier reading: without this fault, a report confirms that the disk has the projection.
+      ...faultIf("projection-not-kept", this.#parts.desired.kept.fault),
     ];
   }
 

@@ -11,6 +11,7 @@ import {
   BY_NODE,
   farAddressOf,
   hostsOf,
+  isBefore,
   type Reach,
   reachIn,
   underlayMtuBytesFor,
@@ -36,6 +37,13 @@ export async function checkAsOrdered(
   const network = projection?.networks.find(({ id }) => id === networkId);
   if (projection === null || network === undefined) {
     return { ...report, ...nothing, problem: "this host is not on the network" };
+  }
+  if (isBefore(network.switchover?.step, "test")) {
+    return {
+      ...report,
+      ...nothing,
+      problem: "the network is becoming encrypted, and has no keys yet",
+    };
   }
   const { countFrames, sendsBurst } = order;
   const near = { ...networkToCheck(order, projection, network), countFrames, sendsBurst };
@@ -135,7 +143,7 @@ function peersOn(
 }
 
 function toCheck(
-  { id, name, mtuBytes, encryption, endpoints }: ProjectedNetwork,
+  { id, name, mtuBytes, switchover, encryption, endpoints }: ProjectedNetwork,
   self: NetworkToCheck["self"],
   peers: readonly PeerToCheck[],
 ): NetworkToCheck {
@@ -144,6 +152,7 @@ function toCheck(
     name,
     mtuBytes,
     self,
+    ...(isBefore(switchover?.step, "return") && { byDetour: true }),
     hosts: hostsOf(endpoints).length,
     peers,
     encryption: encryption === null ? null : {

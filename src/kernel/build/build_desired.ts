@@ -178,6 +178,8 @@ function buildNetwork(
     vtepAddress: node.vtepAddress,
     nameServer: nameServerOf(network),
     ...projectedOptionsOf(network),
+    ...(network.switchover &&
+      { switchover: { ...network.switchover, plainPort: projection.plainVxlanPort } }),
     ...(routed.length > 0 && { routed }),
     ...(realPrefixes.length > 0 && { realPrefixes }),
     ...(hasFailoverGroups(network) && { answersEchoes: true }),

@@ -10,13 +10,15 @@ import {
   ALL_OF_IPV6,
   CARRIER_PORT,
   ipv6AddressOf,
+  isBefore,
   isForIpv6,
+  isSamePort,
   MIN_IPV6_MTU_BYTES,
   readinessIn,
 } from "../../protocol/mod.ts";
 import { buildRefused } from "./build_subnets.ts";
 import { type DesiredEndpoint, realPrefixesOf, routesOf } from "../round/mod.ts";
-import { buildTunnels, type Targets } from "./build_tunnels.ts";
+import { buildTunnels, hasMoved, type Targets, type Tunnels } from "./build_tunnels.ts";
 import {
   type DesiredGateway,
   type DesiredTunnel,
@@ -63,7 +65,7 @@ export function buildGateway(
   const needing = all.filter((joined) =>
     joined.some(({ network, projected }) => !network.internal || projected.ports.length > 0)
   );
-  const { tunnels, targetsOf } = buildTunnels(projection);
+  const { tunnels, targetsOf, successors } = buildTunnels(projection);
   const isRouted = ingress.some(({ ipv6 }) => ipv6 === "routed");
   const vxlanPorts = [
     ...new Set([
@@ -79,12 +81,13 @@ export function buildGateway(
       ...needing.flatMap((joined) => buildWorkload(family, joined, ingress) ?? []),
       ...balancing,
     ];
-    const sealed = balancing.filter(({ id }) => byId.get(id)?.encryption);
+    const sealed = balancing.filter(({ id }) => isClosed(byId.get(id)));
     return {
       workloads: own,
       forwarded: ingress.flatMap((port) => buildForwarded(family, port, targetsOf(port), own)),
       tunnels: isRouted ? tunnels.map(widenForIpv6) : family === 4 ? tunnels : [],
       ...buildEncrypted(family, ingress, all.flat(), sealed),
+      ...buildMoved(ingress.filter(hasMoved), own, successors),
       vxlanPorts,
     };
   };
@@ -187,11 +190,31 @@ function buildEncrypted(
   const ports = ingress.filter(({ isEncrypted }) => isEncrypted)
     .map(({ protocol, hostPort }) => ({ protocol, hostPort }));
   const addresses = joined.filter(({ network, projected }) =>
-    network.encryption !== null && projected.ports.some(({ mode }) => mode === "ingress")
+    isClosed(network) && projected.ports.some(({ mode }) => mode === "ingress")
   ).flatMap((one) => addressIn(family, one) ?? []).concat(
     balancers.flatMap((one) => one.addresses),
   );
   return ports.length + addresses.length === 0 ? {} : { encrypted: { ports, addresses } };
+}
+
+/** Whether a network accepts no cleartext. */
+function isClosed(network: ProjectedNetwork | undefined): boolean {
+  return !!network?.encryption && !isBefore(network.switchover?.step, "close");
+}
+
+function buildMoved(
+  moved: readonly IngressPort[],
+  own: readonly GatewayWorkload[],
+  successors: Tunnels["successors"],
+): Pick<DesiredGateway, "moved"> {
+  if (moved.length === 0) return {};
+  const ports = moved.map(({ protocol, hostPort }) => ({ protocol, hostPort }));
+  const behind = own.flatMap(({ addresses, ports: opened }) =>
+    addresses.filter((ip) =>
+      opened.some((one) => one.ip === ip && ports.some((port) => isSamePort(one, port)))
+    )
+  );
+  return { moved: { ports, addresses: behind, peers: successors() } };
 }
 
 /** None if no peer has an endpoint behind the port. */

@@ -12,11 +12,13 @@ import {
   farAddressOf,
   hostsOf,
   ingressPeersOf,
+  needsSealedTunnel,
   type Reach,
   type ReachOf,
   receivedFrom,
   siteHostsById,
   TRANSIT_NAME,
+  usesTransit,
 } from "../../protocol/mod.ts";
 import type {
   DesiredEncryption,
@@ -68,7 +70,7 @@ export function buildIpsec(projection: Projection, reachOf: ReachOf): BuiltIpsec
     farNetworks.push(guarded(named, withUsers(far, users)));
     ofTransit = {
       heldTransit: guarded(named, { ...near, peers: [] }),
-      ...(ingress.some(({ isEncrypted }) => isEncrypted) &&
+      ...(ingress.some(needsSealedTunnel) &&
         { transit: guarded(named, withUsers(near, tunnelPeers)) }),
     };
   }
@@ -104,7 +106,7 @@ function buildFar(
 
 /** The members with which this host has a plain network in common. */
 function plainPeersOf({ networks }: Projection): readonly Id[] {
-  return networks.filter(({ encryption }) => encryption === null)
+  return networks.filter(usesTransit)
     .flatMap(({ endpoints }) => hostsOf(endpoints).map(({ nodeId }) => nodeId));
 }
 

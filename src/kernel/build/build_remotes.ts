@@ -9,6 +9,7 @@ import {
   ofChangedHosts,
   type Reach,
   type ReachOf,
+  usesTransit,
 } from "../../protocol/mod.ts";
 import type { DesiredNetwork, RemoteEndpoint } from "../round/mod.ts";
 
@@ -46,7 +47,7 @@ export function buildRemotes(
   network: ProjectedNetwork,
   reachOf: ReachOf,
 ): Pick<DesiredNetwork, "remotes" | "far"> {
-  const { endpoints, encryption, port } = network;
+  const { endpoints, port } = network;
   const hosts = { near: new Map<Id, string>(), far: new Map<Id, string>() };
   for (const host of hostsOf(endpoints)) {
     const reach = host.nodeId === node.id ? null : reachOf(host);
@@ -54,7 +55,7 @@ export function buildRemotes(
   }
   const on = (side: Reach["side"]): Table<RemoteEndpoint> =>
     REMOTES[side](endpoints, { network, addresses: hosts[side] });
-  const [remotes, farPort] = [on("near"), encryption === null ? transit?.port : port];
+  const [remotes, farPort] = [on("near"), usesTransit(network) ? transit?.port : port];
   if (hosts.far.size === 0 || farPort === undefined) return { remotes };
   const device = { port: farPort, vtepAddress: farAddressOf(node.index), remotes: on("far") };
   const wholeBytes = sites === undefined ? Infinity : farMtuBytes(sites);

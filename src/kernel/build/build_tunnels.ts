@@ -5,11 +5,13 @@ import {
   farAddressOf,
   farMtuBytes,
   ingressPeersOf,
+  isBefore,
+  needsSealedTunnel,
   overlayMtuBytes,
   reachIn,
   underlayMtuBytesFor,
 } from "../../protocol/mod.ts";
-import type { DesiredTunnel, TunnelEnd, TunnelWay } from "../gateway/mod.ts";
+import type { DesiredTunnel, MovedIngress, TunnelEnd, TunnelWay } from "../gateway/mod.ts";
 
 /** A tunnel with the nodes of its peers. */
 interface Way extends Omit<DesiredTunnel, "peers"> {
@@ -26,6 +28,8 @@ export interface Targets {
 export interface Tunnels {
   readonly tunnels: readonly DesiredTunnel[];
   targetsOf(port: IngressPort): Targets;
+  /** Both identities of each peer of the sealed tunnel. */
+  successors(): MovedIngress["peers"];
 }
 
 /** A target that only the wrong kind of tunnel would reach is left out: nothing falls back to the clear. */
@@ -36,7 +40,13 @@ export function buildTunnels(projection: Projection): Tunnels {
   const inClear = new Map(peersOn("plain")?.values().map((end) => [end.vtepAddress, end.identity]));
   return {
     tunnels: ways.map((way) => ({ ...way, peers: [...way.peers.values()] })),
-    targetsOf({ vtepAddresses, standby, nodeIds, isEncrypted = false }) {
+    successors: () =>
+      nearHosts(projection).flatMap((host) => {
+        const sealed = peersOn("sealed")?.get(host.nodeId)?.identity;
+        return sealed === undefined ? [] : [{ plain: plainEndOf(host).identity, sealed }];
+      }),
+    targetsOf(port) {
+      const { vtepAddresses, standby, nodeIds, isEncrypted = hasMoved(port) } = port;
       if (nodeIds === undefined) {
         const known = (all: readonly string[]) =>
           isEncrypted ? [] : all.flatMap((one) => inClear.get(one) ?? []);
@@ -48,6 +58,11 @@ export function buildTunnels(projection: Projection): Tunnels {
       return { serving: known(nodeIds.serving), standby: known(nodeIds.standby) };
     },
   };
+}
+
+/** Whether a port was plain once, and sends in ESP now. */
+export function hasMoved({ switchover }: IngressPort): boolean {
+  return switchover !== undefined && !isBefore(switchover, "send");
 }
 
 /** The hosts of this site; none if this host is not among them, because an older leader lists none with IPv6. */
@@ -102,7 +117,7 @@ function buildEncrypted(projection: Projection): readonly Way[] {
   const { vtepAddress } = node;
   const identity = farAddressOf(node.index);
   const ways: Way[] = [];
-  if (hosts.length > 0 && ingress.some(({ isEncrypted }) => isEncrypted)) {
+  if (hosts.length > 0 && ingress.some(needsSealedTunnel)) {
     const underlayBytes = underlayMtuBytesFor(plainMtuBytes(hosts), {
       vtepAddress,
       encrypted: false,

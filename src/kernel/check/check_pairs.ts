@@ -11,7 +11,7 @@ import { Connection, dumpLinks, getLink, type Link, parseXfrmStat } from "../../
 import type { CheckedEsp, CheckedPeer } from "../../model/mod.ts";
 import { type FrameChannel, type Host, type Namespace, PROBE_SOURCE } from "../access/mod.ts";
 import { FAR_NAMESPACE } from "../far/mod.ts";
-import { FAR_VXLAN, networkAlias, sandboxName, VXLAN } from "../round/mod.ts";
+import { DETOUR_DEVICES, networkAlias, OWN_DEVICES, sandboxName, VXLAN } from "../round/mod.ts";
 import { Conversation, type DueFrame } from "./conversation.ts";
 import { PROBE_ETHER_TYPE } from "./frame.ts";
 import { type NetworkToCheck, PairCounters, type SaCounts } from "./pair_counters.ts";
@@ -333,10 +333,11 @@ function openUnderlay(host: Host, { far }: NetworkToCheck): Namespace {
   throw new Error(`this host reaches no other site: it has no namespace ${FAR_NAMESPACE}`);
 }
 
-function vxlanOf(sandbox: Connection, { id, name, far }: NetworkToCheck): Link {
+function vxlanOf(sandbox: Connection, { id, name, far, byDetour }: NetworkToCheck): Link {
   const links = sandbox.dump(dumpLinks());
   const near = links.find((link) => link.name === VXLAN);
-  const found = far === undefined ? near : links.find((link) => link.name === FAR_VXLAN);
+  const wanted = (byDetour ? DETOUR_DEVICES : OWN_DEVICES)[far === undefined ? "near" : "far"];
+  const found = links.find((link) => link.name === wanted.name);
   if (near?.alias === networkAlias(id) && found?.up) return found;
   const device = far === undefined ? "VXLAN device" : "VXLAN device for other sites";
   throw new Error(

@@ -22,7 +22,7 @@ import {
   HOOKS,
 } from "../access/mod.ts";
 import type { SandboxTable } from "../filters/mod.ts";
-import { FAR_VXLAN, FAR_VXLAN_INDEX, VXLAN, VXLAN_INDEX } from "../round/mod.ts";
+import { DETOUR_DEVICES, OWN_DEVICES, sendingDevice } from "../round/mod.ts";
 
 /** A frame between two hosts of a network. */
 export interface EchoFrame {
@@ -57,10 +57,14 @@ export const ECHO_TABLE: SandboxTable = {
   id: TABLE,
   faultCode: "no-echo",
   isOnDevices: true,
-  build: ({ answersEchoes }, hasLink): NftTable | null => {
+  build: ({ answersEchoes, switchover }, hasLink): NftTable | null => {
     if (!answersEchoes) return null;
     const { etherDaddr, etherSaddr, metaProtocol } = packetField;
-    const devices = [[VXLAN, VXLAN_INDEX], [FAR_VXLAN, FAR_VXLAN_INDEX]] as const;
+    const devices = [OWN_DEVICES, ...switchover ? [DETOUR_DEVICES] : []].flatMap((both) =>
+      (["near", "far"] as const).map((side) =>
+        [both[side].name, sendingDevice(side, switchover?.step).index] as const
+      )
+    );
     return {
       ...TABLE,
       sets: [],

@@ -1,21 +1,27 @@
 import { isSameJson, type MacText } from "../../base/mod.ts";
 import { Connection, findLinkAt, getFdbIdleMs, NetlinkError } from "../../lib/netlink/mod.ts";
-import type { NamespaceIdentity } from "../../model/mod.ts";
+import type { NamespaceIdentity, SwitchoverStep } from "../../model/mod.ts";
 import { ECHO_ETHER_TYPE, type FrameChannel, type Host, type Namespace } from "../access/mod.ts";
-import { FAR_VXLAN_INDEX, sandboxName, VXLAN_INDEX } from "../round/mod.ts";
+import {
+  DETOUR_DEVICES,
+  OWN_DEVICES,
+  sandboxName,
+  sendingDevice,
+  VXLAN_INDEX,
+} from "../round/mod.ts";
 import { decodeEcho, type EchoFrame, encodeEcho } from "./echo.ts";
 
 /** The VXLAN device for the own site, or that for other sites. */
 export type EchoSide = "near" | "far";
-
-const INDEXES: Readonly<Record<EchoSide, number>> = { near: VXLAN_INDEX, far: FAR_VXLAN_INDEX };
 
 /** Sends and receives the echo frames of one network. It follows a sandbox that is made anew, and no call throws for a missing one. */
 export class EchoPort {
   readonly #host: Host;
   readonly #name: string;
   readonly #onFrame: (frame: EchoFrame) => void;
-  readonly #channels = new Map<EchoSide, FrameChannel>();
+  /** By ifindex. */
+  readonly #channels = new Map<number, FrameChannel>();
+  #step: SwitchoverStep | undefined;
   #identity: NamespaceIdentity | null = null;
   #namespace: Namespace | null = null;
   #connection: Connection | null = null;
@@ -27,23 +33,28 @@ export class EchoPort {
   }
 
   /** Has just these sides open. Call it regularly: the sockets would keep a deleted sandbox alive. */
-  keep(sides: ReadonlySet<EchoSide>): void {
+  keep(sides: ReadonlySet<EchoSide>, step?: SwitchoverStep): void {
+    this.#step = step;
+    const indexes = [OWN_DEVICES, ...step ? [DETOUR_DEVICES] : []].flatMap((both) =>
+      [...sides].map((side) => both[side].index)
+    );
     const identity = this.#host.identifyNamed(this.#name);
     if (!isSameJson(identity, this.#identity)) this.close();
     this.#identity = identity;
-    for (const side of this.#channels.keys()) if (!sides.has(side)) this.#closeSide(side);
+    for (const index of this.#channels.keys()) if (!indexes.includes(index)) this.#closeAt(index);
     const namespace = this.#namespace ??= this.#host.openNamed(this.#name);
     if (namespace === null) return;
     this.#connection ??= new Connection(this.#host.openTransport(namespace));
-    for (const side of sides) if (!this.#channels.has(side)) this.#openSide(side, namespace);
+    for (const index of indexes) if (!this.#channels.has(index)) this.#openAt(index, namespace);
   }
 
   /** A frame that cannot leave is lost, as a packet of a workload would be. */
   send(side: EchoSide, frame: EchoFrame): void {
+    const { index } = sendingDevice(side, this.#step);
     try {
-      this.#channels.get(side)?.send(encodeEcho(frame));
+      this.#channels.get(index)?.send(encodeEcho(frame));
     } catch {
-      this.#closeSide(side);
+      this.#closeAt(index);
     }
   }
 
@@ -59,31 +70,30 @@ export class EchoPort {
   }
 
   close(): void {
-    for (const side of this.#channels.keys()) this.#closeSide(side);
+    for (const index of this.#channels.keys()) this.#closeAt(index);
     this.#connection?.close();
     this.#namespace?.close();
     this.#connection = this.#namespace = null;
   }
 
-  #openSide(side: EchoSide, namespace: Namespace): void {
-    const interfaceIndex = INDEXES[side];
-    if (this.#connection === null || !findLinkAt(this.#connection, interfaceIndex)?.up) return;
+  #openAt(index: number, namespace: Namespace): void {
+    if (this.#connection === null || !findLinkAt(this.#connection, index)?.up) return;
     const channel = this.#host.openFrames(
       namespace,
-      { interfaceIndex, etherType: ECHO_ETHER_TYPE },
+      { interfaceIndex: index, etherType: ECHO_ETHER_TYPE },
       {
         onFrame: (bytes) => {
           const frame = decodeEcho(bytes);
           if (frame !== null) this.#onFrame(frame);
         },
-        onLost: () => this.#closeSide(side),
+        onLost: () => this.#closeAt(index),
       },
     );
-    this.#channels.set(side, channel);
+    this.#channels.set(index, channel);
   }
 
-  #closeSide(side: EchoSide): void {
-    this.#channels.get(side)?.close();
-    this.#channels.delete(side);
+  #closeAt(index: number): void {
+    this.#channels.get(index)?.close();
+    this.#channels.delete(index);
   }
 }

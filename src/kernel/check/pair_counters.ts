@@ -4,6 +4,8 @@ import { type Connection, getSa, NetlinkError, type Sa } from "../../lib/netlink
 
 /** A network to check, as a host on it sees it: its peers of this site, or those of all other sites. */
 export interface NetworkToCheck {
+  /** True: the probes take the detour of a switchover. */
+  readonly byDetour?: boolean;
   /** Its id in the cluster's state. */
   readonly id: Id;
   /** The sandbox's namespace is named after it. */

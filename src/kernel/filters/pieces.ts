@@ -7,7 +7,7 @@
  */
 import { ETH_P, IPPROTO, type NftRule, type NftTable, packetField } from "../../lib/netlink/mod.ts";
 import { HOOKS } from "../access/mod.ts";
-import { FAR_VXLAN } from "../round/mod.ts";
+import { DETOUR_DEVICES, FAR_VXLAN } from "../round/mod.ts";
 import type { SandboxTable } from "./sandbox_table.ts";
 
 const TABLE = { family: "bridge", name: "agent_pieces" } as const;
@@ -18,36 +18,39 @@ const DONT_FRAGMENT = 0x4000;
 /** The headers of IP and TCP, by EtherType. */
 const HEADER_BYTES = [[ETH_P.ip, 40], [ETH_P.ipv6, 60]] as const;
 
-/** The table of a network whose packets pass in one piece up to this size. Pure. */
-function piecesTable(wholeBytes: number): NftTable {
+/** The rules for a device whose packets pass in one piece up to this size. Pure. */
+function piecesRules(device: string, wholeBytes: number): readonly NftRule[] {
   const { iifname, oifname, metaProtocol, l4proto, ipLength, ipFragOff } = packetField;
   // In both directions, so it is enough that one end has the table.
   const segments = [iifname, oifname].flatMap((field) =>
     HEADER_BYTES.map(([etherType, headerBytes]): NftRule => [
-      { field, is: FAR_VXLAN },
+      { field, is: device },
       { field: metaProtocol, is: etherType },
       { field: l4proto, is: IPPROTO.tcp },
       { maxSegmentBytes: wholeBytes - headerBytes },
     ])
   );
   const datagrams: NftRule = [
-    { field: oifname, is: FAR_VXLAN },
+    { field: oifname, is: device },
     { field: metaProtocol, is: ETH_P.ip },
     { field: l4proto, isNot: IPPROTO.tcp },
     { field: ipLength, within: [wholeBytes + 1, 0xffff] },
     { field: ipFragOff, is: DONT_FRAGMENT },
     { rewrite: ipFragOff, to: 0 },
   ];
-  return {
-    ...TABLE,
-    sets: [],
-    chains: [{ ...HOOKS.network.pieces, rules: [...segments, datagrams] }],
-  };
+  return [...segments, datagrams];
 }
 
 /** A network works without its table: its senders then get the ICMP error. */
 export const PIECES_TABLE: SandboxTable = {
   id: TABLE,
   faultCode: "no-pieces",
-  build: ({ far }) => far?.wholeBytes === undefined ? null : piecesTable(far.wholeBytes),
+  build: ({ far, switchover }): NftTable | null => {
+    const wholeBytes = far?.wholeBytes;
+    if (wholeBytes === undefined) return null;
+    const rules = [FAR_VXLAN, ...switchover ? [DETOUR_DEVICES.far.name] : []].flatMap((device) =>
+      piecesRules(device, wholeBytes)
+    );
+    return { ...TABLE, sets: [], chains: [{ ...HOOKS.network.pieces, rules }] };
+  },
 };

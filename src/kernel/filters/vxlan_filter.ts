@@ -56,7 +56,20 @@ function asNetwork({ local, port, peers }: DesiredTunnel): PlainNetwork {
 
 /** All that this host sends in the clear: its plain networks, and the plain tunnel as one more. */
 export function plainNetworksOf({ networks, gateway }: Desired): readonly PlainNetwork[] {
-  return [...networks.filter(({ encryption }) => encryption === null), ...plainTunnelsOf(gateway)];
+  return [
+    ...onTheWire(networks).filter(({ encryption }) => encryption === null),
+    ...plainTunnelsOf(gateway),
+  ];
+}
+
+/** During a switchover, a network has two ports and two VNIs. So the table has it twice, with the same grants. */
+function onTheWire(networks: readonly DesiredNetwork[]): readonly DesiredNetwork[] {
+  return networks.flatMap((one) =>
+    one.switchover === undefined ? [one] : [
+      { ...one, encryption: null, port: one.switchover.plainPort },
+      { ...one, vni: one.switchover.vni },
+    ]
+  );
 }
 
 function plainTunnelsOf({ tunnels }: Desired["gateway"]): readonly PlainNetwork[] {
@@ -158,7 +171,9 @@ export function vxlanFilter(
     title: "the filter of other hosts' packets",
     build: ({ networks, gateway }) => {
       const { seesEsp, ...rest } = options();
-      const checked = networks.filter(({ encryption }) => seesEsp || encryption === null);
+      const checked = onTheWire(networks).filter(({ encryption }) =>
+        seesEsp || encryption === null
+      );
       return vxlanTable(checked, { ...rest, tunnels: plainTunnelsOf(gateway) }, check);
     },
     guards: () => true,
@@ -174,7 +189,7 @@ export function farVxlanFilter(): HostFilter {
     title: "the filter of packets from other sites",
     build: ({ networks, far }) => {
       if (far === undefined || networks.length === 0) return null;
-      const { sets, chains } = check.plan(4, networks);
+      const { sets, chains } = check.plan(4, onTheWire(networks));
       const inEsp = checkInEsp(far.networks);
       return {
         ...VXLAN_TABLE,

@@ -16,6 +16,8 @@ export interface DesiredGateway {
   readonly tunnels: readonly DesiredTunnel[];
   /** What must never pass the plain tunnel. Absent: no port of every host leads to an encrypted network. */
   readonly encrypted?: EncryptedIngress;
+  /** Absent: there are none. */
+  readonly moved?: MovedIngress;
   /** The subnets, and the ranges of this host's pod networks. No packet to them leaves by the gateway. */
   readonly overlayPrefixes: readonly string[];
   /** Those whose workloads need rules of their own. Absent: none. */
@@ -120,6 +122,12 @@ export interface EncryptedIngress {
   readonly ports: readonly Pick<HostPort, "protocol" | "hostPort">[];
   /** Addresses of this host's endpoints behind them. */
   readonly addresses: readonly string[];
+}
+
+/** The ports whose network was encrypted later. Their connections from before have the marks of the plain tunnel. */
+export interface MovedIngress extends EncryptedIngress {
+  /** The identities of each peer in the two tunnels of the site. */
+  readonly peers: readonly { readonly plain: string; readonly sealed: string }[];
 }
 
 /** `plain`: inside the site, in the clear. `sealed`: inside the site, in ESP. `far`: to other sites, in ESP. */

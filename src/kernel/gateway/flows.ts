@@ -5,6 +5,7 @@
  */
 import { IpAddress } from "../../base/mod.ts";
 import type { Connection, Flow, NftKey, NftSetId } from "../../lib/netlink/mod.ts";
+import { isSamePort } from "../../protocol/mod.ts";
 import { readElements } from "../access/mod.ts";
 import { type DesiredGateway, portsOf, relayedPortsOf, translated } from "./desired.ts";
 import { familyOf, setIn } from "./families/family.ts";
@@ -171,9 +172,11 @@ function wantedTargets(desired: DesiredGateway): readonly Target[] {
   const uplink = family.uplink.address;
   const groups = groupTunnels(tunnels, family);
   // TCP notices a host that is down. A UDP client that goes on sending would stay with it for ever.
-  const standby = forwarded.filter(({ protocol }) => protocol === "tcp").flatMap((
-    { hostPort, standby },
-  ) => standby.map((peer) => [PROTOCOLS.tcp, hostPort, 0, markOf(peer)]));
+  const standby = forwarded.filter(({ protocol }) => protocol === "tcp").flatMap((port) =>
+    [...port.standby, ...formerPeersOf(desired, port)].map((
+      peer,
+    ) => [PROTOCOLS.tcp, port.hostPort, 0, markOf(peer)])
+  );
   return [
     ...portElements(relayedPortsOf(desired)).map((element) => readRelayed(element, uplink)),
     ...[...publishedElements(workloads), ...keepingFlows({ workloads, forwarded })].map(readTarget),
@@ -183,6 +186,16 @@ function wantedTargets(desired: DesiredGateway): readonly Target[] {
     ]
       .map((element) => readPeer(element, null)),
   ];
+}
+
+/** The plain identities of a moved port's peers. An idle connection still has such a mark. */
+function formerPeersOf(
+  { moved }: DesiredGateway,
+  port: DesiredGateway["forwarded"][number],
+): readonly string[] {
+  if (!moved?.ports.some((one) => isSamePort(one, port))) return [];
+  const present = new Set([...port.hosts, ...port.standby]);
+  return moved.peers.filter(({ sealed }) => present.has(sealed)).map(({ plain }) => plain);
 }
 
 /** As elements of {@linkcode INGRESS}. A workload on standby keeps its TCP connections, and its UDP flows only if no peer serves. */

@@ -47,3 +47,4 @@ export type { GatewayProblem } from "./families/pass.ts";
 export { type GatewayReport, HostGateway, type HostGatewayOptions } from "./host_gateway.ts";
 export { probeGateway } from "./support.ts";
 export { LINK_LOCAL6, METADATA } from "./families/family.ts";
+export type { MovedIngress } from "./desired.ts";

@@ -22,7 +22,7 @@ import {
 } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
 import { type GuardSupport, supportedSender } from "../filters/mod.ts";
-import { endpointAlias, FAR_VXLAN, maybePortName, VXLAN } from "../round/mod.ts";
+import { DETOUR_DEVICES, endpointAlias, FAR_VXLAN, maybePortName, VXLAN } from "../round/mod.ts";
 import { routeRequests } from "./endpoint_routes.ts";
 import { enableIpv6, ipv6AddressRequests, staleLinkLocalRequests } from "./ipv6.ts";
 import type { LiveSandbox } from "./live_sandbox.ts";
@@ -266,7 +266,9 @@ async function makeVxlan(
 ): Promise<void> {
   const request = vxlanRequest(operation, live.namespace.fd, bursts);
   for (let attempt = 1;; attempt++) {
-    const underlay = operation.device.name === FAR_VXLAN ? far.open?.connection : hostConnection;
+    const underlay = [FAR_VXLAN, DETOUR_DEVICES.far.name].includes(operation.device.name)
+      ? far.open?.connection
+      : hostConnection;
     if (underlay === undefined) throw new Error("the namespace for other sites is gone");
     const [error] = underlay.batch([request]);
     if (error === null || error === undefined) return;

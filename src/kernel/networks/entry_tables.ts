@@ -1,5 +1,6 @@
 import type { MacText } from "../../base/mod.ts";
 import type { FdbEntry, Neighbour } from "../../lib/netlink/mod.ts";
+import { isDetour } from "../round/mod.ts";
 import type { BridgeEntry, VxlanEntry } from "./model.ts";
 import { ANY_MAC } from "./plan_copies.ts";
 
@@ -12,6 +13,7 @@ export class EntryTables {
   readonly #bridgeEntries = new Map<MacText, BridgeEntry>();
   readonly #vxlanEntries = new Map<MacText, VxlanEntry>();
   readonly #farEntries = new Map<MacText, VxlanEntry>();
+  readonly detourEntries: Map<number, Map<MacText, VxlanEntry>> = new Map();
   readonly #copies = new Map<number, Set<string>>();
   readonly #neighbours = new Map<string, MacText>();
 
@@ -55,9 +57,13 @@ export class EntryTables {
   recordEntry(entry: FdbEntry, change: "set" | "removed"): boolean {
     const { mac, index, state } = entry;
     if (entry.table === "self") {
-      if (index !== this.vxlanIndex && index !== this.farIndex) return false;
+      if (index !== this.vxlanIndex && index !== this.farIndex && !isDetour(entry)) return false;
       if (mac === ANY_MAC) return this.#recordCopy(entry, change);
-      const entries = index === this.farIndex ? this.#farEntries : this.#vxlanEntries;
+      const entries = isDetour(entry)
+        ? this.detourEntries.getOrInsertComputed(index, () => new Map())
+        : index === this.farIndex
+        ? this.#farEntries
+        : this.#vxlanEntries;
       if (change === "removed") return entries.delete(mac);
       // Kernels up to about 6.12 notify of each such entry a second time, without its destination. If that
       // counted as a change, its repair would cause the same notification again, without end.

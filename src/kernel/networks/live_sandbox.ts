@@ -132,6 +132,7 @@ export class LiveSandbox {
       bridgeEntries: this.#tables.bridgeEntries,
       vxlanEntries: this.#tables.vxlanEntries,
       farEntries: this.#tables.farEntries,
+      detourEntries: this.#tables.detourEntries,
       copies: this.#tables.copies,
       neighbours: this.#tables.neighbours,
     };

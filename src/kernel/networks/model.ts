@@ -6,6 +6,7 @@ import {
   BRIDGE,
   type DesiredNetwork,
   FAR_VXLAN,
+  isDetour,
   networkOfAlias,
   VXLAN,
   VXLAN_INDEX,
@@ -31,6 +32,8 @@ export interface Sandbox {
   readonly vxlanEntries: ReadonlyMap<MacText, VxlanEntry>;
   /** FDB entries of the second VXLAN device. */
   readonly farEntries: ReadonlyMap<MacText, VxlanEntry>;
+  /** FDB entries of the devices of a detour, by ifindex. They count only while the device exists. */
+  readonly detourEntries?: ReadonlyMap<number, ReadonlyMap<MacText, VxlanEntry>>;
   /** The VTEPs to which each VXLAN device copies multicast and broadcast, by its ifindex. */
   readonly copies: ReadonlyMap<number, ReadonlySet<string>>;
   /** Permanent neighbours of the first VXLAN device, which answers ARP and solicitations for both: MAC address by IP address. */
@@ -40,7 +43,7 @@ export interface Sandbox {
 /** What is known of a sandbox's entries and neighbours without a look at each. */
 export interface CheckedEntries {
   /** They were right for this network, and no other program has changed those of its VXLAN devices since. */
-  readonly network: Pick<DesiredNetwork, "remotes" | "far" | "balancer">;
+  readonly network: Pick<DesiredNetwork, "remotes" | "far" | "balancer" | "switchover">;
   /** The addresses for which other ports of the bridge have got an entry since. */
   readonly localMacs: ReadonlySet<MacText>;
 }
@@ -152,8 +155,8 @@ export function withoutLink(sandbox: Sandbox, index: number): Sandbox {
   const deleted = sandbox.links.get(index);
   const isBridge = deleted?.info?.kind === "bridge";
   const isFar = deleted?.name === FAR_VXLAN;
-  const isVxlan = deleted?.info?.kind === "vxlan" && !isFar;
-  const bridgeEntries = isBridge || isFar || isVxlan
+  const isVxlan = deleted?.info?.kind === "vxlan" && !isFar && !isDetour(deleted);
+  const bridgeEntries = isBridge || isFar || deleted?.info?.kind === "vxlan"
     ? new Map([...sandbox.bridgeEntries].filter(([, { port }]) => !isBridge && port !== index))
     : sandbox.bridgeEntries;
   return {

@@ -1,6 +1,6 @@
 import { Cidr, IpAddress } from "../../base/mod.ts";
 import type { Link, SourcePorts, VxlanInfo } from "../../lib/netlink/mod.ts";
-import { nameServerIn } from "../../protocol/mod.ts";
+import { isBefore, nameServerIn } from "../../protocol/mod.ts";
 import {
   followsNamespace,
   ipv6SwitchOf,
@@ -15,6 +15,7 @@ import {
   BRIDGE,
   type DesiredEndpoint,
   type DesiredNetwork,
+  DETOUR_DEVICES,
   endpointOfAlias,
   FAR_VXLAN,
   FAR_VXLAN_INDEX,
@@ -189,28 +190,34 @@ class Planner {
   plan(endpoints: readonly DesiredEndpoint[], checked: CheckedEntries | null): SandboxPlan {
     const byPort = new Map(endpoints.map((endpoint) => [portName(endpoint.id), endpoint]));
     this.#removeStalePorts(byPort);
-    for (const name of [BRIDGE, VXLAN, FAR_VXLAN]) {
+    for (
+      const name of [BRIDGE, VXLAN, FAR_VXLAN, DETOUR_DEVICES.near.name, DETOUR_DEVICES.far.name]
+    ) {
       const link = linkNamed(this.#sandbox.links, name);
       if (link !== null && !isOurs(link, this.#alias)) {
         return refuse(`its namespace has a link ${name} that is not ours: rename or delete it`);
       }
     }
-    this.#planSourcePort();
+    const { switchover } = this.#network;
+    // Between this setting and the move of the entries, frames to other sites have the wrong source port.
+    const atMove: Operation[] = [];
+    (switchover?.step === "test" ? atMove : this.#devices).push(...this.#planSourcePort());
     const bridge = this.#planBridge();
     this.#planAddedSubnets(bridge);
     const vxlan = this.#planNear(bridge);
     this.#planIpv6(vxlan);
     const far = this.#planFar(bridge);
+    this.#planDetour(bridge);
     this.#planSenders(byPort);
     const keepsDevices = [...this.#removals, ...this.#devices].every(isOfPort);
-    const known = keepsDevices ? checked : null;
+    const known = keepsDevices && !switchover && !checked?.network.switchover ? checked : null;
     const entries = planEntries(this.#network, byPort, this.#sandbox, vxlan, far, known);
     return {
       refusal: null,
       bridge: deviceOf(bridge),
       removals: [...this.#removals, ...entries.removals],
       devices: this.#devices,
-      entries: entries.additions,
+      entries: atMove.concat(entries.additions),
     };
   }
 
@@ -241,17 +248,20 @@ class Planner {
   }
 
   /** Both devices of an encrypted network have one port. A plain device beside the far one must not get that port. */
-  #planSourcePort(): void {
-    const { encryption, far } = this.#network;
-    const port = encryption === null ? far?.port : this.#network.port;
-    if (port === undefined) return;
+  #planSourcePort(): readonly Operation[] {
+    const { encryption, far, switchover } = this.#network;
+    const isPlain = encryption === null || isBefore(switchover?.step, "test");
+    const port = isPlain ? far?.port : this.#network.port;
+    if (port === undefined) return [];
+    const settings: Operation[] = [];
     for (const [name, value] of sourcePortSettings(port, this.#support.rangeEnd)) {
       const near = linkNamed(this.#sandbox.links, VXLAN);
       const isAffected = near?.info?.kind === "vxlan" && followsNamespace(near.info.sourcePorts);
-      if (isAffected && encryption === null) this.#delete(near);
+      if (isAffected && (isPlain || switchover?.step === "test")) this.#delete(near);
       if (this.#sandbox.settings.get(name) === value) continue;
-      this.#devices.push({ kind: "set-setting", name, value });
+      settings.push({ kind: "set-setting", name, value });
     }
+    return settings;
   }
 
   #planBridge(): Device {
@@ -289,8 +299,17 @@ class Planner {
   }
 
   #planNear(bridge: Device): Device {
-    const { vni, port, vtepAddress: local, encryption } = this.#network;
+    const { vni, port, vtepAddress: local, encryption, switchover } = this.#network;
     const device = { index: VXLAN_INDEX, name: VXLAN };
+    if (switchover && isBefore(switchover.step, "close")) {
+      return this.#planVxlan(bridge, {
+        device,
+        vni,
+        port: switchover.plainPort,
+        local,
+        encryptedFrom: null,
+      });
+    }
     const encryptedFrom = encryption === null ? null : onlyFrom(port, this.#support.rangeEnd);
     return this.#planVxlan(bridge, { device, vni, port, local, encryptedFrom });
   }
@@ -315,6 +334,26 @@ class Planner {
     const { port, vtepAddress: local } = far;
     const encryptedFrom = onlyFrom(port, this.#support.rangeEnd);
     return this.#planVxlan(bridge, { device, vni, port, local, encryptedFrom });
+  }
+
+  /** It comes after the network's own devices, whose ports are isolated by then. */
+  #planDetour(bridge: Device): void {
+    const { switchover, port, vtepAddress, far } = this.#network;
+    for (
+      const [device, local] of [[DETOUR_DEVICES.near, vtepAddress], [
+        DETOUR_DEVICES.far,
+        far?.vtepAddress,
+      ]] as const
+    ) {
+      const found = linkNamed(this.#sandbox.links, device.name);
+      const isWanted = switchover !== undefined && local !== undefined;
+      const isStranded = device === DETOUR_DEVICES.far &&
+        found?.linkNamespaceId !== this.#sandbox.farNamespaceId;
+      if (found !== null && (!isWanted || isStranded)) this.#delete(found);
+      if (!isWanted) continue;
+      const encryptedFrom = onlyFrom(port, this.#support.rangeEnd);
+      this.#planVxlan(bridge, { device, vni: switchover.vni, port, local, encryptedFrom });
+    }
   }
 
   /** The device goes up last, so that no packet comes in earlier. */
@@ -353,7 +392,10 @@ class Planner {
 
   /** Without isolation, a peer could have this host pass a frame from a different site on in the clear. */
   get #vxlanPort(): PortOptions {
-    return { ...floodingOf(this.#network), ...(this.#network.far && { isolated: true }) };
+    return {
+      ...floodingOf(this.#network),
+      ...((this.#network.far ?? this.#network.switchover) && { isolated: true }),
+    };
   }
 
   #setPort(link: Device): void {

@@ -6,12 +6,15 @@ import {
   tableOf,
   walk,
 } from "../../base/mod.ts";
+import type { Reach } from "../../protocol/mod.ts";
 import {
   type DesiredEndpoint,
   type DesiredNetwork,
+  DETOUR_DEVICES,
   endpointOfAlias,
   networkAlias,
   type RemoteEndpoint,
+  sendingDevice,
   virtualNeighboursOf,
 } from "../round/mod.ts";
 import { ipv6AddressesOf } from "./ipv6.ts";
@@ -24,6 +27,7 @@ export type EndpointsByPort = ReadonlyMap<string, DesiredEndpoint>;
 
 /** One of a network's VXLAN devices, with the entries that it should have and those that it has. */
 interface Side {
+  readonly side: Reach["side"];
   readonly device: Device;
   readonly remotes: readonly RemoteEndpoint[];
   readonly found: ReadonlyMap<MacText, VxlanEntry>;
@@ -63,8 +67,19 @@ export function planEntries(
     ? { near: walk(network.remotes), far: walk(farRemotes), sandbox: whole }
     : changedSince(checked, network, whole);
   const { sandbox } = scope;
-  const sides: Side[] = [{ device: vxlan, remotes: scope.near, found: sandbox.vxlanEntries }];
-  if (far !== null) sides.push({ device: far, remotes: scope.far, found: sandbox.farEntries });
+  const sides: Side[] = [{
+    side: "near",
+    device: vxlan,
+    remotes: scope.near,
+    found: sandbox.vxlanEntries,
+  }];
+  if (far !== null) {
+    sides.push({ side: "far", device: far, remotes: scope.far, found: sandbox.farEntries });
+  }
+  const { switchover } = network;
+  if (switchover) sides.push(...sides.map((one) => detourOf(one, sandbox)));
+  const sends = ({ side, device }: Side): boolean =>
+    sendingDevice(side, switchover?.step).name === device.name;
   const remotes = new Set<MacText>();
   const { balancer } = network;
   const virtual = balancer === undefined ? [] : virtualNeighboursOf(balancer);
@@ -94,21 +109,31 @@ export function planEntries(
   for (const ip of sandbox.neighbours.keys()) {
     if (!wantedNeighbours.has(ip)) removals.push({ kind: "delete-neighbour", ip, device: vxlan });
   }
-  const copies = sides.map(({ device }) => {
-    const all = device === vxlan ? network.remotes : farRemotes;
-    const hosts = network.multicast ? walk(BY_VTEP.all(all)).map(({ id }) => id) : [];
+  const copies = sides.map((one) => {
+    const { side, device } = one;
+    const all = side === "near" ? network.remotes : farRemotes;
+    const hosts = network.multicast && sends(one) ? walk(BY_VTEP.all(all)).map(({ id }) => id) : [];
     return planCopies(hosts, sandbox.copies.get(device.index), device);
   });
+  const ended = copies.flatMap((plan) => plan.removals);
   return {
-    removals: [...copies.flatMap((plan) => plan.removals), ...removals],
+    removals: switchover ? removals : [...ended, ...removals],
     additions: [
-      ...sides.flatMap((side) => planRemotes(side, sandbox, vxlan)),
+      ...sides.flatMap((side) => planRemotes(side, sandbox, sends(side) ? vxlan : null)),
       ...copies.flatMap((plan) => plan.additions),
+      // Copies that move to a different device have no gap.
+      ...switchover ? ended : [],
       ...virtual.filter(({ ip, mac }) => sandbox.neighbours.get(ip) !== mac).map((
         one,
       ): Operation => ({ kind: "replace-neighbour", ...one, device: vxlan })),
     ],
   };
+}
+
+function detourOf({ side, remotes }: Side, { links, detourEntries }: Sandbox): Side {
+  const device = DETOUR_DEVICES[side];
+  const found = links.has(device.index) ? detourEntries?.get(device.index) : undefined;
+  return { side, device, remotes, found: found ?? new Map() };
 }
 
 /** Whether a local port has had the MAC address of a remote endpoint. That endpoint need not be among the changes, but keeps its entries. */
@@ -160,13 +185,14 @@ function only<Value>(
   return some;
 }
 
+/** @param vxlan the device with the neighbours; null: the bridge sends by a different device of this side */
 function planRemotes(
   { remotes, found, device: { index, name } }: Side,
   sandbox: Sandbox,
-  vxlan: Device,
+  vxlan: Device | null,
 ): Operation[] {
   const device = { index, name };
-  const answering = { index: vxlan.index, name: vxlan.name };
+  const answering = vxlan && { index: vxlan.index, name: vxlan.name };
   const additions: Operation[] = [];
   for (const remote of remotes) {
     const { mac, vtepAddress } = remote;
@@ -174,6 +200,7 @@ function planRemotes(
     if (entry?.vtepAddress !== vtepAddress || entry.state !== "permanent") {
       additions.push({ kind: "replace-vxlan-entry", mac, vtepAddress, device });
     }
+    if (answering === null) continue;
     for (const ip of addressesOf(remote)) {
       if (sandbox.neighbours.get(ip) === mac) continue;
       additions.push({ kind: "replace-neighbour", ip, mac, device: answering });

@@ -2,7 +2,7 @@ import type { Id, Slicer } from "../../base/mod.ts";
 import { setLink } from "../../lib/netlink/mod.ts";
 import type { BurstLimit, Host } from "../access/mod.ts";
 import type { GuardSupport } from "../filters/mod.ts";
-import { type DesiredNetwork, FAR_VXLAN, networkAlias, VXLAN } from "../round/mod.ts";
+import { type DesiredNetwork, DETOUR_DEVICES, networkAlias, OWN_DEVICES } from "../round/mod.ts";
 import { type ApplyContext, applyOperations } from "./apply.ts";
 import type { LiveSandbox } from "./live_sandbox.ts";
 import { linkNamed } from "./model.ts";
@@ -92,10 +92,12 @@ export class SandboxApplier {
    */
   async cutOff(live: LiveSandbox): Promise<void> {
     if (this.#sandboxes.owner(live) === null) return;
-    const requests = [VXLAN, FAR_VXLAN].flatMap((name) => {
-      const link = linkNamed(live.sandbox.links, name);
-      return link === null || link.master === null ? [] : [setLink(link.index, { master: null })];
-    });
+    const requests = [OWN_DEVICES, DETOUR_DEVICES].flatMap(({ near, far }) => [near, far]).flatMap(
+      ({ name }) => {
+        const link = linkNamed(live.sandbox.links, name);
+        return link === null || link.master === null ? [] : [setLink(link.index, { master: null })];
+      },
+    );
     if (requests.length === 0) return;
     await this.#slicer.offThread(async () => {
       for (const error of await live.connection.batchOffThread(requests)) {

@@ -1,4 +1,5 @@
 import { messageOf, type Slicer } from "../../base/mod.ts";
+import { usesTransit } from "../../protocol/mod.ts";
 import type { OpenFarSide } from "../far/mod.ts";
 import type { FarMembersPart } from "./far_members_part.ts";
 import type { GuardSupport } from "../filters/mod.ts";
@@ -110,7 +111,7 @@ export class NetworkPart implements KernelPart {
   #networkOf(name: string, { wanted }: Round): DesiredNetwork | null {
     const network = wanted.networks.get(name) ?? null;
     if (network === null) return null;
-    const isUnfiltered = network.encryption === null && this.#options.farMembers.isRefused;
+    const isUnfiltered = usesTransit(network) && this.#options.farMembers.isRefused;
     if (this.#options.sandboxes.far.open !== null && !isUnfiltered) return network;
     const { far: _, ...near } = network;
     return near;

@@ -6,6 +6,7 @@ import type {
   ProjectedOptions,
   ProjectedRoute,
   ProjectedRules,
+  Switchover,
   WorkloadTarget,
 } from "../../model/mod.ts";
 import type { Reach } from "../../protocol/mod.ts";
@@ -101,6 +102,8 @@ export interface DesiredNetwork extends IpsecNetwork, ProjectedOptions {
   readonly mtuBytes: number;
   /** Where this host's agent answers the names that the network's workloads ask for. */
   readonly nameServer: NameServerAddress;
+  /** Present while it becomes encrypted. `port` and `encryption` are then those that it will have. */
+  readonly switchover?: Pick<Switchover, "step" | "vni"> & { readonly plainPort: number };
   /** Absent: it is open. */
   readonly rules?: DesiredRules;
   /** Absent: it has no services. */

@@ -38,7 +38,8 @@ export interface SourceKeeper {
 
 /** The balancer of one network on this host. */
 export interface DesiredBalancer
-  extends Pick<ProjectedNetwork, "subnet" | "addedSubnets" | "subnet6" | "mtuBytes"> {
+  extends
+    Pick<ProjectedNetwork, "subnet" | "addedSubnets" | "switchover" | "subnet6" | "mtuBytes"> {
   /** The source of its route to the gateway. Unlike a virtual IP, it never goes. */
   readonly ownIp: string;
   readonly frontMac: MacText;

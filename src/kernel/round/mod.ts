@@ -71,3 +71,10 @@ export type { Problem, ReconcileResult, ReconcilerStats, RefusedFrames } from ".
 export { REMEMBERED_MS, RisingCount } from "./rising_count.ts";
 export { reachedBy, realPrefixesOf, routesOf } from "./routes.ts";
 export { ALL_WORKLOADS, type AuditTurn, auditTurnOf } from "./audit.ts";
+export {
+  DETOUR_DEVICES,
+  isDetour,
+  OWN_DEVICES,
+  sendingDevice,
+  type SideDevices,
+} from "./devices.ts";

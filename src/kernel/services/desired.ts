@@ -120,6 +120,7 @@ export function buildBalancer(
   return {
     subnet,
     ...(network.addedSubnets && { addedSubnets: network.addedSubnets }),
+    ...(network.switchover && { switchover: network.switchover }),
     ...(subnet6 !== undefined && { subnet6 }),
     mtuBytes,
     ownIp: `${nameServerIn(prefix)}`,

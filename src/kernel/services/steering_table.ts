@@ -23,9 +23,9 @@ import {
   AT_FRONT,
   type BalancerFamily,
   type DesiredBalancer,
+  DETOUR_DEVICES,
   familiesOf,
-  FAR_VXLAN_INDEX,
-  VXLAN_INDEX,
+  OWN_DEVICES,
 } from "../round/mod.ts";
 import { BACK, FRONT, SERVICES_TABLE } from "./names.ts";
 import { rangesOf, singlePorts } from "./port_ranges.ts";
@@ -69,7 +69,9 @@ export function steeringTable(balancer: DesiredBalancer): NftTable {
     [{ field: iif, is: FRONT.index }, IS_UNICAST, ...UNJUDGED],
     // Otherwise a peer could have this host pass a frame from a different site on in the clear.
     [{ field: etherDaddr, is: balancer.frontMac }, "drop"],
-    ...[VXLAN_INDEX, FAR_VXLAN_INDEX].map((
+    ...[OWN_DEVICES, ...balancer.switchover ? [DETOUR_DEVICES] : []].flatMap((
+      { near, far },
+    ) => [near.index, far.index]).map((
       is,
     ): NftRule => [{ field: iif, is }, { jump: "from_peer" }]),
     // The balancer asks for no neighbour. So it reaches only those that the agent has given it.

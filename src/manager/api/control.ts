@@ -7,6 +7,7 @@ import type {
   CertifyReply,
   CertifyRequest,
   ClosingPrefix,
+  CommandBodies,
   DirectionVerdict,
   DrainOrder,
   Endpoint,
@@ -99,6 +100,8 @@ export interface LeaderControl {
   write(request: WriteRequest): Promise<Outcome>;
   /** Draws a secret if the network is to be encrypted, and writes `network.create`. */
   createNetwork(request: NetworkWriteRequest): Promise<Outcome>;
+  /** Draws a secret, and writes the `network.update` that encrypts a plain network. */
+  encryptNetwork(origin: RequestOrigin, update: CommandBodies["network.update"]): Promise<Outcome>;
   /** The same for `network.put`. */
   putNetwork(origin: RequestOrigin, put: NetworkPut): Promise<Outcome>;
   /** Draws a secret, and writes `network.rotate`. It may take some seconds when keys change very often. */
@@ -180,6 +183,8 @@ export interface View {
   traffic(): TrafficView;
   /** The hosts that wait for an approval. */
   waiting(): readonly WaitingHost[];
+  /** The hosts that hold up the switchover of a network. */
+  waitsFor(network: { readonly id: Id }): readonly Id[];
   /** The hosts of a rollout, which need not have begun. */
   rolloutHosts(rollout: NewRollout): readonly RolloutHost[];
   /** What a node says about upgrades; null: it has no release key; undefined: it has not reported to this leader. */

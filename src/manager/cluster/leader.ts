@@ -14,6 +14,7 @@ import type {
   CertifyReply,
   CertifyRequest,
   ClosingPrefix,
+  CommandBodies,
   DrainOrder,
   Endpoint,
   ExternalRoot,
@@ -59,6 +60,7 @@ import { createToken } from "./join/join_token.ts";
 import { OperatorAdmission } from "./join/operator_admission.ts";
 import { Witnesses } from "./join/witnesses.ts";
 import { EncryptionKeys } from "./keys/encryption_keys.ts";
+import { Switchovers } from "./keys/switchovers.ts";
 import { LeaderLog } from "./leader_log.ts";
 import { DialTrials } from "./managers/dial_trials.ts";
 import { LevelRaise } from "./managers/level_raise.ts";
@@ -133,6 +135,7 @@ export class Leader implements LeaderControl {
   readonly #voters: Voters;
   readonly #levelRaise: LevelRaise;
   readonly #rollouts: Rollouts;
+  readonly #switchovers: Switchovers;
   /** In the order in which they were made. */
   readonly #parts: LeaderPart[] = [];
 
@@ -178,7 +181,10 @@ export class Leader implements LeaderControl {
         installed: (form) => this.#keys.installed(form),
         serving: () => this.#readiness.serving,
         absent: (networkId, spoke) => this.#readiness.piecesFor(networkId, spoke),
-        onSent: (nodeId, { digest, goneUpTo }) => this.#keys.sent(nodeId, digest, goneUpTo),
+        onSent: (nodeId, { digest, goneUpTo }) => {
+          this.#keys.sent(nodeId, digest, goneUpTo);
+          this.#switchovers.sent(nodeId, digest);
+        },
       }),
     );
     const isConnected = (nodeId: Id) => this.#streams.isConnected(nodeId);
@@ -222,6 +228,14 @@ export class Leader implements LeaderControl {
       }),
     );
     this.#schedule.begin();
+    this.#switchovers = this.#add(
+      new Switchovers(log, {
+        ...options,
+        checks: this.#checks,
+        isSilent: (nodeId) => this.#presence.isSilent(nodeId),
+        showInstalled: (ids) => this.#keys.showInstalled(ids),
+      }),
+    );
     const witnesses = this.#add(new Witnesses({ random, isConnected, questions }));
     this.#proofs = this.#add(
       new SiteProofs({
@@ -315,6 +329,7 @@ export class Leader implements LeaderControl {
       check: (networkId) => this.#checks.of(networkId),
       faults: (networkId) => this.#checks.faults.of(networkId),
       waiting: () => this.#admission.waiting(),
+      waitsFor: (network) => this.#switchovers.waitsFor(network),
       rolloutHosts: (rollout) => this.#rollouts.hostsOf(rollout),
       upgrade: (nodeId) => this.#rollouts.saidBy(nodeId),
       traffic: () => this.#traffic.ask(this.#log.state),
@@ -353,6 +368,10 @@ export class Leader implements LeaderControl {
 
   createNetwork(request: NetworkWriteRequest): Promise<Outcome> {
     return this.#keys.createNetwork(request);
+  }
+
+  encryptNetwork(origin: RequestOrigin, update: CommandBodies["network.update"]): Promise<Outcome> {
+    return this.#keys.encryptNetwork(origin, update);
   }
 
   putNetwork(origin: RequestOrigin, put: NetworkPut): Promise<Outcome> {
@@ -504,6 +523,7 @@ export class Leader implements LeaderControl {
     await this.#reports.take(node, report);
     if (node.role === "manager") void this.#levelRaise.heard(nodeId, report.facts.featureLevel);
     await this.#keys.take(nodeId, report);
+    this.#switchovers.heard(nodeId, report);
     this.#traffic.take(nodeId, report, this.#paces.of(nodeId));
     const credentials = report.credentials && await this.#renewals.take(node, report.credentials);
     const upgrade = await this.#rollouts.take(node, report);
@@ -527,6 +547,7 @@ export class Leader implements LeaderControl {
   onApplied(results: readonly Applied[]): void {
     this.#readiness.begin();
     this.#rotation.look();
+    this.#switchovers.changed();
     for (const applied of results) {
       const { changed } = applied;
       this.#keys.onApplied(applied);

@@ -26,6 +26,7 @@ import {
   reportPlaces,
 } from "./networks/endpoints.ts";
 import { createNetwork, deleteNetwork, updateNetwork } from "./networks/networks.ts";
+import { takeStep } from "./networks/switchover.ts";
 import { setContacts } from "./nodes/contacts.ts";
 import { certifyNode, describeNode, joinNode, removeNode, updateNode } from "./nodes/nodes.ts";
 import { createToken, deleteToken } from "./nodes/tokens.ts";
@@ -79,6 +80,7 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "ca.renew": askForRenewal,
   "network.create": createNetwork,
   "network.update": updateNetwork,
+  "network.step": takeStep,
   "network.put": putNetwork,
   "network.delete": deleteNetwork,
   "network.rotate": rotateNetwork,

@@ -1,7 +1,7 @@
 import { SLOTS } from "../../lib/esp/mod.ts";
 import type { CommandBodies, CommandKind, NewEndpoint, NewNode } from "../../model/mod.ts";
-import { DURATIONS_MS, Level, OWN_LEVEL } from "../../protocol/mod.ts";
-import { array, type Check, flag, integer, nullable, object, text } from "./check.ts";
+import { DURATIONS_MS, Level, OWN_LEVEL, SWITCHOVER_STEPS } from "../../protocol/mod.ts";
+import { array, type Check, flag, integer, nullable, object, oneOf, text } from "./check.ts";
 import { optionChangeChecks, optionChecks } from "./networks/options.ts";
 import { subnet } from "./networks/subnet.ts";
 import { lastContact } from "./nodes/contacts.ts";
@@ -154,6 +154,8 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
       allowedNodesPatch: object({}, { ids: nodeIds, labels: labelsPatch }),
       keepsMulticast: flag,
       grow: flag,
+      secret: key32,
+      giveUp: nodeIds,
       unguardedNodes: nodeIds,
       rotationIntervalMs: nullable(rotationIntervalMs),
       ipv6: flag,
@@ -161,6 +163,7 @@ const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
       ifRevision: revision,
     },
   ),
+  "network.step": object({ id, confirmed: oneOf(...SWITCHOVER_STEPS), back: nodeIds }, {}),
   "network.put": withTag(networkPut),
   "network.rotate": rotation,
   "network.retire": retirement,

@@ -28,6 +28,7 @@ import type {
   WorkloadVerdict,
 } from "../../model/mod.ts";
 import { ruleNamesOf, type Spoke } from "../../protocol/mod.ts";
+import { type SwitchoverHosts, switchoverHostsOf } from "./networks/switchover.ts";
 import { hostsOn } from "./nodes/sites.ts";
 import { networkMtuBytes, refusalOfVtep } from "./nodes/underlay.ts";
 import type { Applied } from "./applied.ts";
@@ -230,6 +231,16 @@ export class ClusterState {
   usedAddressesOf(networkId: Id): number {
     const { endpoints, kept } = this.#tables.networkIndex(networkId);
     return endpoints.size - kept.size + this.#tables.services.of(networkId).size;
+  }
+
+  /** The networks whose switchover is not done, or has given up on a host. */
+  get switchovers(): ReadonlySet<Id> {
+    return this.#tables.switchovers;
+  }
+
+  /** The hosts that take the steps of a network's switchover. */
+  switchoverHostsOf(networkId: Id): SwitchoverHosts {
+    return switchoverHostsOf(this.#tables, networkId);
   }
 
   /** The routes of which a node is a router. */

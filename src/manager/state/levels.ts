@@ -221,6 +221,8 @@ export const SERVICE_OPTION: Feature = {
 
 const KEPT_PLACE: Feature = { level: Level.services, what: "A kept endpoint" };
 
+/** A plain network that is becoming encrypted. */
+export const SWITCHOVER: Feature = { level: Level.fleets, what: "Encryption of a running network" };
 const STORED_SITE = [{ level: Level.fleets, what: "This change of a site", isIn: () => true }];
 
 const ROLLOUT = [{ level: Level.fleets, what: "A rollout", isIn: () => true }];
@@ -314,14 +316,23 @@ const COMMAND_FEATURES: {
   "transit.rotate": TRANSIT,
   "transit.retire": TRANSIT,
   "network.create": [POD_RANGE, UNDERSCORE, ...OPTIONS],
-  "network.update": [...OPTIONS, {
-    ...NETWORK_OPTIONS.addedSubnets,
-    isIn: ({ grow }) => grow !== undefined,
-  }, {
-    ...PATCH,
-    isIn: ({ labelsPatch, allowedNodesPatch, keepsMulticast }) =>
-      [labelsPatch, allowedNodesPatch, keepsMulticast].some((field) => field !== undefined),
-  }],
+  "network.step": [{ ...SWITCHOVER, isIn: () => true }],
+  "network.update": [
+    {
+      ...SWITCHOVER,
+      isIn: ({ secret, giveUp }) => (secret ?? giveUp) !== undefined,
+    },
+    ...OPTIONS,
+    {
+      ...NETWORK_OPTIONS.addedSubnets,
+      isIn: ({ grow }) => grow !== undefined,
+    },
+    {
+      ...PATCH,
+      isIn: ({ labelsPatch, allowedNodesPatch, keepsMulticast }) =>
+        [labelsPatch, allowedNodesPatch, keepsMulticast].some((field) => field !== undefined),
+    },
+  ],
   "network.put": [
     { level: Level.services, what: "A specification of a network", isIn: () => true },
     UNDERSCORE,

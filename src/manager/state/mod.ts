@@ -66,3 +66,4 @@ export { mergeNetworkUpdate, mergeNodeUpdate } from "./patches.ts";
 export { clusterPrefixOf } from "./networks/ipv6.ts";
 export { refusalOfToken } from "./nodes/tokens.ts";
 export type { RolloutFacts } from "./rollout/rollout_table.ts";
+export type { SwitchoverHosts } from "./networks/switchover.ts";

@@ -65,6 +65,8 @@ export interface CommandValues
   readonly "network.update": Network;
   /** The first changes. */
   readonly "network.put": SpecResult;
+  /** Nothing. */
+  readonly "network.step": Readonly<Record<never, never>>;
   /** With its new epoch. */
   readonly "network.rotate": Network;
   /** Without the retired epochs. */

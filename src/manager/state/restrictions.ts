@@ -1,6 +1,6 @@
 /** The properties of a network that keep it from older hosts. `projection/older_hosts.ts` says which fields they cover. */
 import type { Network, Node } from "../../model/mod.ts";
-import { hasLaterOptions, Level } from "../../protocol/mod.ts";
+import { hasLaterOptions, isBefore, Level } from "../../protocol/mod.ts";
 import {
   type Feature,
   FORMER_MAX_ROUTES,
@@ -13,6 +13,7 @@ import {
   ROUTES,
   SERVICE_OPTION,
   SPOKE,
+  SWITCHOVER,
 } from "./levels.ts";
 import type { Tables } from "./tables.ts";
 
@@ -30,6 +31,11 @@ export interface Restriction extends Feature {
 export const RESTRICTIONS: readonly Restriction[] = [
   POD_RANGE,
   ...OPTIONS.filter(({ isRestriction }) => isRestriction),
+  {
+    ...SWITCHOVER,
+    what: "The switchover",
+    isIn: ({ switchover }) => isBefore(switchover?.step, "done"),
+  },
   { ...SPOKE, isIn: ({ id }, tables) => tables.hasSpokesOn(id) },
   { ...MAPPED_ROUTE, isIn: ({ id }, { routes }) => routes.hasMapped(id) },
   { ...MANY_ROUTES, isIn: ({ id }, { routes }) => routes.chosenCountOf(id) > FORMER_MAX_ROUTES },

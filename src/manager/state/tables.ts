@@ -199,6 +199,8 @@ export class Tables {
   readonly managers: Map<Id, Node> = new Map();
   /** Networks with endpoints on several nodes. */
   readonly sharedNetworks: Set<Id> = new Set();
+  /** Networks whose switchover is not done, or has given up on a host. */
+  readonly switchovers: Set<Id> = new Set();
   /** Number of endpoints that have an alias. */
   aliasedEndpoints = 0;
   /** Number of endpoints on encrypted networks that have a port of every host. */
@@ -359,6 +361,7 @@ export class Tables {
       this.projectedSubnets.clear();
     }
     const keys = this.networks.get(network.id)?.keys ?? null;
+    this.#noteSwitchover(this.networks.get(network.id), network);
     this.keys.replace(network.id, keys, network.keys);
     for (const id of changedHolders(keys, network.keys)) this.#touch(network.id, id);
     this.networks.set(network.id, network);
@@ -419,6 +422,7 @@ export class Tables {
     this.projectedSubnets.clear();
     this.networks.delete(network.id);
     this.networkByName.delete(network.name);
+    this.switchovers.delete(network.id);
     this.#networkIndex.delete(network.id);
     this.keys.replace(network.id, network.keys, null);
   }
@@ -582,6 +586,20 @@ export class Tables {
     this.changedSpokes.add(this.spokeOfNode(nodeId));
     // Which spokes get such a rule depends on the routes.
     if (this.rules.of(networkId).some(namesSubnet)) this.changedSpokes.add(undefined);
+  }
+
+  #noteSwitchover(before: Network | undefined, { id, keys, switchover }: Network): void {
+    if (before?.switchover === switchover) return;
+    if (switchover && (switchover.step !== "done" || switchover.givenUp.length > 0)) {
+      this.switchovers.add(id);
+    } else this.switchovers.delete(id);
+    this.ports.projected = null;
+    if (before === undefined || (before.keys === null) === (keys === null)) return;
+    const { length } = this.networkIndex(id).endpoints.ordered()
+      .filter(({ spoke, ports }) =>
+        spoke === undefined && ports.some(({ mode }) => mode === "ingress")
+      );
+    this.encryptedIngressEndpoints += keys === null ? -length : length;
   }
 
   /** The list changes only at its end. It gets shorter only after a rehearsal, and when its network goes. */

@@ -9,6 +9,7 @@ import type {
   ManagerAddress,
   OfflineOutlook,
 } from "../../model/mod.ts";
+import { SWITCHOVER_STEPS } from "../mod.ts";
 import { incarnation } from "./cluster.ts";
 import {
   aliases,
@@ -279,6 +280,8 @@ export const projection = named(
       unguardedNodes: z.array(id),
       internal: z.boolean(),
       encryption: encryption.nullable(),
+      switchover: modelShape("Switchover", { step: z.enum(SWITCHOVER_STEPS), vni: wholeNumber })
+        .exactOptional(),
       endpoints: z.array(modelShape("ProjectedEndpoint", {
         id,
         name: endpointName.nullable(),
@@ -301,6 +304,7 @@ export const projection = named(
         standby: [z.array(id), "One node for each other endpoint."],
       }).optional(),
       isEncrypted: z.boolean().optional(),
+      switchover: z.enum(SWITCHOVER_STEPS).optional(),
     })),
     ingressHosts: z.array(
       modelShape("IngressHost", {

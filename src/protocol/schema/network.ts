@@ -5,6 +5,7 @@ import {
   MAX_RULES,
   MAX_SPARES,
   MULTICAST_PACKETS_PER_SECOND,
+  SWITCHOVER_STEPS,
 } from "../mod.ts";
 import {
   addressText,
@@ -234,6 +235,11 @@ export const networkPatch = named(
       rotationIntervalMs.nullish(),
       "How often an encrypted network gets a new key. Null: the cluster's `keyRotationIntervalMs`.",
     ],
+    encrypted: [z.boolean().optional(), "True: encrypt it while it runs. There is no way back."],
+    giveUp: [
+      nodes.optional(),
+      "Hosts for which that does not wait; ids or hostnames. They may send cleartext until they hear the leader.",
+    ],
     grow: [
       z.boolean().optional(),
       "True: add a subnet from the pool, at least as large as all that it has.",
@@ -314,6 +320,17 @@ export const networkView = named(
     set: [
       name.optional(),
       "The set of `agent apply` that has made it, and may prune it. Absent: none.",
+    ],
+    switchover: [
+      shape({
+        step: [z.enum(SWITCHOVER_STEPS), "`encrypted` is false until the step `done`."],
+        waitsFor: [z.array(z.string()), "The names of the hosts that hold up the step."],
+        givenUp: [
+          z.array(z.string()),
+          "The names of the hosts that may still send cleartext. The others drop it.",
+        ],
+      }).optional(),
+      "Present while a plain network becomes encrypted, and until all hosts that it has given up are back.",
     ],
     addresses: [
       shape({

@@ -22,8 +22,12 @@ export class Pinger {
   }
 
   /** Resolves when the first ping is answered. */
-  static async start(from: Pick<Workload, "spawn">, ip: string): Promise<Pinger> {
-    const process = from.spawn(`ping -i 0.01 -p ${MARKER_HEX} ${ip} 2>&1`);
+  static async start(
+    from: Pick<Workload, "spawn">,
+    ip: string,
+    { perSecond = 100 } = {},
+  ): Promise<Pinger> {
+    const process = from.spawn(`ping -i ${1 / perSecond} -p ${MARKER_HEX} ${ip} 2>&1`);
     await process.stderr.cancel();
     const pinger = new Pinger(process);
     await pinger.goesOn();

@@ -128,6 +128,16 @@ async function victim(walk: Walk, host: ClusterHost): Promise<ClusterHost> {
 }
 
 export const events = {
+  encrypt: {
+    weight: 4,
+    async run(walk) {
+      // The command waits for all members.
+      walk.require(walk.equipment.encrypts && walk.model.isWhole);
+      const network = walk.pick(walk.model.networks.filter(({ isEncrypted }) => !isEncrypted));
+      await walk.manage(`network update ${network.name} --encrypted --wait`);
+      network.isEncrypted = true;
+    },
+  },
   ...localEvents,
   drainAndUndo,
   standbyTakesOver,

@@ -93,6 +93,17 @@ export const networkSteps = {
       network.stem6 = stem6Of(await update(walk, network, "--ipv6 --json"));
     },
   },
+  grow: {
+    weight: 4,
+    async run(walk) {
+      const network = walk.pick(walk.model.networks.filter(({ addedStems }) => !addedStems));
+      // The range leaves the first subnet one address, so new workloads get theirs from the added one.
+      const { addedSubnets } = JSON.parse(
+        await update(walk, network, `--grow --ip-range ${network.stem}2/32 --json`),
+      );
+      network.addedStems = addedSubnets.map((subnet) => subnet.replace(/0\/\d+$/, ""));
+    },
+  },
   setMtu: {
     weight: 2,
     async run(walk) {

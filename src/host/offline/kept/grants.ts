@@ -53,13 +53,15 @@ const NETWORK: Rows<ProjectedNetwork> = {
   subnet: "lazy",
   subnet6: "lazy",
   mtuBytes: "lazy",
-  port: "lazy",
+  // A host that has missed all steps of a switchover sees only this change.
+  port: "urgent",
   kubernetes: "lazy",
   spare: "lazy",
   ipRange: "lazy",
   compose: "lazy",
   guardsBridges: "urgent",
   banned: "urgent",
+  switchover: "urgent",
   addedSubnets: "urgent",
   spareHosts: "lazy",
   signers: "lazy",
@@ -98,7 +100,10 @@ const PROJECTION: Rows<Projection> = {
   membersInSubnets: "lazy",
   plainVxlanPort: "lazy",
   node: "lazy",
-  ingress: "lazy",
+  ingress: ({ ingress }) =>
+    ingress.flatMap(({ protocol, hostPort, isEncrypted, switchover }) =>
+      isEncrypted ? [] : `${protocol} ${hostPort} in the clear, ${switchover}`
+    ),
   retained: "lazy",
   installed: "lazy",
   absent: "lazy",

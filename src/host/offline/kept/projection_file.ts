@@ -62,7 +62,7 @@ export function decodeProjectionFile(bytes: Bytes): ProjectionFile {
 }
 
 function versionOf({ networks, sites, node }: Projection): number {
-  if (networks.some(({ banned, addedSubnets }) => banned ?? addedSubnets)) return OF_FLEETS;
+  if (networks.some((one) => one.banned ?? one.addedSubnets ?? one.switchover)) return OF_FLEETS;
   const hasSpoke = node.isSpoke || sites?.hosts.some(({ isSpoke }) => isSpoke) ||
     networks.some(({ endpoints }) => BY_SPOKE.all(endpoints).length > 0);
   if (hasSpoke || networks.some(({ routes = [] }) => routes.some(isMapped))) return OF_SPOKES;

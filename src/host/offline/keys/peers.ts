@@ -9,9 +9,11 @@ import type {
 import {
   DEFAULT_SETTINGS,
   ingressPeersOf,
+  needsSealedTunnel,
   reachIn,
   receivedFrom,
   TRANSIT_NAME,
+  usesTransit,
 } from "../../../protocol/mod.ts";
 import type { SigningPeer } from "../signed_datagram.ts";
 import { signersOf } from "../statement/peers.ts";
@@ -60,8 +62,8 @@ function findExchangedKeys(projection: Projection): readonly ExchangedKeys[] {
   if (transit !== undefined) {
     const { id, encryption } = transit;
     const byTunnel = ingressPeersOf(projection);
-    const isSealed = ingress.some(({ isEncrypted }) => isEncrypted);
-    const plain = signersOf({ node, networks: networks.filter((one) => one.encryption === null) });
+    const isSealed = ingress.some(needsSealedTunnel);
+    const plain = signersOf({ node, networks: networks.filter(usesTransit) });
     const peers = byTunnel.size + plain.size === 0
       ? []
       : encryption.holders.filter((one) =>

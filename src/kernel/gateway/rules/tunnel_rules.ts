@@ -16,7 +16,7 @@ import {
   packetField,
 } from "../../../lib/netlink/mod.ts";
 import { HOOKS } from "../../access/mod.ts";
-import type { DesiredGateway, DesiredTunnel, EncryptedIngress } from "../desired.ts";
+import type { DesiredGateway, DesiredTunnel, EncryptedIngress, MovedIngress } from "../desired.ts";
 import { type Family, familyOf, identityIn, setIn } from "../families/family.ts";
 import { markOf, TUNNELS, UPLINK, VERDICT_MARKS } from "../names.ts";
 import {
@@ -54,14 +54,16 @@ export function tunnelRules(desired: DesiredGateway): GatewayRules {
   const own = addressSet(family, "workloads", workloads.flatMap(({ addresses }) => addresses));
   const inEsp = tunnels.find(({ way }) => way !== "plain")?.local.identity;
   const choice = hostChoice(desired, groups);
+  const moving = desired.moved === undefined ? NONE : moveToSealed(family, desired.moved);
   return {
     sets: [
       ...groups.flatMap((group) => mapsOf(desired, group)),
       own,
       ...closed.sets,
+      ...moving.sets,
       ...choice.sets,
     ],
-    chains: [beforeRouting(family, tunnels, own), ...choice.chains],
+    chains: [beforeRouting(family, tunnels, own, moving.prerouting), ...choice.chains],
     prerouting: [
       ...choice.prerouting,
       ...enteringRules(groups),
@@ -145,15 +147,40 @@ function passingRules(
   ];
 }
 
+function portSet(name: string, ports: EncryptedIngress["ports"]): NftSet {
+  const elements = ports.map(({ protocol, hostPort }) => [PROTOCOLS[protocol], hostPort]);
+  return { name, key: ["inet_proto", "inet_service"], counting: false, elements };
+}
+
+/** Gives a connection that began in the clear the mark of the same peer in the sealed tunnel. Both ends know it by its addresses. */
+function moveToSealed(family: Family, { ports, addresses, peers }: MovedIngress): GatewayRules {
+  const [moved, workloads] = [
+    portSet("moved_ports", ports),
+    addressSet(family, "moved_workloads", addresses),
+  ];
+  const elements = peers.map(({ plain, sealed }) => [markOf(plain), markOf(sealed)]);
+  const marks: NftSet = {
+    name: "moved_marks",
+    key: ["mark"],
+    data: ["mark"],
+    counting: false,
+    elements,
+  };
+  const move: NftStatement = { set: ctMark, to: { fields: [ctMark], map: marks.name } };
+  return {
+    ...NONE,
+    sets: [moved, workloads, marks],
+    prerouting: [
+      [FROM_UPLINK, { fields: [l4proto, thDport], in: moved.name }, move],
+      [{ fields: [family.saddr], in: workloads.name }, move],
+    ],
+  };
+}
+
 /** Keeps encrypted ports off the plain device. */
 function closePlain(family: Family, { ports, addresses }: EncryptedIngress): GatewayRules {
   const workloads = addressSet(family, "encrypted_workloads", addresses);
-  const closed: NftSet = {
-    name: "encrypted_ports",
-    key: ["inet_proto", "inet_service"],
-    counting: false,
-    elements: ports.map(({ protocol, hostPort }) => [PROTOCOLS[protocol], hostPort]),
-  };
+  const closed = portSet("encrypted_ports", ports);
   return {
     ...NONE,
     sets: [closed, workloads],
@@ -170,10 +197,12 @@ function beforeRouting(
   family: Family,
   tunnels: readonly DesiredTunnel[],
   workloads: NftSet,
+  moving: readonly NftRule[],
 ): NftChain {
   const isUntracked = { field: packetField.ctState, hasAnyOf: conntrackState.untracked };
   const rules: readonly NftRule[] = [
     [HAS_VERDICT, ...isNoTunnel(iifname, tunnels), "accept"],
+    ...moving,
     [...isNoTunnel(iifname, tunnels), { set: metaMark, to: ctMark }, "accept"],
     [HAS_VERDICT, "drop"],
     // Neighbour discovery has no connection, and so no mark.

@@ -1,6 +1,7 @@
+import type { Id } from "../../../base/mod.ts";
 import type { MemberReport, Network } from "../../../model/mod.ts";
 import { type Answer, ApiProblem, assertOwn, type Route } from "../../../protocol/http/mod.ts";
-import { capacityOf, joinableOf, optionsOf } from "../../../protocol/mod.ts";
+import { capacityOf, isEncryptedNetwork, joinableOf, optionsOf } from "../../../protocol/mod.ts";
 import type { NetworkView } from "../../../protocol/schema/mod.ts";
 import {
   joinableNetwork,
@@ -167,8 +168,7 @@ const updateNetwork = clusterRoute({
   method: "PATCH",
   path: "/v1/networks/{network}",
   operationId: "updateNetwork",
-  summary:
-    "Change labels, MTU, who may attach, where it may be unguarded, key interval, IPv6, multicast, default action or spares",
+  summary: "Change the settings of a network, encrypt it, or let it grow",
   access: "operator",
   status: 200,
   conditional: "if-match",
@@ -179,6 +179,9 @@ const updateNetwork = clusterRoute({
     "not-encrypted",
     "subnet-taken",
     "subnet-in-use-on-host",
+    "encryption-unavailable",
+    "slots-exhausted",
+    "vnis-exhausted",
     "pool-exhausted",
     "upgrade-needed",
   ],
@@ -195,10 +198,19 @@ const updateNetwork = clusterRoute({
         "vni",
         "subnet",
         "internal",
-        "encrypted",
         "kubernetes",
       ]);
-      const update = { id, ...changesOf(withNodeIds({ ...intervalIn(patch), ...patch }, found)) };
+      if (patch.encrypted === false && object?.keys) {
+        throw new ApiProblem("invalid-value", '"encrypted" cannot be changed back to false', {
+          field: "/encrypted",
+        });
+      }
+      const giveUp = patch.giveUp?.map((node) => found.node(node, { field: "/giveUp" }).id);
+      const update = {
+        id,
+        ...(giveUp && { giveUp }),
+        ...changesOf(withNodeIds({ ...intervalIn(patch), ...patch }, found)),
+      };
       const body = found.mergesInState ? { ...update, ...found.revisionAsked() } : {
         ...mergeNetworkUpdate(object ?? { labels: {}, allowedNodes: "any" }, update),
         ...found.revisionFor(object),
@@ -207,10 +219,10 @@ const updateNetwork = clusterRoute({
         command: { kind: "network.update", body },
         prefixes: closingOfGrowth(view.state, object, patch.addedSubnets),
       });
-      const value = await submit(call, { kind: "network.update", body }, {
-        found,
-        fieldOf: idFromPath,
-      });
+      const names = { found, fieldOf: idFromPath };
+      const value = patch.encrypted && !object?.keys
+        ? doneOf(await call.context.control.leader().encryptNetwork(originOf(call), body), names)
+        : await submit(call, { kind: "network.update", body }, names);
       const network = valueOf("network.update", value);
       return { body: liveViewOf(network, view), revision: network.revision };
     }),
@@ -304,7 +316,7 @@ function presentViewOf(network: Network, view: View): NetworkView {
 function liveViewOf(network: Network, view: View): NetworkView {
   const effectiveMtuBytes = view.state.mtuBytesOf(network);
   return {
-    ...viewOf(network, view.state, view.members(network.id)),
+    ...viewOf(network, view.state, view.members(network.id), view.waitsFor(network)),
     ...(effectiveMtuBytes !== null && { effectiveMtuBytes }),
   };
 }
@@ -313,7 +325,12 @@ function viewOf(
   network: Network,
   state: View["state"],
   members: readonly MemberReport[],
+  waitsFor: readonly Id[] = [],
 ): NetworkView {
+  const encrypted = isEncryptedNetwork(network);
+  const { step = "done", givenUp = [] } = network.switchover ?? {};
+  const hostnames = (ids: readonly Id[]): string[] =>
+    ids.flatMap((id) => state.nodes.get(id)?.facts.hostname ?? []).sort();
   const { id, name, vni, subnet, labels, mtuBytes, allowedNodes, unguardedNodes, keys } = network;
   const { internal, kubernetes, createdAtMs, revision } = network;
   return {
@@ -326,8 +343,10 @@ function viewOf(
     allowedNodes: allowedNodesOf(allowedNodes),
     unguardedNodes,
     internal,
-    encrypted: keys !== null,
-    encryption: keys === null ? null : encryptionView(keys, state, members),
+    encrypted,
+    encryption: encrypted && keys !== null ? encryptionView(keys, state, members) : null,
+    ...((step !== "done" || givenUp.length > 0) &&
+      { switchover: { step, waitsFor: hostnames(waitsFor), givenUp: hostnames(givenUp) } }),
     ...(kubernetes !== undefined && { kubernetes }),
     ...optionsOf(network),
     set: network.set,

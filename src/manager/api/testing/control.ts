@@ -217,6 +217,7 @@ export class TestControl implements Control, LeaderControl {
       unready: () => [],
       waiting: () => this.waiting,
       rolloutHosts: () => [],
+      waitsFor: () => [],
       upgrade: () => null,
       faultsOfNode: () => [],
       pace: (nodeId) => this.paces.get(nodeId) ?? QUICK_PACE,
@@ -237,6 +238,11 @@ export class TestControl implements Control, LeaderControl {
       at: this.stateTimeMs(),
     };
     return this.state.apply(complete).outcome;
+  }
+
+  encryptNetwork(origin, update) {
+    const body = { ...update, secret: "A".repeat(43) };
+    return this.write({ ...origin, command: { kind: "network.update", body } });
   }
 
   createNetwork({ network, ...origin }: NetworkWriteRequest): Promise<Outcome> {

@@ -1,6 +1,6 @@
 import { type Clock, type Id, RepeatingTask } from "../../../base/mod.ts";
 import type { CheckCause, DirectionVerdict, Node, PeerPath } from "../../../model/mod.ts";
-import { siteOf } from "../../../protocol/mod.ts";
+import { isBefore, siteOf } from "../../../protocol/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 import {
   areFar,
@@ -272,7 +272,9 @@ export class CheckSchedule {
     waiting.settledTicks = this.#isSettled(members) ? waiting.settledTicks + 1 : 0;
     const isReady = waiting.cause !== "new-pair" || waiting.settledTicks >= SETTLED_TICKS ||
       waiting.ticks >= PATIENCE_TICKS;
-    if (!isReady || checks.isBusy(networkId)) return;
+    // Hosts that are one step of a switchover apart probe by different devices.
+    const isSwitching = isBefore(state().networks.get(networkId)?.switchover?.step, "done");
+    if (!isReady || isSwitching || checks.isBusy(networkId)) return;
     const chosen: Id[] = [];
     for (const nodeId of waiting.nodeIds) {
       if (this.#allowance <= 0) break;

@@ -6,6 +6,7 @@ import {
   type Random,
 } from "../../../base/mod.ts";
 import type {
+  CommandBodies,
   MemberReport,
   NetworkPut,
   NetworkWriteRequest,
@@ -26,6 +27,7 @@ import { TransitKeeper } from "./transit_keeper.ts";
 /** All that a leader does about the keys of encrypted networks, and about the transit keys. */
 export class EncryptionKeys {
   readonly #log: LeaderLog;
+  readonly #refresh: (nodeIds: ReadonlySet<Id>) => Promise<void>;
   readonly #epochs: EpochReports;
   readonly #bootKeys: BootKeyPublisher;
   readonly #freed = new FreedNumbers();
@@ -40,17 +42,13 @@ export class EncryptionKeys {
     ports: { readonly clock: Clock; readonly random: Random; readonly logger: Logger },
   ) {
     this.#log = log;
+    this.#refresh = refresh;
     this.#epochs = new EpochReports(() => log.state);
     this.#bootKeys = new BootKeyPublisher(log, this.#epochs, ports);
     this.#refresher = new ProjectionRefresher(ports.clock, {
       holders: (networkId) => log.state.keysOf(networkId)?.holders.length ?? 0,
       isAgreed: (networkId) => this.#epochs.isAgreed(networkId),
-      refresh: (networkIds) => {
-        this.#epochs.show(networkIds);
-        return refresh(
-          new Set([...networkIds].flatMap((id) => this.#epochs.takeConcerned(id))),
-        );
-      },
+      refresh: (networkIds) => this.showInstalled(networkIds),
     });
     this.#rotation = new KeyRotation(log, this.#epochs, this.#freed, ports);
     this.#rotation.begin();
@@ -65,6 +63,12 @@ export class EncryptionKeys {
   /** Installed epochs, for projections. */
   installed(form: InstalledForm): InstalledSource {
     return { installed: (networkId, known) => this.#epochs.installed(networkId, form, known) };
+  }
+
+  /** Tells the holders of these keys now what their peers have reported. */
+  showInstalled(networkIds: ReadonlySet<Id>): Promise<void> {
+    this.#epochs.show(networkIds);
+    return this.#refresh(new Set([...networkIds].flatMap((id) => this.#epochs.takeConcerned(id))));
   }
 
   /** A projection is sent. */
@@ -132,7 +136,13 @@ export class EncryptionKeys {
     });
   }
 
-  /** The same for a specification. A network that exists ignores the secret. */
+  /** Begins the switchover of a plain network, with a secret that is drawn here. */
+  encryptNetwork(origin: RequestOrigin, update: CommandBodies["network.update"]): Promise<Outcome> {
+    const body = { ...update, secret: this.#rotation.newSecret() };
+    return this.#log.write({ ...origin, command: { kind: "network.update", body } });
+  }
+
+  /** The same for a specification. A network that has keys ignores the secret. */
   putNetwork(origin: RequestOrigin, put: NetworkPut): Promise<Outcome> {
     const body = { ...put, ...(put.encrypted && { secret: this.#rotation.newSecret() }) };
     return this.#log.write({ ...origin, command: { kind: "network.put", body } });

@@ -1,6 +1,12 @@
 import type { Id } from "../../../base/mod.ts";
 import type { CommandBodies, CommandKind, EventObject, Labels } from "../../../model/mod.ts";
-import { fingerprintOf, isLan, Level, optionsOf } from "../../../protocol/mod.ts";
+import {
+  fingerprintOf,
+  isEncryptedNetwork,
+  isLan,
+  Level,
+  optionsOf,
+} from "../../../protocol/mod.ts";
 import { fieldsOf } from "../spec/fields.ts";
 import { siteNamed } from "../sites/site_table.ts";
 import type { Tables } from "../tables.ts";
@@ -80,6 +86,7 @@ export const EVENT_RULES: {
   },
   "network.create": { action: "created", show: showNetwork },
   "network.update": { action: "changed", show: showNetwork },
+  "network.step": { action: "changed", show: showNetwork },
   "network.put": { action: "applied", show: showSpec },
   "network.delete": { action: "removed", show: showNetwork },
   "network.rotate": { action: "rekeyed", show: showNetwork, routine: "by-leader" },
@@ -233,7 +240,9 @@ function showNetwork(tables: Tables, { id }: Identified): Shown | undefined {
   const { subnet6, multicast, ...otherOptions } = optionsOf(network);
   const fields = {
     subnet,
-    encrypted: keys !== null,
+    encrypted: isEncryptedNetwork(network),
+    switchover: network.switchover?.step,
+    givenUp: hostnames(tables, network.switchover?.givenUp ?? []),
     internal: network.internal || null,
     podRange: network.kubernetes?.podRange,
     serviceRange: network.kubernetes?.serviceRange,
@@ -255,7 +264,17 @@ function showNetwork(tables: Tables, { id }: Identified): Shown | undefined {
 
 function showSpec(tables: Tables, { name }: { readonly name: string }): Shown | undefined {
   const network = tables.networkByName.get(name);
-  return network && { kind: "network", id: network.id, name, fields: fieldsOf(tables, network) };
+  return network &&
+    {
+      kind: "network",
+      id: network.id,
+      name,
+      fields: {
+        ...fieldsOf(tables, network),
+        encrypted: `${isEncryptedNetwork(network)}`,
+        switchover: network.switchover?.step,
+      },
+    };
 }
 
 /** A route has no id of its own, so it is shown with that of its network. */

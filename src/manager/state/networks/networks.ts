@@ -16,6 +16,7 @@ import { automaticSubnet, chosenSubnet } from "./free_subnets.ts";
 import { requireChosenIpv6Mtu, requireIpv6Mtu } from "./ipv6.ts";
 import { isSameOptions, optionsAfter } from "./options.ts";
 import { holdsNetwork } from "./kept_places.ts";
+import { handOutKeys, nodesOfStep, withSwitchover } from "./switchover.ts";
 
 /** A decision, and the network that it would leave, but for its revision. */
 type NetworkDecision = Decision<"network.create" | "network.update"> & {
@@ -94,14 +95,16 @@ export const updateNetwork = (
   const network = findNetwork(tables, asked.id);
   requireRevision(network.revision, asked.ifRevision);
   const body = checkBody("network.update", mergeNetworkUpdate(network, asked));
+  const keyed = withSwitchover(tables, network, body);
+  const getsKeys = keyed.keys !== network.keys;
   const updated: Network = {
-    ...withoutOptions(network),
+    ...withoutOptions(keyed),
     ...optionsAfter(tables, network, body),
     labels: body.labels ?? network.labels,
     mtuBytes: body.mtuBytes === undefined ? network.mtuBytes : body.mtuBytes,
     allowedNodes: body.allowedNodes ?? network.allowedNodes,
     unguardedNodes: body.unguardedNodes ?? network.unguardedNodes,
-    keys: keysWithInterval(network, body.rotationIntervalMs),
+    keys: keysWithInterval(keyed, body.rotationIntervalMs),
   };
   requireMembers(tables, body);
   const denied = body.allowedNodes === undefined
@@ -123,7 +126,11 @@ export const updateNetwork = (
   const getsIpv6 = updated.subnet6 !== network.subnet6;
   requireChosenIpv6Mtu(updated);
   // In the same order on every manager, because the refusal names the first.
-  for (const node of getsIpv6 ? attached.toSorted((one, other) => one.index - other.index) : []) {
+  for (
+    const node of getsIpv6 || getsKeys
+      ? attached.toSorted((one, other) => one.index - other.index)
+      : []
+  ) {
     requireIpv6Mtu(updated, node, "/ipv6");
   }
   if (isSame(updated, network)) {
@@ -132,11 +139,16 @@ export const updateNetwork = (
   return {
     network: updated,
     commit: (revision) => {
-      const members = [...tables.networkIndex(network.id).nodes.keys()];
+      const members = [
+        ...getsKeys
+          ? nodesOfStep(tables, network.id)
+          : tables.networkIndex(network.id).nodes.keys(),
+      ];
       tables.putNetwork({ ...updated, revision });
       dropEndpoints(tables, denied);
+      if (getsKeys) handOutKeys(tables, updated, body.secret ?? "", revision);
       const next = findNetwork(tables, network.id);
-      const projected = denied.length > 0 || next.mtuBytes !== network.mtuBytes ||
+      const projected = getsKeys || denied.length > 0 || next.mtuBytes !== network.mtuBytes ||
         !isSameOptions(next, network) ||
         !isSameIds(next.unguardedNodes, network.unguardedNodes);
       return {
@@ -196,6 +208,7 @@ function isSame(left: Network, right: Network): boolean {
   const { allowedNodes: allowed } = left;
   const { allowedNodes: otherAllowed } = right;
   return left.mtuBytes === right.mtuBytes && left.keys === right.keys &&
+    isSameIds(left.switchover?.givenUp ?? [], right.switchover?.givenUp ?? []) &&
     isSameOptions(left, right) &&
     isSameIds(left.unguardedNodes, right.unguardedNodes) &&
     canonicalJson(left.labels) === canonicalJson(right.labels) &&

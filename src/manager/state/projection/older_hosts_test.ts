@@ -40,6 +40,7 @@ const SAMPLES = [
   command("network.update", { id: idOf("x"), ingress: "deny" }),
   command("network.update", { id: idOf("x"), banned: ["203.0.113.9"] }),
   command("network.update", { id: idOf("x"), grow: true }),
+  command("network.update", { id: idOf("x"), secret: "A".repeat(43) }),
   lines("change x ipv6=yes"),
   lines("change x multicast=100"),
   lines(

@@ -95,16 +95,18 @@ function listPorts(
       const up = endpoints.filter(serves).map(hostOf);
       const down = endpoints.filter((one) => !serves(one)).map(hostOf);
       const clients = clientsOf(tables, { protocol, hostPort }, endpoints);
+      const switchover = tables.networks.get(endpoints[0]?.networkId ?? "")?.switchover?.step;
       const port = {
         protocol,
         hostPort,
         vtepAddresses: inClear(up),
         standby: inClear(down),
         ...clients,
+        ...(switchover && { switchover }),
         ...(service?.affinity && { hasAffinity: true as const }),
       };
       if (!canEncrypt) return port.vtepAddresses.length + port.standby.length > 0 ? [port] : [];
-      if (!isEncrypted && !tables.sites.areSeveral) return [port];
+      if (!switchover && !isEncrypted && !tables.sites.areSeveral) return [port];
       const nodeIds = { serving: idsOf(up), standby: idsOf(down) };
       return [{ ...port, nodeIds, ...(isEncrypted && { isEncrypted }) }];
     },

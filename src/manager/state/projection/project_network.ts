@@ -39,6 +39,7 @@ function makeNetwork(
   const level = levelNeededFor(tables, network);
   const hasSpares = spare !== undefined || parts.some((part) => part.endpoints.highestRank > 0);
   const spareHosts = hasSpares ? parts.flatMap((part) => part.spareHosts.pieces) : null;
+  const { step = "done", vni: detourVni } = network.switchover ?? {};
   const seen = {
     id,
     name,
@@ -51,6 +52,7 @@ function makeNetwork(
       : encryptedPort(tables, keys),
     internal,
     encryption: encryption?.value ?? null,
+    ...(step !== "done" && { switchover: { step, vni: detourVni } }),
     endpoints: namePieces(endpoints),
     ...(routes.length > 0 && { routes: namePieces(routes) }),
     ...(services.length > 0 && { services: namePieces(services) }),

@@ -10,7 +10,7 @@ import type {
   Site,
   Token,
 } from "../../../model/mod.ts";
-import { OWN_LEVEL, UNNAMED_LEVEL } from "../../../protocol/mod.ts";
+import { OWN_LEVEL, SWITCHOVER_STEPS, UNNAMED_LEVEL } from "../../../protocol/mod.ts";
 import { rootHistory } from "../authority/root_history.ts";
 import { array, type Check, flag, integer, nullable, object, oneOf, text } from "../check.ts";
 import type { RoundRobinState } from "../networks/round_robin.ts";
@@ -106,6 +106,12 @@ export const network: Check<Network> = object({
 }, {
   kubernetes: kubernetesRanges,
   set: name,
+  switchover: object({
+    step: oneOf(...SWITCHOVER_STEPS),
+    revision,
+    vni: integer(1, 4094),
+    givenUp: array(id, 0, 65535),
+  }, {}),
   nextPodPrefix: integer(0, 65535),
   ...optionChecks,
 });

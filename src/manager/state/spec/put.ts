@@ -17,7 +17,13 @@ import type {
   NetworkRoute,
   SpecResult,
 } from "../../../model/mod.ts";
-import { FIXED_SETTINGS, optionsOf, settingsOf, withoutOptions } from "../../../protocol/mod.ts";
+import {
+  FIXED_SETTINGS,
+  Level,
+  optionsOf,
+  settingsOf,
+  withoutOptions,
+} from "../../../protocol/mod.ts";
 import type { Decide, Decision, Touched } from "../decision.ts";
 import { createNetwork, updateNetwork } from "../networks/networks.ts";
 import { reject, Rejected, rejectValue } from "../rejected.ts";
@@ -116,8 +122,11 @@ function decideUpdate(
   body: NetworkPut,
 ): ReturnType<typeof updateNetwork> {
   const present = settingsOf(network, network.keys);
+  // An entry of an earlier level was refused, and its replay must be, too.
+  const encrypts = body.encrypted === true && !present.encrypted && tables.level >= Level.fleets;
   const differing = Object.entries(body).filter(([name, value]) =>
-    name in present && !isSameJson(value, Reflect.get(present, name))
+    name in present && !(encrypts && name === "encrypted") &&
+    !isSameJson(value, Reflect.get(present, name))
   );
   const fixed = FIXED_SETTINGS.find((name) => differing.some(([other]) => other === name));
   if (fixed !== undefined) {
@@ -134,6 +143,8 @@ function decideUpdate(
   return updateNetwork(tables, {
     ...Object.fromEntries(differing),
     ...(ipv6 === false && { ipv6 }),
+    // A dry run has no secret, and needs none.
+    ...(encrypts && { secret: body.secret ?? "A".repeat(43) }),
     id: network.id,
   });
 }

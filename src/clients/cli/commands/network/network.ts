@@ -1,3 +1,4 @@
+import { formatSwitchover } from "../../../../health/mod.ts";
 import { DEFAULT_KUBERNETES_RANGES } from "../../../../protocol/mod.ts";
 import type { AllowedNodesRequest, EndpointView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
@@ -180,6 +181,9 @@ const ls = command("ls", {
           formatLabels(labels),
         ]),
       ));
+    for (const { name, switchover } of format === "text" ? networks : []) {
+      if (switchover) note(ports, `The encryption of ${name}: ${formatSwitchover(switchover)}.`);
+    }
     return EXIT_CODES.ok;
   },
 });

@@ -1,4 +1,4 @@
-import { lackingNotices } from "../../../../health/mod.ts";
+import { formatSwitchover, lackingNotices } from "../../../../health/mod.ts";
 import type {
   EncryptionView,
   EndpointView,
@@ -50,6 +50,7 @@ export function formatNetwork(network: NetworkView, names: Names): string {
       : [["Spare endpoints", `${network.spare} on each host`] as const]),
     ...(network.compose ? [["In Docker", "made by Compose"] as const] : []),
     ["Encrypted", encryption === null ? "no" : `yes, ESP around UDP port ${encryption.port}`],
+    ...(network.switchover ? [["Switchover", formatSwitchover(network.switchover)] as const] : []),
     ...(encryption === null ? [] : [["New key", formatInterval(encryption)] as const]),
     ...(encryption === null || encryption.silent.length === 0
       ? []

@@ -19,6 +19,7 @@ import { choice, client, duration, integer, labelOptions, reference, text } from
 import type { Ports } from "../../ports.ts";
 import { note, print } from "../../print.ts";
 import { namesOf } from "./endpoint_rows.ts";
+import { untilEncrypted, warnOfSwitchover } from "./network_encrypt.ts";
 import { extensionOptions, extensionsOf } from "./network_extensions.ts";
 import { formatNetwork } from "./network_text.ts";
 import { warnOfRules } from "./rule.ts";
@@ -53,6 +54,13 @@ const parameters = {
     "--rotation-interval",
     orDefault(duration),
     "How often an encrypted network gets a new key; `default`: as the cluster's setting says.",
+  ),
+  encrypted: flag("--encrypted", "Encrypt it while it runs. There is no way back."),
+  wait: flag("--wait", "Return only when it is encrypted."),
+  giveUp: repeatedOption(
+    "--give-up",
+    reference("NODE"),
+    "Encrypt it without this host, which may send cleartext until it hears the leader.",
   ),
   grow: flag(
     "--grow",
@@ -100,12 +108,14 @@ const parameters = {
 
 /** `agent network update NETWORK` */
 export const update = command("update", {
-  brief: "Change the settings of a network, or give it IPv6.",
+  brief: "Change the settings of a network, encrypt it, or let it grow.",
   description:
-    "Changes what the options name, and keeps the rest. The name, the subnet, --encrypted and --internal stay as the network was made. A host whose kernel lacks nf_tables refuses a network unless --allow-unguarded names it, and agent status there explains the risk.",
+    "Changes what the options name, and keeps the rest. The name, the first subnet and --internal stay as the network was made. A host whose kernel lacks nf_tables refuses a network unless --allow-unguarded names it, and agent status there explains the risk.",
   examples: [
     "agent network update bank --allow-node host3 --label tier=db",
     "agent network update vault --rotation-interval 1h --mtu default",
+    "agent network update shop --encrypted --wait",
+    "agent network update shop --grow",
     "agent network update shop --ipv6 --default deny",
     "agent network update shop --allow-unguarded host3",
   ],
@@ -119,8 +129,22 @@ export const update = command("update", {
         "--no-multicast contradicts --multicast and --multicast-rate: give only one",
       );
     }
+    const { encrypted, giveUp, wait } = options;
+    if (wait && !encrypted && giveUp.length === 0) {
+      throw new CommandError(
+        EXIT_CODES.usage,
+        "--wait is for --encrypted. Other changes need no wait",
+      );
+    }
     const agent = await clusterClient(ports, runDir);
-    const view = await repeatOnConflict(async () => {
+    if (encrypted) await warnOfSwitchover(ports, agent, await agent.network(options.network));
+    for (const host of giveUp) {
+      note(
+        ports,
+        `${host} may send cleartext until it hears the leader, and the other hosts drop that.`,
+      );
+    }
+    const changed = await repeatOnConflict(async () => {
       const before = await agent.network(options.network);
       const lists = await nodeListsPatch(agent, before, options);
       const isFromBefore = lists.unguardedNodes !== undefined || isObject(lists.allowedNodes);
@@ -129,6 +153,8 @@ export const update = command("update", {
         mtuBytes,
         rotationIntervalMs,
         ...(options.grow && { grow: true }),
+        ...(encrypted && { encrypted }),
+        ...(giveUp.length > 0 && { giveUp }),
         ...(options.addedSubnets.length > 0 && { addedSubnets: options.addedSubnets }),
         ...extensions,
         ...(options.noMulticast && { multicast: null }),
@@ -136,6 +162,7 @@ export const update = command("update", {
         ...lists,
       }, isFromBefore ? { ifRevision: before.revision } : {});
     });
+    const view = wait ? await untilEncrypted(ports, agent, changed) : changed;
     const nodes = format === "json" ? [] : await agent.nodes();
     print(ports, format, view, () => formatNetwork(view, namesOf([], nodes)));
     if ((extensions.ipv6 ?? extensions.subnet6) !== undefined && (view.ruleCount ?? 0) > 0) {

@@ -18,6 +18,7 @@ import { EXIT_CODES } from "../../exit.ts";
 import { client, text } from "../../options.ts";
 import type { Ports } from "../../ports.ts";
 import { note, print } from "../../print.ts";
+import { warnOfSwitchover } from "../network/network_encrypt.ts";
 import { placeOf, warnOfRules } from "../network/rule.ts";
 import { type ComposeInput, readComposeFile } from "./compose.ts";
 import { formatDifference, formatSummary, type NetworkDifference } from "./difference_text.ts";
@@ -121,6 +122,18 @@ export const apply = command("apply", {
     const steps = [...await planPuts(job), ...deletions];
     const due = steps.filter(({ difference }) => difference.action !== "unchanged");
     const isDryRun = dryRun || check;
+    for (const { difference: { name, changes } } of due) {
+      if (
+        !changes.some(({ field, from, to }) =>
+          field === "encrypted" && from === "false" && to === "true"
+        )
+      ) continue;
+      await warnOfSwitchover(ports, agent, await agent.network(name));
+      note(
+        ports,
+        `That takes some seconds after the change. To wait: agent network update ${name} --encrypted --wait`,
+      );
+    }
     for (const [done, { difference, run }] of due.entries()) {
       if (!isDryRun) {
         await run().catch((error) => {

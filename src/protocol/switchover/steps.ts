@@ -1,0 +1,57 @@
+/**
+ * How a plain network becomes encrypted under traffic. A VXLAN device cannot change its port, so frames take a **detour** by
+ * further devices while the network's own are replaced. Two hosts that are one step apart lose no frame.
+ *
+ * | step      | each host                                                                          |
+ * | --------- | ---------------------------------------------------------------------------------- |
+ * | `receive` | lowers the MTU, installs inbound SAs, and receives by the detour, too              |
+ * | `connect` | installs outbound SAs                                                              |
+ * | `test`    | sends to other sites by the detour. The leader checks that ESP passes in each site |
+ * | `send`    | sends everything by the detour                                                     |
+ * | `close`   | replaces its plain devices by encrypted ones, and so accepts no cleartext          |
+ * | `return`  | sends by those                                                                     |
+ * | `done`    | removes the detour. Its sandbox is that of a network that was always encrypted     |
+ */
+import type { IngressPort, Switchover, SwitchoverStep } from "../../model/mod.ts";
+
+/** In their order. */
+export const SWITCHOVER_STEPS = [
+  "receive",
+  "connect",
+  "test",
+  "send",
+  "close",
+  "return",
+  "done",
+] as const;
+
+/** Whether a switchover has yet to reach a step. Without a switchover, there is nothing to reach. */
+export function isBefore(present: SwitchoverStep | undefined, step: SwitchoverStep): boolean {
+  return present !== undefined &&
+    SWITCHOVER_STEPS.indexOf(present) < SWITCHOVER_STEPS.indexOf(step);
+}
+
+/** A network, as far as its encryption goes. */
+export interface WithKeys {
+  /** Null: it is plain. */
+  readonly keys: object | null;
+  /** Absent: it has had none. */
+  readonly switchover?: Pick<Switchover, "step"> | undefined;
+}
+
+/** The one rule for what people are told. */
+export function isEncryptedNetwork({ keys, switchover }: WithKeys): boolean {
+  return keys !== null && !isBefore(switchover?.step, "done");
+}
+
+/** Whether the gateways of a site need their encrypted tunnel for a port. */
+export function needsSealedTunnel({ isEncrypted, switchover }: IngressPort): boolean {
+  return isEncrypted === true || switchover !== undefined;
+}
+
+/** Whether a network uses the transit keys between sites. */
+export function usesTransit(
+  { encryption, switchover }: Pick<WithKeys, "switchover"> & { readonly encryption: object | null },
+): boolean {
+  return encryption === null || isBefore(switchover?.step, "close");
+}
