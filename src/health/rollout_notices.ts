@@ -10,6 +10,7 @@ export const ROLLOUT_STATES: Readonly<Record<RolloutHost["state"], string>> = {
   downloading: "downloading",
   waiting: "waiting",
   unreachable: "unreachable",
+  held: "held back",
   failed: "gone back",
   unable: "unable",
 };
@@ -26,7 +27,9 @@ export function progressOf(rollout: RolloutView): string {
   const byState: ReadonlyMap<string, readonly unknown[]> = Map.groupBy(hosts, ({ state }) => state);
   const counts = Object.entries(ROLLOUT_STATES).filter(([one]) => byState.has(one))
     .map(([one, words]) => `${byState.get(one)?.length} ${words}`);
-  const rest = byState.has("unreachable") ? "waiting for hosts to come back" : "done";
+  const rest = byState.has("held") || byState.has("unreachable")
+    ? "waiting for hosts to come back"
+    : "done";
   const now = state !== "running" ? state : isRolloutBusy(rollout) ? `in wave ${wave}` : rest;
   return `The rollout of ${version} is ${now}: ${counts.join(", ") || "no hosts"}.`;
 }
@@ -36,7 +39,12 @@ export function* rolloutNotices(rollout: RolloutView | undefined): Iterable<Noti
   if (rollout === undefined || rollout.state === "cancelled") return;
   const { version, state, hosts } = rollout;
   const common = { subject: "versions", tone: "warn", command: "agent upgrade status" } as const;
-  for (const [kind, what] of [["failed", "went back from"], ["unable", "cannot take"]]) {
+  for (
+    const [kind, what] of [["failed", "went back from"], ["held", "must wait for"], [
+      "unable",
+      "cannot take",
+    ]]
+  ) {
     const some = hosts.filter((host) => host.state === kind);
     const [first] = some;
     if (first === undefined) continue;

@@ -65,12 +65,16 @@ Deno.test("the page for fleets leads from an image to an upgrade, which loses no
     for (const name of names) await cloud.copy(`${directory}/packages/${name}`, "packages");
     const service = "systemctl show --property=MainPID,NRestarts agent";
     const before = await box.sh(service);
-    await box.sh("agent netns add till --network pos");
+    await box.sh("agent netns add till pos");
     const [ip] = /10\.[\d.]+/.exec(await box.sh(ping));
     await waitFor("the till", () => box.sh(`ip netns exec till ping -c 1 -W 1 ${ip}`));
-    const pinger = await Pinger.start({
-      spawn: (script) => box.spawn(`ip netns exec till ${script.replace("0.01", "0.1")}`),
-    }, ip);
+    const pinger = await Pinger.start(
+      {
+        spawn: (script) => box.spawn(`ip netns exec till ${script}`),
+      },
+      ip,
+      { perSecond: 20 },
+    );
     const said = await follow(cloud, (text) => text.replaceAll("--wait", "--wait --trial 10s"));
     assert.match(said, /is done: 1 upgraded[^]*is done: 2 upgraded/);
     const { answered, lost } = await pinger.stop();

@@ -15,11 +15,23 @@ export const TRIAL_VARIABLE = "AGENT_TRIAL";
 /** Maximum number of failed trials of one file, over all rollouts. */
 const MAX_FAILURES = 3;
 /** Maximum number of all its trials, so that a leader cannot restart this host for ever. */
-const MAX_TRIALS = 50;
+const MAX_TRIALS = 30;
 /** Number of trials with such an end after which the program is taken for the cause. */
-const DOUBTS = { failed: 1, doubtful: 2, interrupted: 5 } as const;
+const DOUBTS = {
+  failed: 1,
+  doubtful: 2,
+  interrupted: 5,
+  unheard: 12,
+  withdrawn: Infinity,
+} as const;
 /** Maximum number of files in the log. */
 const MAX_FILES = 32;
+
+/** The end of a trial that has noted none. */
+export const INTERRUPTED: TrialEnd = {
+  kind: "interrupted",
+  reason: "The host or its agent went down during the trial",
+};
 
 /** A program that this host may run. */
 export interface Candidate {
@@ -107,12 +119,22 @@ export class TrialLog {
     this.#content = { ...this.#content, open };
   }
 
+  /** Runs `work` while the disk says that a trial was interrupted. That counts if the program takes the host down as it loads. */
+  async asInterrupted<Result>(terms: TrialTerms, work: () => Promise<Result>): Promise<Result> {
+    const { files } = this.#content;
+    this.count(terms, INTERRUPTED);
+    try {
+      return await work();
+    } finally {
+      this.#keep(files);
+    }
+  }
+
   /** Counts the end of a trial. */
   count({ version, sha256, rolloutId }: TrialTerms, { kind, reason }: TrialEnd): void {
     const before = this.#of(sha256);
     const ends = [...before?.rolloutId === rolloutId ? before.ends : [], kind];
-    const hasFailed = (kind === "failed" || kind === "doubtful" || kind === "interrupted") &&
-      ends.filter((one) => one === kind).length >= DOUBTS[kind];
+    const hasFailed = ends.filter((one) => one === kind).length >= DOUBTS[kind];
     const counts = {
       trials: (before?.trials ?? 0) + 1,
       failures: (before?.failures ?? 0) + Number(hasFailed),

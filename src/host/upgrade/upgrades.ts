@@ -24,19 +24,22 @@ import type {
 import { faultIf } from "../../protocol/mod.ts";
 import type { NodeFiles } from "../mod.ts";
 import { download, type DownloadPorts } from "./download.ts";
-import { candidateIn, TrialLog, type trialOfProcess, type TrialTerms } from "./trial.ts";
-import type { TrialEnd } from "./verdict.ts";
+import {
+  candidateIn,
+  INTERRUPTED,
+  TrialLog,
+  type trialOfProcess,
+  type TrialTerms,
+} from "./trial.ts";
 
 /** How soon after its start the old program must hear the leader, for a silent trial to count against the new one. */
 const PROMPT_MS = 20_000;
 /** Minimum and maximum length of a trial, whatever the leader says. */
 const TRIAL_MS = { least: 10_000, most: 86_400_000 };
+/** Maximum number of failed tries in a row with which a download still counts as one. */
+const MAX_STALLS = 5;
 /** Maximum number of programs that a manager keeps for a rollout. */
 const MAX_MIRRORED = 4;
-const INTERRUPTED: TrialEnd = {
-  kind: "interrupted",
-  reason: "The host or its service stopped during the trial",
-};
 
 /** The processes and the installed program of a host. */
 export interface UpgradeMachine {
@@ -74,6 +77,8 @@ export class Upgrades {
   /** A wrong file must not use up a metered line. */
   readonly #pauses = new Backoff({ firstMs: 3_000, longestMs: 3_600_000 });
   #retryAtMs = 0;
+  /** Failed tries since a part has come. */
+  #stalls = 0;
   #keys: KeyList | null = null;
   #obstacle: string | null = null;
   #order: UpgradeOrder = { rolloutId: null };
@@ -183,7 +188,10 @@ export class Upgrades {
       // A line that is down costs no traffic, and a resumed download repeats none.
       if (!(error instanceof ReleaseError)) this.#pauses.reset();
       this.#retryAtMs = clock.monotonicMs() + this.#pauses.next();
-      const phase = error instanceof ReleaseError ? "refused" : "downloading";
+      // A download that fails again and again gives its place to a different host.
+      const phase = error instanceof ReleaseError || ++this.#stalls > MAX_STALLS
+        ? "refused"
+        : "downloading";
       if (rolloutId !== null && offer !== undefined) this.#tell(rolloutId, phase, reason);
     }
   }
@@ -233,8 +241,12 @@ export class Upgrades {
     this.#log.requireTries(sha256);
     const wasThere = store.sizeOf(sha256) !== null;
     if (!wasThere && !isManager()) store.prune([sha256]);
+    const beganBytes = store.receivedOf(sha256);
     const isThere = await download(this.#options, { sha256, sizeBytes }, (share) => {
-      this.#tell(rolloutId, "downloading", `${Math.floor(100 * share)} %`);
+      if (store.receivedOf(sha256) > beganBytes) this.#stalls = 0;
+      if (this.#stalls <= MAX_STALLS) {
+        this.#tell(rolloutId, "downloading", `${Math.floor(100 * share)} %`);
+      }
       return this.#isOrdered(rolloutId) && this.#order.offer !== undefined;
     });
     if (!isThere) return;
@@ -250,7 +262,7 @@ export class Upgrades {
       machine.begin(terms, this.#log);
       return this.close();
     }
-    const reason = await machine.prepare(terms);
+    const reason = await this.#log.asInterrupted(terms, () => machine.prepare(terms));
     if (reason === null) this.#prepared = sha256;
     else this.#log.count(terms, { kind: "failed", reason });
     // The permission is old by now, so the next answer decides.

@@ -86,7 +86,7 @@ for (const [end, tries] of [["failed", 1], ["doubtful", 2], ["unheard", 2], [und
   });
 }
 
-Deno.test("a trial during an outage of the line is repeated, and never fails", async () => {
+Deno.test("a trial during an outage of the line is repeated", async () => {
   const scene = setScene();
   for (let done = 0; done < 10; done++) {
     assert.equal(await scene.run("unheard", { heardAfterMs: 60_000 }), "tried");

@@ -16,7 +16,7 @@ export interface TrialEnd {
 
 /** How the host was before a trial. The new program need not be better. */
 export interface Baseline {
-  /** Null: the host was ready. Otherwise the codes of its faults. */
+  /** Null: the host was ready. Otherwise its faults, each with its subject. */
   readonly faults: readonly string[] | null;
   /** By network, the paths of the workloads' namespaces. */
   readonly workloads: Readonly<Record<string, readonly string[]>>;
@@ -60,7 +60,7 @@ export function complaintAbout(
   const { workloads } = baselineOf(sight);
   const [lost] =
     Object.entries(baseline.workloads).find(([name, paths]) =>
-      !(name in workloads) && paths.some(exists)
+      hasLost(paths.filter(exists), workloads[name])
     ) ?? [];
   if (lost !== undefined) {
     return { kind: "failed", reason: `The new program has lost the workloads of ${lost}` };
@@ -82,18 +82,22 @@ export function complaintAbout(
 /** Adds up the good and the bad time of a trial. */
 export class TrialClock {
   #goodLeftMs: number;
-  #badLeftMs: number;
+  readonly #patienceMs: number;
+  /** By kind, so that an outage of the line does not count against the program. */
+  readonly #badMs = new Map<TrialEnd["kind"], number>();
 
   /** @param startMs what the start of an agent takes on this host */
   constructor(trialMs: number, startMs: number) {
     this.#goodLeftMs = trialMs;
-    this.#badLeftMs = patienceMsOf(trialMs) + startMs;
+    this.#patienceMs = patienceMsOf(trialMs) + startMs;
   }
 
   /** Counts the time since the look before. Null: the trial goes on. */
   count(elapsedMs: number, complaint: TrialEnd | null): TrialEnd | "passed" | null {
     if (complaint === null) return (this.#goodLeftMs -= elapsedMs) <= 0 ? "passed" : null;
-    return (this.#badLeftMs -= elapsedMs) <= 0 ? complaint : null;
+    const badMs = (this.#badMs.get(complaint.kind) ?? 0) + elapsedMs;
+    this.#badMs.set(complaint.kind, badMs);
+    return badMs >= this.#patienceMs ? complaint : null;
   }
 }
 
@@ -102,6 +106,14 @@ export function patienceMsOf(trialMs: number): number {
   return Math.min(Math.max(trialMs, PATIENCE_MS.least), PATIENCE_MS.most);
 }
 
+/** A person may detach a workload during a trial, but hardly most of a network. */
+function hasLost(running: readonly string[], attached: readonly string[] = []): boolean {
+  return new Set(running).difference(new Set(attached)).size > running.length / 2;
+}
+
 function faultCodesOf({ hostFaults = [], faults }: AgentSight["status"]): string[] {
-  return [...hostFaults.map(({ code }) => code), ...faults.length > 0 ? ["peers"] : []];
+  return [
+    ...hostFaults.map(({ code, subject }) => subject ? `${code} ${subject}` : code),
+    ...faults.map((_, at) => `peer ${at}`),
+  ];
 }

@@ -150,13 +150,14 @@ export interface RolloutHost {
   readonly hostname: string;
   /** The version that it has last reported. */
   readonly agentVersion: string;
-  /** `unable`: it needs a person. `unreachable`: it takes part when it is back. */
+  /** `held`: it waits for a host that does not answer. `unable`: it needs a person. `unreachable`: it takes part when it is back. */
   readonly state:
     | "upgraded"
     | "waiting"
     | "downloading"
     | "trial"
     | "failed"
+    | "held"
     | "unable"
     | "unreachable";
   /** The wave of its trial, or null. */

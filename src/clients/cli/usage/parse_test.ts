@@ -130,6 +130,14 @@ Deno.test("all documented commands exist", () => {
     "trace",
     "uninstall",
     "unlock",
+    "upgrade",
+    "upgrade cancel",
+    "upgrade pause",
+    "upgrade rekey",
+    "upgrade resume",
+    "upgrade start",
+    "upgrade status",
+    "upgrade trust",
   ]);
 });
 

@@ -1,6 +1,7 @@
 import { parseKeyList, parseRelease, signerOf } from "../../../lib/releases/mod.ts";
 import type { NewRollout, Rollout, SignedText } from "../../../model/mod.ts";
 import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
+import { Level } from "../../../protocol/mod.ts";
 import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
 import {
   rolloutPatch,
@@ -46,6 +47,12 @@ const startRollout = clusterRoute({
     const { context: { control }, body } = call;
     const view = await control.leader().read();
     const rollout = rolloutOf(control, body);
+    if (view.state.level < Level.fleets) {
+      throw new ApiProblem(
+        "upgrade-needed",
+        "A rollout needs 0.6.0 on all managers: see agent node ls",
+      );
+    }
     if (body.dryRun) {
       return { body: viewOf(view, { ...rollout, state: "paused", wave: 1, failures: 0 }) };
     }

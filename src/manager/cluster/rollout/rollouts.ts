@@ -13,7 +13,7 @@ import type {
 } from "../../../model/mod.ts";
 import { routersOf } from "../../../protocol/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
-import { hasReached, isChosen, obstacleOf, openWave } from "./waves.ts";
+import { hasReached, isChosen, isOverdue, obstacleOf, openWave } from "./waves.ts";
 
 /** Maximum number of hosts that download at once. */
 const MAX_DOWNLOADS = 32;
@@ -58,7 +58,7 @@ export class Rollouts {
         return undefined;
       });
     const keys = said &&
-      statements.find(({ number, signer }) =>
+      statements.findLast(({ number, signer }) =>
         number > said.keyNumber && said.keys.includes(signer)
       );
     const isLive = current?.state === "running" || current?.state === "paused";
@@ -99,7 +99,10 @@ export class Rollouts {
   ): [RolloutHost["state"], (string | undefined)?] {
     const progress = this.#progressOf(rollout, node.id);
     if (turn?.result === "open") {
-      if (!this.#options.isReachable(node.id)) return ["trial", "It does not answer now"];
+      if (!this.#options.isReachable(node.id)) {
+        const isLate = isOverdue(rollout, turn, this.#log.now().steadyMs);
+        return [isLate ? "unreachable" : "trial", "It has not answered since its trial began"];
+      }
       return [
         this.#log.state.rollouts.current?.state === "running" || this.#isOnTrial(node.id)
           ? "trial"
@@ -117,7 +120,12 @@ export class Rollouts {
     if (!this.#options.isReachable(node.id)) return ["unreachable"];
     if (progress?.phase === "refused") return ["unable", progress.detail];
     if (progress?.phase === "downloading") return ["downloading", progress.detail];
-    return ["waiting", this.#holdOf(node) ?? ""];
+    const { current } = this.#log.state.rollouts;
+    if (current?.id === rollout.id && this.#openWave(current) === "held") {
+      return ["held", "Too many hosts have gone silent in their trials"];
+    }
+    const lack = this.#lackOf(node);
+    return lack === null ? ["waiting", this.#holdOf(node) ?? ""] : ["held", lack];
   }
 
   async #step(
@@ -171,7 +179,7 @@ export class Rollouts {
       return this.#downloading.size < MAX_DOWNLOADS;
     }
     return this.#downloading.size === 0 &&
-      openWave(rollout, turns, this.#log.now().steadyMs) !== null &&
+      typeof this.#openWave(rollout) === "number" &&
       this.#holdOf(node) === null && !(node.role === "manager" && this.#hasWaitingWorker(rollout));
   }
 
@@ -194,8 +202,8 @@ export class Rollouts {
         return false;
       }
       if (rollouts.turns.has(node.id)) return true;
-      const wave = openWave(current, rollouts.ofWave(current.wave), this.#log.now().steadyMs);
-      if (wave === null) return false;
+      const wave = this.#openWave(current);
+      if (typeof wave !== "number") return false;
       await this.#log.commit("leader", {
         kind: "rollout.admit",
         body: { rolloutId, nodeId: node.id, wave },
@@ -206,21 +214,48 @@ export class Rollouts {
     return admitted;
   }
 
+  #openWave(rollout: Rollout): ReturnType<typeof openWave> {
+    return openWave(rollout, this.#log.state.rollouts, this.#log.now().steadyMs);
+  }
+
   /** Why the agent of a node must not restart now, or null. */
   #holdOf(node: Node): string | null {
-    const { state, state: { rollouts: { turns } } } = this.#log;
-    const managers = node.role === "manager" ? state.managers() : [];
+    const { state, state: { rollouts: { open } } } = this.#log;
+    const partners = [
+      ...node.role === "manager" ? state.managers().map(({ id }) => id) : [],
+      ...this.#routersBeside(node).flat(),
+    ];
+    const busy = partners.find((id) =>
+      id !== node.id &&
+      ((this.#isOnTrial(id) && this.#options.isReachable(id)) ||
+        (open.has(id) && !open.has(node.id)))
+    );
+    return busy === undefined
+      ? this.#lackOf(node)
+      : `It goes after ${state.nodes.get(busy)?.facts.hostname}`;
+  }
+
+  /** Which partner must come back before that, or null. */
+  #lackOf(node: Node): string | null {
+    const { isReachable, mayLose } = this.#options;
+    const managers = node.role === "manager" ? this.#log.state.managers() : [];
     // One or two managers never have one to spare.
     const isNeeded = managers.length > 2
-      ? this.#options.mayLose() === 0
-      : managers.some(({ id }) => id !== node.id && !this.#options.isReachable(id));
+      ? mayLose() === 0
+      : managers.some(({ id }) => id !== node.id && !isReachable(id));
     if (isNeeded) return "Its restart would cost the quorum: a different manager does not answer";
-    const routers = state.routesOfNode(node.id).flatMap(routersOf).map(({ nodeId }) => nodeId);
-    const busy = [...managers.map(({ id }) => id), ...routers].find((id) =>
-      id !== node.id &&
-      (this.#isOnTrial(id) || (turns.get(id)?.result === "open" && !turns.has(node.id)))
+    return this.#routersBeside(node).some((others) =>
+        others.length > 0 && !others.some(isReachable)
+      )
+      ? "No other router of its route answers"
+      : null;
+  }
+
+  /** For each route of a node, the other routers. */
+  #routersBeside({ id }: Node): readonly (readonly Id[])[] {
+    return this.#log.state.routesOfNode(id).map((route) =>
+      routersOf(route).map(({ nodeId }) => nodeId).filter((one) => one !== id)
     );
-    return busy === undefined ? null : `It goes after ${state.nodes.get(busy)?.facts.hostname}`;
   }
 
   #isOnTrial(nodeId: Id): boolean {

@@ -8,29 +8,37 @@ import type {
   RolloutTurn,
 } from "../../../model/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
+import type { RolloutFacts } from "../../state/mod.ts";
 
 /** Each wave is this many times as large as the one before. The first has one host. */
 const GROWTH = 4;
-/** Maximum number of hosts that take the places of those without a result. A release may be what has silenced them. */
-const MAX_SUBSTITUTES = 2;
+/** Maximum number of turns without a result beside which a rollout goes on. The release may be what has silenced their hosts. */
+const MAX_OVERDUE = 2;
 /** How long a turn holds up its wave, beside four times the length of a trial. */
 const SLACK_MS = 120_000;
 
-/** The wave in which one more host may begin its trial now; null: it must wait. @param turns those of the newest wave */
+/** Whether a turn should have had its result by now. */
+export function isOverdue(
+  { trialMs }: NewRollout,
+  { result, sinceMs }: RolloutTurn,
+  nowMs: number,
+): boolean {
+  return result === "open" && nowMs - sinceMs > 4 * trialMs + SLACK_MS;
+}
+
+/** The wave in which one more host may begin its trial now. `held`: none, until hosts that are overdue come back. */
 export function openWave(
   rollout: Rollout,
-  turns: readonly RolloutTurn[],
+  facts: RolloutFacts,
   nowMs: number,
-): number | null {
-  const { wave, maxWave, trialMs } = rollout;
-  const passed = turns.filter(({ result }) => result === "passed").length;
-  const open = turns.filter(({ result }) => result === "open");
-  const overdue = open.filter(({ sinceMs }) => nowMs - sinceMs > 4 * trialMs + SLACK_MS).length;
-  if (passed > 0 && overdue > Math.max(passed, MAX_SUBSTITUTES)) return null;
-  const places = Math.min(GROWTH ** (wave - 1), maxWave) +
-    (passed === 0 ? Math.min(overdue, MAX_SUBSTITUTES) : 0);
-  if (passed + open.length < places) return wave;
-  return passed > 0 && overdue === open.length ? wave + 1 : null;
+): number | "full" | "held" {
+  const { wave, maxWave, maxFailures } = rollout;
+  const isLate = (turn: RolloutTurn): boolean => isOverdue(rollout, turn, nowMs);
+  if ([...facts.open.values()].filter(isLate).length > MAX_OVERDUE + maxFailures) return "held";
+  // A different host takes the place of one that has failed or is overdue.
+  const turns = facts.ofWave(wave).filter((turn) => turn.result !== "failed" && !isLate(turn));
+  if (turns.length < Math.min(GROWTH ** (wave - 1), maxWave)) return wave;
+  return turns.every(({ result }) => result === "passed") ? wave + 1 : "full";
 }
 
 /** Whether a node has the labels of a rollout. */

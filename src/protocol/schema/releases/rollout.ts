@@ -104,6 +104,7 @@ const rolloutView = named(
           "downloading",
           "trial",
           "failed",
+          "held",
           "unable",
           "unreachable",
         ]),

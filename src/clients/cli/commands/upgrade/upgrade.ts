@@ -35,7 +35,7 @@ const COPY_MS = 120_000;
 
 const wait = flag(
   "--wait",
-  "Show the progress until no host that answers is left. It fails if the rollout stops.",
+  "Show the progress until no host that answers is left. It fails if a host goes back, refuses, or must wait for one that is off.",
 );
 
 const start = command("start", {
@@ -98,7 +98,7 @@ const start = command("start", {
       return EXIT_CODES.ok;
     }
     for (const program of programs) await upload(ports, agent, program);
-    await agent.startRollout(request);
+    const { rollout: begun } = await agent.startRollout(request);
     const endMs = Date.now() + COPY_MS;
     const view = await follow(
       ports,
@@ -106,7 +106,13 @@ const start = command("start", {
       (rollout) =>
         wait ? isRolloutBusy(rollout) : rollout.copyingManagers.length > 0 && Date.now() < endMs,
     );
-    return show(ports, format, view, { wait });
+    if (view.rollout?.id !== begun?.id) {
+      throw new CommandError(EXIT_CODES.failed, "A different rollout has replaced this one");
+    }
+    const unable = (all: RolloutView["hosts"] = []): number =>
+      all.filter(({ state }) => state === "unable").length;
+    const code = show(ports, format, view, { wait });
+    return wait && unable(view.rollout?.hosts) > unable(hosts) ? EXIT_CODES.failed : code;
   },
 });
 
@@ -166,6 +172,10 @@ const rekey = command("rekey", {
       format,
       view,
       () => "Each host takes the keys with its next report: see agent upgrade status\n",
+    );
+    note(
+      ports,
+      `Give new hosts ${path} as --release-key. With a bare key, they would take earlier statements, too.`,
     );
     return EXIT_CODES.ok;
   },
@@ -244,7 +254,7 @@ async function follow(
     calmLooks = view === null || goesOn(view.rollout) ? 0 : calmLooks + 1;
     // To a new leader, hosts are unreachable until they have found it.
     const isSure = calmLooks > 10 ||
-      view?.rollout.hosts.every(({ state }) => state !== "unreachable");
+      view?.rollout.hosts.every(({ state }) => state !== "unreachable" && state !== "held");
     if (
       view !== null && calmLooks > 0 &&
       (isSure || isRolloutBusy(view.rollout) || view.rollout.state !== "running")
@@ -275,7 +285,10 @@ function show(
         ),
     ].join("\n"));
   const hasFailed = rollout !== null &&
-    (rollout.state !== "running" || left.some(({ state }) => state === "failed"));
+    (rollout.state !== "running" ||
+      left.some(({ state, wave }) =>
+        state === "failed" || state === "held" || (state === "unreachable" && wave !== null)
+      ));
   return wait && hasFailed ? EXIT_CODES.failed : EXIT_CODES.ok;
 }
 
