@@ -52,7 +52,9 @@ Deno.test("a full /28 of containers grows", (t) =>
       "a container has its routes before its first packet, in Docker and in Podman",
       async () => {
         for (const runtime of ["docker", "podman"]) {
-          await two.sh(`${runtime} run --rm --network shop busybox ping -c 1 -W 2 ${server.ip}`);
+          await two.sh(
+            `${runtime} run --rm --cap-add NET_RAW --network shop busybox ping -c 1 -W 2 ${server.ip}`,
+          );
         }
       },
     );

@@ -63,13 +63,14 @@ function* uniquesOf(
 }
 
 function prefixesOf(
-  { subnet, subnet6, kubernetes, routes = [] }: NetworkSpec,
+  { subnet, addedSubnets = [], subnet6, kubernetes, routes = [] }: NetworkSpec,
   index: number,
 ): PrefixClaim[] {
   const ranges = kubernetes && { ...DEFAULT_KUBERNETES_RANGES, ...kubernetes };
   const texts = {
     subnet,
     subnet6,
+    ...Object.fromEntries(addedSubnets.map((one, at) => [`addedSubnets/${at}`, one])),
     "kubernetes/podRange": ranges?.podRange,
     "kubernetes/serviceRange": ranges?.serviceRange,
     ...Object.fromEntries(routes.map(({ prefix }, at) => [`routes/${at}/prefix`, prefix])),

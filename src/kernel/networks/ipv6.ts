@@ -35,7 +35,7 @@ export function ipv6AddressesOf(
 
 /**
  * The addresses that an endpoint got from a former prefix of its network. A restore can take IPv6 away, and give the prefix
- * to a different network. Ours are those that end as the IPv4 address does.
+ * to a different network. Ours end with the offset of the IPv4 address, or in an added subnet with all of it.
  */
 export function formerIpv6Addresses(
   { ip, prefixLength, ip6 }: Pick<DesiredEndpoint, "ip" | "prefixLength" | "ip6">,
@@ -45,8 +45,9 @@ export function formerIpv6Addresses(
   return found.filter((one) =>
     one.index === index && one.address.family === 6 && one.prefixLength === 64 && one.scope === 0 &&
     one.permanent &&
-    BigInt.asUintN(64, one.address.value) ===
-      BigInt.asUintN(32 - prefixLength, IpAddress.parse(ip).value)
+    [32 - prefixLength, 32].some((bits) =>
+      BigInt.asUintN(64, one.address.value) === BigInt.asUintN(bits, IpAddress.parse(ip).value)
+    )
   ).map(({ address }) => `${address}`).filter((address) => address !== ip6);
 }
 

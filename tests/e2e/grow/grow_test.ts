@@ -43,6 +43,15 @@ Deno.test("an added subnet has the names, services, rules and guards of its netw
     await one.socket.patch("/v1/networks/shop", { defaultAction: "deny" });
     await waitFor("the rules", async () => !await added.reaches(old.ip));
     assert(await old.reaches(added.ip));
+    const allow = async (from) =>
+      (await one.agent("rule", "add", "shop", "--from", from, "--to", "old")).stderr;
+    assert.match(await allow(subnet), /Add the same rule from 10.64.2.0\/24/);
+    await allow(addedSubnets[0]);
+    assert.doesNotMatch(
+      JSON.stringify(await one.socket.get("/v1/networks/shop/rules")),
+      /has grown/,
+    );
+    await waitFor("the rule for the added subnet", () => added.reaches(old.ip));
     await one.sh(`${AGENT} export | ${AGENT} apply --check -`);
     for (const host of hosts) assert.deepEqual(await host.plan(), []);
   }));

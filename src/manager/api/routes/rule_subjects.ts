@@ -91,9 +91,12 @@ export class RuleSubjects {
       .map((side) => this.#warningOf(rule, side));
     return [
       ...new Set(
-        [...warnings, this.#spokesWarning(rule), this.#familyWarning(rule)].flatMap((one) =>
-          one ?? []
-        ),
+        [
+          ...warnings,
+          this.#spokesWarning(rule),
+          this.#familyWarning(rule),
+          this.#growthWarning(rule),
+        ].flatMap((one) => one ?? []),
       ),
     ];
   }
@@ -205,6 +208,24 @@ export class RuleSubjects {
     return `The rule ${before} covers only IPv4, and clients try IPv6 first. Add the same rule ${after}.`;
   }
 
+  /** A rule for the whole first subnet was meant for all workloads. Only a person may widen a rule. */
+  #growthWarning(rule: RuleTerms): string | null {
+    if (this.#network?.addedSubnets === undefined) return null;
+    const { name, subnet, addedSubnets } = this.#network;
+    for (const side of ["from", "to"] as const) {
+      const end = rule[side];
+      if (end.kind !== "subnet" || !isWithin(subnet, end.prefix)) continue;
+      const missing = addedSubnets.find((prefix) =>
+        !isWithin(prefix, end.prefix) &&
+        !this.#ruleKeys.has(keyOf({ ...rule, [side]: { kind: "subnet", prefix } }))
+      );
+      if (missing !== undefined) {
+        return `${name} has grown beyond ${end.prefix}. Add the same rule ${side} ${missing}, or write any.`;
+      }
+    }
+    return null;
+  }
+
   /** The end that stands for the same workloads in IPv6; null: there is none. */
   #inIpv6(end: RuleEnd): RuleEnd | null {
     if (end.kind !== "subnet") return end;
@@ -260,4 +281,9 @@ function keyOf({ from, to, protocol, ports }: RuleTerms): string {
 /** Whether an address is in fe80::/10. */
 export function isLinkLocal({ family, value }: IpAddress): boolean {
   return family === 6 && value >> 118n === 0x3fan;
+}
+
+function isWithin(inner: string, outer: string): boolean {
+  const [one, other] = [Cidr.parse(inner), Cidr.parse(outer)];
+  return other.overlaps(one) && other.prefixLength <= one.prefixLength;
 }

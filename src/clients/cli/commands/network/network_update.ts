@@ -165,31 +165,24 @@ export const update = command("update", {
     const view = wait ? await untilEncrypted(ports, agent, changed) : changed;
     const nodes = format === "json" ? [] : await agent.nodes();
     print(ports, format, view, () => formatNetwork(view, namesOf([], nodes)));
-    if ((extensions.ipv6 ?? extensions.subnet6) !== undefined && (view.ruleCount ?? 0) > 0) {
+    const hasGrown = options.grow || options.addedSubnets.length > 0;
+    if (
+      (hasGrown || (extensions.ipv6 ?? extensions.subnet6) !== undefined) &&
+      (view.ruleCount ?? 0) > 0
+    ) {
       warnOfRules(ports, (await agent.rules(view.id)).items.flatMap(({ warnings }) => warnings));
     }
-    if (options.grow || options.addedSubnets.length > 0) await noteGrowth(ports, agent, view);
+    if (hasGrown && (await agent.routes(view.id)).some(({ keepsSource }) => keepsSource)) {
+      note(
+        ports,
+        `A LAN that keeps the sources of ${view.name} needs a route to ${
+          view.addedSubnets?.at(-1)
+        }, too.`,
+      );
+    }
     return EXIT_CODES.ok;
   },
 });
-
-/** What names the old addresses does not follow by itself. */
-async function noteGrowth(ports: Ports, agent: AgentClient, view: NetworkView): Promise<void> {
-  const [{ items: rules }, routes] = await Promise.all([
-    agent.rules(view.id),
-    agent.routes(view.id),
-  ]);
-  const added = view.addedSubnets?.at(-1);
-  if (rules.some(({ from, to }) => [from, to].includes(view.subnet))) {
-    note(
-      ports,
-      `The rules for ${view.subnet} do not cover ${added}: see agent rule ls ${view.name}`,
-    );
-  }
-  if (routes.some(({ keepsSource }) => keepsSource)) {
-    note(ports, `A LAN that keeps the sources of ${view.name} needs a route to ${added}, too.`);
-  }
-}
 
 /** Undefined: no change. */
 function labelsPatch(set: Labels, removed: readonly string[]): NetworkPatch["labels"] {
