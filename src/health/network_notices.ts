@@ -29,7 +29,7 @@ export function* networkNotices(network: NetworkView): Iterable<Notice> {
       text: encrypted
         ? "The other hosts drop that cleartext. It ends when the host hears the leader. Remove a host that is gone for good."
         : (isTest ? "ESP must pass between the hosts of each site. " : "") +
-          `Start or mend a host that holds up the step. To go on without it: agent network update ${name} --give-up HOST.`,
+          `A host holds up the step while it is off, or cannot set up one of its networks or workloads. To go on without it: agent network update ${name} --give-up HOST.`,
       command: `agent network ${isTest ? "check" : "inspect"} ${name}`,
     };
   }

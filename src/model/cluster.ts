@@ -307,6 +307,8 @@ export interface Switchover {
   readonly vni: number;
   /** The hosts for which no step waits, until they have confirmed the last one. Ordered. */
   readonly givenUp: readonly Id[];
+  /** The hosts that had a peer in their site at the beginning of any step. Ordered, and empty after the last step. */
+  readonly near: readonly Id[];
 }
 
 /** An isolated overlay network. */

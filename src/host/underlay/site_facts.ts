@@ -1,6 +1,6 @@
 /** What a host shows about sites: its paths with names, and cleartext that should be between sites. */
 import type { KnownFault, NamedPath, PeerPath, Projection } from "../../model/mod.ts";
-import { hostsOf, reachIn, scopeOf } from "../../protocol/mod.ts";
+import { hostsOf, isBefore, reachIn, scopeOf } from "../../protocol/mod.ts";
 
 /** Adds the names to a host's paths. Undefined in a cluster with one site. */
 export function namedPaths(
@@ -22,8 +22,8 @@ export function namedPaths(
 export function publicCleartextFaults(projection: Projection | null): readonly KnownFault[] {
   if (projection === null || scopeOf(projection.node.vtepAddress) !== "public") return [];
   const reachOf = reachIn(projection);
-  for (const { name, encryption, endpoints } of projection.networks) {
-    if (encryption !== null) continue;
+  for (const { name, encryption, switchover, endpoints } of projection.networks) {
+    if (encryption !== null && !isBefore(switchover?.step, "close")) continue;
     const peer = hostsOf(endpoints).find((one) =>
       one.nodeId !== projection.node.id && reachOf(one)?.side === "near" &&
       scopeOf(one.vtepAddress) === "public"

@@ -1,5 +1,5 @@
 import { messageOf, type Slicer } from "../../base/mod.ts";
-import { usesTransit } from "../../protocol/mod.ts";
+import { isBefore, usesTransit } from "../../protocol/mod.ts";
 import type { OpenFarSide } from "../far/mod.ts";
 import type { FarMembersPart } from "./far_members_part.ts";
 import type { GuardSupport } from "../filters/mod.ts";
@@ -182,13 +182,15 @@ export class NetworkPart implements KernelPart {
     live: LiveSandbox | null,
     steps: NetworkSteps | null,
   ): Promise<readonly string[]> {
-    const { applier, ipsec: { ipsec } } = this.#options;
+    const { applier, support, ipsec: { ipsec } } = this.#options;
     // The network may be as it should be, so it is left alone.
     if (steps !== null && ipsec.fault !== null) return [ipsec.fault];
     const refusal = this.#refusalOf(network);
     if (refusal !== null && steps !== null) ipsec.noteDown(network.id);
     const failures = refusal === null ? await steps?.beforeDevices() ?? [] : [refusal];
-    if (failures.length > 0 && live !== null) await applier.cutOff(live);
+    // In the first steps of a switchover, only the plain devices send. A fault of IPsec holds up the step, and not the traffic.
+    const staysUp = isBefore(network.switchover?.step, "test") && support.refusal(network) === null;
+    if (failures.length > 0 && live !== null && !staysUp) await applier.cutOff(live);
     return failures;
   }
 

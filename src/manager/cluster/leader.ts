@@ -181,10 +181,8 @@ export class Leader implements LeaderControl {
         installed: (form) => this.#keys.installed(form),
         serving: () => this.#readiness.serving,
         absent: (networkId, spoke) => this.#readiness.piecesFor(networkId, spoke),
-        onSent: (nodeId, { digest, goneUpTo }) => {
-          this.#keys.sent(nodeId, digest, goneUpTo);
-          this.#switchovers.sent(nodeId, digest);
-        },
+        onMade: (nodeId, digest) => this.#switchovers.projected(nodeId, digest),
+        onSent: (nodeId, { digest, goneUpTo }) => this.#keys.sent(nodeId, digest, goneUpTo),
       }),
     );
     const isConnected = (nodeId: Id) => this.#streams.isConnected(nodeId);

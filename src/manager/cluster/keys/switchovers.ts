@@ -48,8 +48,8 @@ export class Switchovers {
     this.changed();
   }
 
-  /** A projection of the present state is sent. */
-  sent(nodeId: Id, digest: string): void {
+  /** This is the host's projection of the present state. A step need not change it. */
+  projected(nodeId: Id, digest: string): void {
     const { switchovers, revision } = this.#log.state;
     if (switchovers.size > 0) this.#confirmations.sent(nodeId, digest, revision);
   }
@@ -139,8 +139,9 @@ export class Switchovers {
   #passesEsp(id: Id, { givenUp }: Switchover, seen: Seen): boolean {
     const { checks, clock } = this.#options;
     const { state } = this.#log;
+    const hosts = state.nodesOfNetwork(id).filter((one) => !givenUp.includes(one));
     if (seen.checkAtMs !== null && seen.checkAtMs <= clock.monotonicMs()) {
-      checks.start(id, "asked", state.nodesOfNetwork(id).filter((one) => !givenUp.includes(one)));
+      checks.start(id, "asked", hosts);
       seen.checkAtMs = null;
     }
     const check = checks.of(id);
@@ -153,10 +154,13 @@ export class Switchovers {
       small.outcome !== "ok" && siteAt(from) === siteAt(to) && !givenUp.includes(from) &&
       !givenUp.includes(to)
     );
-    seen.blocked = [...new Set(failed.flatMap(({ from, to }) => [from, to]))];
+    // A check that has broken off has no verdicts.
+    seen.blocked = check.directions === 0
+      ? [...Map.groupBy(hosts, siteAt).values()].filter(({ length }) => length > 1).flat()
+      : [...new Set(failed.flatMap(({ from, to }) => [from, to]))];
     seen.checkAtMs = clock.monotonicMs() + RETRY_MS;
     this.#task.later(RETRY_MS);
-    return failed.length === 0;
+    return seen.blocked.length === 0;
   }
 
   #seenOf(id: Id, { revision }: Switchover): Seen {

@@ -131,6 +131,7 @@ export class NodeStream {
     const reports = installed(this.#readsEdits ? "packed" : "listed");
     const projection = project(state, this.#nodeId, reports, serving(), absent);
     if (projection === null) return this.close();
+    this.#options.onMade?.(this.#nodeId, projection.digest);
     const about = this.#about();
     const before = this.#sent;
     const hasAbout = about === this.#sentAbout;

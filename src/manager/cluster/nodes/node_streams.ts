@@ -44,6 +44,8 @@ export interface NodeStreamsOptions {
   readonly committed?: () => NonNullable<ProjectionHeader["committed"]>;
   /** The pace of a node; absent: all are quick. */
   readonly paceOf?: (nodeId: Id) => HostPace;
+  /** Called with each projection that is made, also if the node has it already. */
+  readonly onMade?: (nodeId: Id, digest: string) => void;
   /** Called with each projection that is sent. */
   readonly onSent: (nodeId: Id, projection: PiecedProjection) => void;
 }

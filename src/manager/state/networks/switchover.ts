@@ -36,9 +36,11 @@ export function switchoverHostsOf(tables: Tables, networkId: Id): SwitchoverHost
   );
   const all = [...new Set([...own, ...entries])];
   const near = [...Map.groupBy(all, siteOf).values()].filter(({ length }) => length > 1).flat();
+  // A silent host has not heard that its port or its peer has gone, and may still send to it.
+  const former = nodesOf(tables.networks.get(networkId)?.switchover?.near ?? []);
   return {
-    all: new Set(all.map(({ id }) => id)),
-    near: new Set(near.map(({ id }) => id)),
+    all: new Set([...all, ...former].map(({ id }) => id)),
+    near: new Set([...near, ...former].map(({ id }) => id)),
     hasIngress,
   };
 }
@@ -72,7 +74,13 @@ export function withSwitchover(
   return {
     ...network,
     keys: firstKeys(freeSlot(tables), tables.now),
-    switchover: { step: "receive", revision: tables.revision + 1, vni: freeVni(tables), givenUp },
+    switchover: {
+      step: "receive",
+      revision: tables.revision + 1,
+      vni: freeVni(tables),
+      givenUp,
+      near: nearHostsOf(tables, network.id),
+    },
   };
 }
 
@@ -106,15 +114,21 @@ export const takeStep: Decide<"network.step"> = (tables, { id, confirmed, back }
   );
   return {
     commit: (revision) => {
+      const touched = step ? { nodes: nodesOfStep(tables, id) } : {};
+      const near = isBefore(step, "done") ? nearHostsOf(tables, id) : [];
       tables.putNetwork({
         ...network,
         revision,
-        switchover: { ...before, givenUp, ...(step && { step, revision }) },
+        switchover: { ...before, givenUp, near, ...(step && { step, revision }) },
       });
-      return { value: {}, touched: step ? { nodes: nodesOfStep(tables, id) } : {} };
+      return { value: {}, touched };
     },
   };
 };
+
+function nearHostsOf(tables: Tables, networkId: Id): readonly Id[] {
+  return [...switchoverHostsOf(tables, networkId).near].sort();
+}
 
 function requireAble(
   tables: Tables,

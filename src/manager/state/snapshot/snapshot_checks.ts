@@ -111,6 +111,7 @@ export const network: Check<Network> = object({
     revision,
     vni: integer(1, 4094),
     givenUp: array(id, 0, 65535),
+    near: array(id, 0, 65535),
   }, {}),
   nextPodPrefix: integer(0, 65535),
   ...optionChecks,

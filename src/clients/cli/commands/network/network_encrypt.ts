@@ -17,9 +17,19 @@ export async function warnOfSwitchover(
   const { id, name, encrypted, switchover, kubernetes } = network;
   if (encrypted || switchover !== undefined) return;
   note(ports, `Encrypting ${name} is final: there is no way back to a plain network.`);
+  const [endpoints, services] = await Promise.all([agent.endpoints(id), agent.services(id)]);
+  if (
+    endpoints.some(({ ports }) => ports.some(({ mode }) => mode === "ingress")) ||
+    services.some(({ published }) => published?.length)
+  ) {
+    note(
+      ports,
+      `The ingress ports of ${name} will need ESP on every host. The switchover tests ESP only between hosts that are on ${name}.`,
+    );
+  }
   if (kubernetes === undefined) return;
   const ids = new Set(
-    (await agent.endpoints(id)).filter(({ hasPods }) => hasPods).map(({ nodeId }) => nodeId),
+    endpoints.filter(({ hasPods }) => hasPods).map(({ nodeId }) => nodeId),
   );
   const hosts = (await agent.nodes()).filter((node) => ids.has(node.id)).map(({ hostname }) =>
     hostname
@@ -31,6 +41,23 @@ export async function warnOfSwitchover(
       listed(hosts)
     } keep their MTU until they restart. They learn the lower one by ICMP.`,
   );
+}
+
+/** Says which of these networks are still in their switchover, and returns their number. */
+export async function noteSwitchovers(
+  ports: Ports,
+  agent: AgentClient,
+  names: ReadonlySet<string>,
+): Promise<number> {
+  const pending = (names.size === 0 ? [] : await agent.networks()).flatMap((
+    { name, encrypted, switchover },
+  ) =>
+    names.has(name) && !encrypted && switchover
+      ? `${name} is not encrypted yet: ${formatSwitchover(switchover)}.`
+      : []
+  );
+  for (const line of pending) note(ports, line);
+  return pending.length;
 }
 
 /** Resolves when the network is encrypted. It outlasts a restart of the agent that it asks. */

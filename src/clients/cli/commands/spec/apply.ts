@@ -18,7 +18,7 @@ import { EXIT_CODES } from "../../exit.ts";
 import { client, text } from "../../options.ts";
 import type { Ports } from "../../ports.ts";
 import { note, print } from "../../print.ts";
-import { warnOfSwitchover } from "../network/network_encrypt.ts";
+import { noteSwitchovers, warnOfSwitchover } from "../network/network_encrypt.ts";
 import { placeOf, warnOfRules } from "../network/rule.ts";
 import { type ComposeInput, readComposeFile } from "./compose.ts";
 import { formatDifference, formatSummary, type NetworkDifference } from "./difference_text.ts";
@@ -177,7 +177,9 @@ export const apply = command("apply", {
       note(ports, `${name} keeps what the file leaves out: ${kept.join(", ")}.`);
     }
     warnOfRules(ports, items.flatMap(({ warnings }) => warnings));
-    return check && changes + (advice?.edits.length ?? 0) > 0
+    const encrypted = check ? job.file.networks.filter((one) => one.encrypted) : [];
+    const pending = await noteSwitchovers(ports, agent, new Set(encrypted.map(({ name }) => name)));
+    return check && changes + pending + (advice?.edits.length ?? 0) > 0
       ? EXIT_CODES.notAsWanted
       : EXIT_CODES.ok;
   },
