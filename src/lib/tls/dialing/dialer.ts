@@ -55,6 +55,8 @@ export class Dialer {
   readonly #onLaterRoots: DialerOptions["onLaterRoots"];
   #asking = new AbortController();
   readonly #connecting = new Map<TLSSocket, Connecting>();
+  /** When each address has last accepted a connection. */
+  readonly #acceptedAtMs = new Map<string, number>();
   readonly #turns = new DialTurns();
   readonly #locator: Locator;
   #pooled: VerifiedAgent;
@@ -226,6 +228,7 @@ export class Dialer {
   closeAll(): void {
     for (const socket of [...this.#connecting.keys()]) socket.destroy();
     this.#links.closeAll();
+    this.#acceptedAtMs.clear();
     this.#turns.closeAll();
     this.#locator.closeAll();
     this.#asking.abort();
@@ -261,8 +264,11 @@ export class Dialer {
     request: Pick<DialRequest, "address" | "signal" | "timeoutMs">,
   ): Deadline {
     const { address, signal, timeoutMs = DEFAULT_TIMEOUT_MS } = request;
+    const beganMs = this.#clock.monotonicMs();
     const isConnected = () => {
       const dialled = parseNamedAddress(address).address;
+      // The connection that is still being made may be that of a later request.
+      if ((this.#acceptedAtMs.get(dialled) ?? -Infinity) >= beganMs) return true;
       return ![...this.#connecting].some(([socket, to]) =>
         to.address === dialled && socket.connecting
       );
@@ -287,6 +293,7 @@ export class Dialer {
       connecting: this.#connecting,
       outdated,
       pooling,
+      onAccepted: (address) => this.#acceptedAtMs.set(address, this.#clock.monotonicMs()),
       onIdle: (address) => this.#turns.admitNext(address),
     });
   }

@@ -23,6 +23,8 @@ interface Place {
   /** Whether the next dial searches first: one there has failed, or a different manager has answered. */
   isDoubted: boolean;
   readonly searchTimes: Backoff;
+  /** The connections of searches that were accepted, and have had no answer yet. */
+  readonly accepted: Set<object>;
   search: { readonly beganMs: number; readonly found: Promise<string> } | null;
 }
 
@@ -98,7 +100,7 @@ export class Locator {
       address,
       timeoutMs: Math.min(timeoutMs, 2 * place.searchTimes.ms),
       // The search goes on, and the next request may find its result.
-      isConnected: () => place.searchTimes.ms > SEARCH_MS,
+      isConnected: () => place.accepted.size > 0 || place.searchTimes.ms > SEARCH_MS,
       ...(signal && { signal }),
     });
     return new Promise<string>((resolve, reject) => {
@@ -114,6 +116,7 @@ export class Locator {
         address: null,
         isDoubted: false,
         searchTimes: new Backoff({ firstMs: SEARCH_MS, longestMs: LONGEST_SEARCH_MS }),
+        accepted: new Set<object>(),
         search: null,
       };
     this.#places.delete(key);
@@ -132,9 +135,14 @@ export class Locator {
     // The last address stays a candidate: a name server may be what has failed.
     const last = place.address ?? memory?.recall(keyOf(route)) ?? [];
     const { signal } = this.#closing;
+    const sight: SearchPorts["sight"] = (address, ended, onConnected) =>
+      this.#ports.sight(address, ended, () => {
+        place.accepted.add(onConnected);
+        onConnected();
+      }).finally(() => place.accepted.delete(onConnected));
     const found: Promise<string> = searchAddresses(
       { ...route, addresses: route.addresses.concat(last) },
-      this.#ports,
+      { ...this.#ports, sight },
       { timeoutMs: place.searchTimes.ms, signal },
     ).then(({ address, isCertain }) => {
       Object.assign(place, { address, isDoubted: !isCertain });

@@ -184,3 +184,16 @@ Deno.test("after a router has forgotten its connections, only one request is los
   await assert.rejects(dialer.request(request), { code: "timeout" });
   assert.equal((await dialer.get(nat.address)).status, 200);
 });
+
+Deno.test("a request that ends before its search calls a manager that has accepted the connection busy", async () => {
+  using slow = await router();
+  const hand = new HandClock();
+  using dialer = dialerFor([slow.address], { clock: hand });
+  let message = "";
+  dialer.request({ address: slow.address, method: "GET", path: "/", timeoutMs: 1_000 }).catch((
+    error,
+  ) => message = error.message);
+  await eventually(() => slow.seen.connections > 0);
+  await eventually(() => (hand.pass(100), message !== ""));
+  assert.match(message, /that manager is busy/);
+});

@@ -63,6 +63,8 @@ export interface VerifiedAgentOptions {
   readonly outdated: PeerIdentity | null;
   /** Whether connections are kept for the next request. */
   readonly pooling: "keep" | "once";
+  /** The host at this address has accepted a TCP connection. */
+  readonly onAccepted: (address: string) => void;
   /** A kept connection to this address has become free. */
   readonly onIdle: (address: string) => void;
 }
@@ -157,6 +159,7 @@ export class VerifiedAgent extends Agent {
     cancel = scheduleTimeout(clock, CONNECT_TIMEOUT_MS, onTimeout);
     // Never removed: without it, an error on an idle connection would be unhandled.
     socket.on("error", settle);
+    socket.once("connect", () => this.#options.onAccepted(address));
     socket.once("close", () => settle(closedError(address)));
     socket.once("secureConnect", async () => {
       const certificate = presentedCertificate(socket) ?? new Uint8Array();
