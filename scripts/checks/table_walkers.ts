@@ -68,6 +68,7 @@ export const walkers: Readonly<Record<string, readonly [walks: number, why: stri
   ],
   "src/manager/state/services/services.ts": [2, RARE],
   "src/manager/state/spokes/conversion.ts": [1, RARE],
+  "src/manager/state/tables.ts": [1, RARE],
   "src/protocol/endpoints/indexes.ts": [1, "the hosts of a network"],
   "src/protocol/spokes/projection_order.ts": [1, "it reads only the spoke's own part"],
 };

@@ -10,7 +10,7 @@ import {
   takeDown,
 } from "../host/dataplane/mod.ts";
 import { ContainerView, DockerHealth, DockerResolvers, DockerSetting } from "../host/docker/mod.ts";
-import { pathsOf, RunDirectory, StateFiles } from "../host/files/mod.ts";
+import { pathsOf, RunDirectory } from "../host/files/mod.ts";
 import { KubernetesNode } from "../host/kubernetes/mod.ts";
 import { PeerWatch } from "../host/liveness/mod.ts";
 import {
@@ -54,7 +54,7 @@ import {
   PathWatch,
   publicCleartextFaults,
 } from "../host/underlay/mod.ts";
-import { ThisMachine, Upgrades } from "../host/upgrade/mod.ts";
+import { type Upgrades, upgradesIn } from "../host/upgrade/mod.ts";
 import { UNTRIED } from "../kernel/access/mod.ts";
 import { FAR_NAMESPACE } from "../kernel/far/mod.ts";
 import { probeGateway } from "../kernel/gateway/mod.ts";
@@ -69,7 +69,6 @@ import {
 } from "../kernel/mod.ts";
 import type { LockableFiles } from "../lib/autolock/mod.ts";
 import { lookUp } from "../lib/probe/mod.ts";
-import { ProgramStore, ReleaseKeys } from "../lib/releases/mod.ts";
 import { bootId, ownHeap, systemClock, systemRandom, Watcher } from "../lib/sys/mod.ts";
 import { proxyStatus } from "../lib/tls/mod.ts";
 import type { ClosingPrefix, Directories, HostStatus } from "../model/mod.ts";
@@ -221,20 +220,13 @@ export async function startHost(
     kernelFaults: () => overlay.status.faults,
     agent: () => agent,
   });
-  const store = new ProgramStore(options.stateDir);
-  const upgrades: Upgrades = new Upgrades({
+  const upgrades: Upgrades = upgradesIn(options.stateDir, {
     ...ports,
     version: AGENT_VERSION,
-    files: new StateFiles(options.stateDir),
-    keys: new ReleaseKeys(options.stateDir),
-    store,
-    machine: new ThisMachine({
-      store,
-      isService: options.isService ?? false,
-      look: () => ({ status: agent.status(), attachments: agent.workloads.attachments() }),
-      stop,
-    }),
-    fetch: (path) => agent.fetchFromAny(path),
+    isService: options.isService ?? false,
+    look: () => ({ status: agent.status(), attachments: agent.workloads.attachments() }),
+    stop,
+    get: (path) => agent.fetchFromAny(path),
     isManager: () => agent.role === "manager",
     onChange: () => agent.factsChanged(),
   });

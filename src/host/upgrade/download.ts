@@ -12,7 +12,7 @@ export interface DownloadPorts {
   readonly clock: Clock;
   readonly store: Pick<ProgramStore, "sizeOf" | "receivedOf" | "write">;
   /** Reads a path of the API at any manager that has it. */
-  readonly fetch: (path: string) => Promise<Bytes>;
+  readonly get: (path: string) => Promise<Bytes>;
 }
 
 /**
@@ -22,7 +22,7 @@ export interface DownloadPorts {
  * @param goesOn asked before each part, with the share that has come
  */
 export async function download(
-  { clock, store, fetch }: DownloadPorts,
+  { clock, store, get }: DownloadPorts,
   program: Omit<ReleaseProgram, "architecture">,
   goesOn: (share: number) => boolean,
 ): Promise<boolean> {
@@ -34,7 +34,7 @@ export async function download(
   while (store.sizeOf(sha256) === null) {
     const [offset, beganMs] = [received(), clock.monotonicMs()];
     if (!goesOn(offset / sizeBytes)) return false;
-    const part = await fetch(`/v1/programs/${sha256}?offset=${offset}&length=${length}`);
+    const part = await get(`/v1/programs/${sha256}?offset=${offset}&length=${length}`);
     const tookMs = clock.monotonicMs() - beganMs;
     if (part.length === 0) {
       throw new Error("The manager's file is shorter than the leader has said");

@@ -12,7 +12,7 @@ import { isThere, StateFiles } from "../files/mod.ts";
 import { CandidateProcess, signalGroup } from "./candidate_process.ts";
 import { installedProgram, stagedProgram } from "./machine.ts";
 import { candidateIn, type OpenTrial, RESTART_CODE, TrialLog, trialOfProcess } from "./trial.ts";
-import { type AgentSight, complaintAbout, TrialClock, type TrialEnd } from "./verdict.ts";
+import { type AgentSight, complaintAbout, TrialClock, type TrialOutcome } from "./verdict.ts";
 
 /** Time between two looks at the new program. */
 const LOOK_MS = 1_000;
@@ -52,7 +52,7 @@ export async function judge(options: JudgeOptions): Promise<number | null> {
   for (const signal of ["SIGTERM", "SIGINT"] as const) {
     Deno.addSignalListener(signal, () => isStopped = true);
   }
-  const end = await conduct(options, trial, log, () => isStopped).catch((error): TrialEnd => (
+  const end = await conduct(options, trial, log, () => isStopped).catch((error): TrialOutcome => (
     { kind: "interrupted", reason: `The trial broke off: ${messageOf(error)}` }
   ));
   if (end === "passed") {
@@ -81,7 +81,7 @@ async function conduct(
   trial: OpenTrial,
   log: TrialLog,
   isStopped: () => boolean,
-): Promise<TrialEnd | "passed"> {
+): Promise<TrialOutcome | "passed"> {
   const { stateDir, version, look } = options;
   const clock = new TrialClock(trial.trialMs, START_FACTOR * performance.now());
   const [store, keys] = [new ProgramStore(stateDir), new ReleaseKeys(stateDir)];
@@ -98,12 +98,12 @@ async function conduct(
       child: identifyProcess(child.pid) ?? { pid: child.pid, startTicks: 0 },
     });
     child.begin("now");
-    const ended = child.ended.then(({ code, reason }): TrialEnd =>
+    const ended = child.ended.then(({ code, reason }): TrialOutcome =>
       code === RESTART_CODE
         ? { kind: "withdrawn", reason: "The rollout was stopped" }
         : { kind: "failed", reason }
     );
-    let end: TrialEnd | "passed" | null = null;
+    let end: TrialOutcome | "passed" | null = null;
     while (end === null) {
       const beganMs = systemClock.monotonicMs();
       end = await Promise.race([ended, pause(systemClock, LOOK_MS).then(() => null)]);

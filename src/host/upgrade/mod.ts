@@ -11,7 +11,8 @@
  *
  * @module
  */
+export { upgradesIn } from "./assembly.ts";
 export { judge } from "./judge.ts";
-export { becomeInstalled, ThisMachine } from "./machine.ts";
+export { becomeInstalled } from "./machine.ts";
 export { RESTART_CODE, trialOfProcess } from "./trial.ts";
-export { Upgrades } from "./upgrades.ts";
+export type { Upgrades } from "./upgrades.ts";

@@ -5,7 +5,7 @@ import type { ProcessIdentity } from "../../lib/sys/mod.ts";
 import type { SignedText } from "../../model/mod.ts";
 import { JsonFile, TRIALS_FILE } from "../files/mod.ts";
 import type { NodeFiles } from "../mod.ts";
-import type { Baseline, TrialEnd } from "./verdict.ts";
+import type { Baseline, TrialOutcome } from "./verdict.ts";
 
 /** With this code, an agent asks for a start of the installed program: to judge a trial, or to end its own. */
 export const RESTART_CODE = 75;
@@ -28,19 +28,19 @@ const DOUBTS = {
 const MAX_FILES = 32;
 
 /** The end of a trial that has noted none. */
-export const INTERRUPTED: TrialEnd = {
+export const INTERRUPTED: TrialOutcome = {
   kind: "interrupted",
   reason: "The host or its agent went down during the trial",
 };
 
 /** A program that this host may run. */
-export interface Candidate {
+export interface TrialProgram {
   readonly version: string;
   readonly sha256: string;
 }
 
 /** A trial that is to begin. */
-export interface TrialTerms extends Candidate {
+export interface TrialTerms extends TrialProgram {
   readonly rolloutId: Id;
   readonly release: SignedText;
   readonly trialMs: number;
@@ -52,16 +52,16 @@ export interface OpenTrial extends TrialTerms {
   readonly bootId: string;
   readonly judge: ProcessIdentity;
   readonly child?: ProcessIdentity;
-  readonly end?: TrialEnd;
+  readonly end?: TrialOutcome;
 }
 
 /** The trials of one file. */
-export interface FileTrials extends Candidate {
+export interface FileTrials extends TrialProgram {
   readonly trials: number;
   readonly failures: number;
   /** The rollout of the last trial. The fields below count only for that one. */
   readonly rolloutId: Id;
-  readonly ends: readonly TrialEnd["kind"][];
+  readonly ends: readonly TrialOutcome["kind"][];
   readonly hasFailed: boolean;
   readonly reason: string;
 }
@@ -73,7 +73,11 @@ export function trialOfProcess(): { readonly level: number; readonly rolloutId: 
 }
 
 /** The one rule for what a host may run. @throws {ReleaseError} */
-export function candidateIn(release: SignedText, keys: ReleaseKeys, ownVersion: string): Candidate {
+export function candidateIn(
+  release: SignedText,
+  keys: ReleaseKeys,
+  ownVersion: string,
+): TrialProgram {
   const { version, programs } = parseRelease(keys.verify(release));
   if (compareVersions(version, ownVersion) <= 0) {
     throw new ReleaseError(`The release ${version} is not newer than this host's ${ownVersion}`);
@@ -131,7 +135,7 @@ export class TrialLog {
   }
 
   /** Counts the end of a trial. */
-  count({ version, sha256, rolloutId }: TrialTerms, { kind, reason }: TrialEnd): void {
+  count({ version, sha256, rolloutId }: TrialTerms, { kind, reason }: TrialOutcome): void {
     const before = this.#of(sha256);
     const ends = [...before?.rolloutId === rolloutId ? before.ends : [], kind];
     const hasFailed = ends.filter((one) => one === kind).length >= DOUBTS[kind];
@@ -147,7 +151,8 @@ export class TrialLog {
 
   /** Forgets the trials of this version and of older ones. Returns whether the last trial was one of them. */
   forgetUpTo(ownVersion: string): boolean {
-    const isNewer = ({ version }: Candidate): boolean => compareVersions(version, ownVersion) > 0;
+    const isNewer = ({ version }: TrialProgram): boolean =>
+      compareVersions(version, ownVersion) > 0;
     const last = this.open ?? this.last;
     if (last === undefined || isNewer(last)) return false;
     this.#keep(this.#content.files.filter(isNewer));

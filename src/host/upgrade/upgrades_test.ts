@@ -37,7 +37,7 @@ function setScene() {
         logger: { info() {}, warn() {} },
         isManager: () => false,
         onChange() {},
-        fetch(path) {
+        get(path) {
           if (scene.sentBytes >= scene.lineBytes) {
             return Promise.reject(new Error("The line is down"));
           }

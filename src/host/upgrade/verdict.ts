@@ -5,7 +5,7 @@ import type { Attachment, HostStatus } from "../../model/mod.ts";
 const PATIENCE_MS = { least: 30_000, most: 180_000 };
 
 /** How a trial has ended, if it has not passed. */
-export interface TrialEnd {
+export interface TrialOutcome {
   /**
    * `doubtful`: the cause may lie elsewhere. `unheard`: the program or the line is at fault, and the old program finds out which.
    * `interrupted`: the judge was stopped, or the host. `withdrawn`: the program is not at fault.
@@ -46,7 +46,7 @@ export function complaintAbout(
   sight: AgentSight | null,
   { version, baseline }: { readonly version: string; readonly baseline: Baseline },
   exists: (path: string) => boolean,
-): TrialEnd | null {
+): TrialOutcome | null {
   if (sight === null) {
     return { kind: "failed", reason: "The new program did not answer on its socket" };
   }
@@ -84,7 +84,7 @@ export class TrialClock {
   #goodLeftMs: number;
   readonly #patienceMs: number;
   /** By kind, so that an outage of the line does not count against the program. */
-  readonly #badMs = new Map<TrialEnd["kind"], number>();
+  readonly #badMs = new Map<TrialOutcome["kind"], number>();
 
   /** @param startMs what the start of an agent takes on this host */
   constructor(trialMs: number, startMs: number) {
@@ -93,7 +93,7 @@ export class TrialClock {
   }
 
   /** Counts the time since the look before. Null: the trial goes on. */
-  count(elapsedMs: number, complaint: TrialEnd | null): TrialEnd | "passed" | null {
+  count(elapsedMs: number, complaint: TrialOutcome | null): TrialOutcome | "passed" | null {
     if (complaint === null) return (this.#goodLeftMs -= elapsedMs) <= 0 ? "passed" : null;
     const badMs = (this.#badMs.get(complaint.kind) ?? 0) + elapsedMs;
     this.#badMs.set(complaint.kind, badMs);

@@ -74,7 +74,7 @@ export class ProgramStore {
     return requireHash(this.pathOf(sha256), sha256);
   }
 
-  /** @throws {ReleaseError} unless this many bytes more leave the reserve */
+  /** Checks the free space. @throws {ReleaseError} unless this many bytes more leave the reserve */
   requireRoom(bytes: number, directory: string = this.directory): void {
     const [needed, free] = [bytes + RESERVE_BYTES, freeBytes(directory)];
     if (free >= needed) return;

@@ -16,7 +16,7 @@ const HEADING = "agent-release-keys";
 /** Maximum number of keys of a host. */
 const MAX_KEYS = 8;
 
-/** @throws {ReleaseError} with the number of the line */
+/** Reads public keys, or a statement. @throws {ReleaseError} with the number of the line */
 export function parseKeyList(text: string): KeyList {
   if (text.includes("PRIVATE KEY")) {
     throw new ReleaseError("This is a private key, which belongs on no host: give its .pub file");
