@@ -381,6 +381,36 @@ Deno.test("a host that is slow to acknowledge rests from other hosts' endpoints,
   assert.equal(await takeWithin(0), 2, "the other host has left the network");
 });
 
+Deno.test("the leader rests after a costly round, but not from an urgent change", async () => {
+  const { cluster, member } = await setUp();
+  await using _ = cluster;
+  const clock = new HandClock();
+  let made = 0;
+  const streams = new NodeStreams({
+    clock,
+    state: () => cluster.plane.state,
+    stateTimeMs: () => 0,
+    installed: () => NOTHING_INSTALLED,
+    serving: () => new Set(),
+    onMade: () => made++,
+    onSent() {},
+  });
+  const reader = streams.open(member.id, new AbortController().signal).getReader();
+  await reader.read();
+  streams.heard(
+    member.id,
+    project(cluster.plane.state, member.id, NOTHING_INSTALLED, new Set()).digest,
+  );
+  const all = new Set([member.id, ...Array.from({ length: 100 }, (_, at) => `host${at}`)]);
+  for (let round = 0; round < 3; round++) await streams.refresh(all, all);
+  assert.equal(made, 2, "the first projection, and one round");
+  await streams.refresh([member.id]);
+  assert.equal(made, 3);
+  clock.pass(200);
+  assert.equal(made, 4, "one round for all that has waited");
+  streams.close();
+});
+
 Deno.test("a slow projection of the host's own start earns no rest", async () => {
   const { cluster, clock, member, network, acknowledge } = await setUp();
   await using _ = cluster;
