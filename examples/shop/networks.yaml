@@ -3,7 +3,7 @@ networks:
   - name: sales
     encrypted: true
     internal: true
-    # Room for 2,000 shops with 32 addresses each. A subnet cannot be changed later.
+    # Room for 2,000 shops with 32 addresses each.
     subnet: 10.81.0.0/16
     # A token gives hosts this label. A host cannot give it to itself.
     allowedNodes:
