@@ -379,6 +379,8 @@ Deno.test("a host that is slow to acknowledge rests from other hosts' endpoints,
   assert.equal(await takeWithin(200), 5, "the end of a replica");
   await drop(second, last, replicas[1]);
   assert.equal(await takeWithin(0), 2, "the other host has left the network");
+  await cluster.endpoint(network.id, other.id);
+  assert.equal(await takeWithin(0), 3, "one of the first hosts of the network");
 });
 
 Deno.test("the leader rests after a costly round, but not from an urgent change", async () => {

@@ -16,7 +16,7 @@ import { chooseAddresses, type Draft, macOf, type Planned } from "./choose_addre
 import { changesIngress, NameDraft } from "./endpoint_names.ts";
 import { formatIpv4 } from "./ipam.ts";
 import { asKept, isNotKept, keepsPlaces, requireResumable } from "./kept_places.ts";
-import { touchedByEnd, touchedPatiently } from "./patience.ts";
+import { isAmongFirstHosts, touchedByEnd, touchedPatiently } from "./patience.ts";
 import { nodesWithPortsOf, requireFreePorts } from "./published_ports.ts";
 import { requireRoomForSpares } from "./spares.ts";
 
@@ -84,6 +84,7 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
         for (const nodeId of attachNodes(tables, network, hostIds, revision)) nodes.add(nodeId);
         // A new holder needs keys.
         mayWait &&= tables.networks.get(network.id)?.keys === network.keys;
+        mayWait &&= !hostIds.some((nodeId) => isAmongFirstHosts(tables, network.id, nodeId));
       }
       const touched = mayWait ? touchedPatiently(nodes, endpoints) : { nodes };
       return { value: { endpoints }, touched };

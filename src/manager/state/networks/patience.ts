@@ -6,6 +6,18 @@ import type { Touched } from "../decision.ts";
 import type { Tables } from "../tables.ts";
 import { countNotKept } from "./kept_places.ts";
 
+/** Maximum number of hosts of a network that is still being set up. */
+const FIRST_HOSTS = 8;
+
+/**
+ * Whether a host has just become one of the first on a network. Its peers may still be making that network, and would
+ * earn a rest by work that no rest saves.
+ */
+export function isAmongFirstHosts(tables: Tables, networkId: Id, nodeId: Id): boolean {
+  const index = tables.networkIndex(networkId);
+  return index.nodes.size <= FIRST_HOSTS && countNotKept(index, nodeId) === 1;
+}
+
 /** What a change of some endpoints has touched, if the hosts of other endpoints may wait for it. */
 export function touchedPatiently(nodes: ReadonlySet<Id>, endpoints: readonly Endpoint[]): Touched {
   const patientNodes = nodes.difference(new Set(endpoints.map(({ nodeId }) => nodeId)));
