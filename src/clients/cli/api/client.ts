@@ -467,9 +467,9 @@ export class AgentClient extends ApiCaller {
     return this.send("POST", "/v1/upgrade", body);
   }
 
-  /** `PATCH /v1/upgrade` */
+  /** `POST /v1/upgrade/state` */
   updateRollout(body: RolloutPatch): Promise<UpgradeView> {
-    return this.send("PATCH", "/v1/upgrade", body);
+    return this.send("POST", "/v1/upgrade/state", body);
   }
 
   /** `POST /v1/upgrade/keys` */
@@ -477,9 +477,9 @@ export class AgentClient extends ApiCaller {
     return this.send("POST", "/v1/upgrade/keys", body);
   }
 
-  /** `PUT /v1/programs/{sha256}` */
+  /** `POST /v1/programs/{sha256}` */
   uploadProgram(sha256: string, body: ProgramPart): Promise<UploadView> {
-    return this.send("PUT", `/v1/programs/${sha256}`, body);
+    return this.send("POST", `/v1/programs/${sha256}`, body);
   }
 
   /** `GET /v1/waiting-hosts` */

@@ -15,7 +15,7 @@ const BINARY = "application/octet-stream";
 const MAX_UPLOADS = 3;
 
 const uploadProgram = clusterRoute({
-  method: "PUT",
+  method: "POST",
   path: PATH,
   operationId: "uploadProgram",
   summary: "Give the leader the next part of a program",

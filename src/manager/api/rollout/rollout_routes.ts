@@ -63,7 +63,8 @@ const startRollout = clusterRoute({
 
 const updateRollout = clusterRoute({
   ...common,
-  method: "PATCH",
+  method: "POST",
+  path: "/v1/upgrade/state",
   operationId: "updateRollout",
   summary: "Pause, resume or cancel the rollout",
   problems: ["not-found", "upgrade-needed"],
