@@ -102,7 +102,9 @@ function verifierOf(blob: Bytes): Verifier {
     return (algorithm, data, signature) => algorithm === type && verify(null, data, key, signature);
   }
   if (type === "ecdsa-sha2-nistp256" && reader.text() === "nistp256") {
-    const point = new WireReader(reader.bytes().subarray(1));
+    const point = new WireReader(reader.bytes());
+    // OpenSSH has only uncompressed points, which begin with 4: SEC 1, section 2.3.3.
+    if (point.take(1)[0] !== 4) throw new ReleaseError("This ECDSA key is damaged");
     const coordinate = (): string => encodeBase64url(point.take(P256_BYTES));
     const key = keyOf({ kty: "EC", crv: "P-256", x: coordinate(), y: coordinate() });
     return (algorithm, data, signature) => {
