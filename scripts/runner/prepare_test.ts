@@ -97,7 +97,7 @@ Deno.test("the shards of this tree have each file once, and the static checks on
 
 Deno.test("the README's command needs no history, and only single commands beside the lab", () => {
   const uses = choose(allTestFiles(), request("")).files.flatMap(({ path }) => usesOf(path));
-  const small = ["ipv6", "openssl", "ss", "strace", "systemd-analyze"];
+  const small = ["ipv6", "openssl", "ss", "ssh-keygen", "strace", "systemd-analyze"];
   assert.deepEqual(uses.filter((one) => !small.includes(one)), []);
 });
 

@@ -94,7 +94,7 @@ Deno.test("a fault that only the leader finds has its line, and no network befor
   await scene.must("network create shop");
   for (
     const [field, cause] of [
-      ["encrypted: true", /only a new network/],
+      ["internal: true", /only a new network/],
       ["routes: [{prefix: 192.168.7.0/24, node: host9}]", /no node "host9"/],
       ["routes: [{prefix: 10.64.9.0/24, node: host2}]", /overlaps the pool/],
       ["rules: [{from: a, to: b, ports: [90-80]}]", /ends before it begins/],

@@ -133,7 +133,7 @@ const CASES: readonly BadInput[] = [
     "/rotationIntervalMs",
   ),
   create("encryption that is text", { name: "a", encrypted: "yes" }, "/encrypted"),
-  patch("a patch of encryption", { encrypted: true }, "/encrypted"),
+  patch("a patch of encryption that is text", { encrypted: "yes" }, "/encrypted"),
   patch("a patch with an interval under 5 s", { rotationIntervalMs: 1 }, "/rotationIntervalMs"),
   {
     ...patch(

@@ -20,7 +20,10 @@ const BOXES = Array.from({ length: 25 }, (_, at) => `box${at}`);
 
 function setScene(...lines) {
   const talk = fleetAfter(
-    ...BOXES.flatMap((box) => [`token ${box}`, `join ${box} token=${box} level=${OWN_LEVEL}`]),
+    ...BOXES.flatMap((
+      box,
+      at,
+    ) => [`token ${box}`, `join ${box} token=${box} level=${OWN_LEVEL} vtep=192.0.2.${100 + at}`]),
   );
   sayAll(talk, ...lines);
   const apply = (kind, body) => assert(talk.apply({ kind, body }).outcome.ok);

@@ -160,11 +160,11 @@ Deno.test("a request for an address in a full subnet is refused", () => {
     > endpoint a/a@host1 a/b@host1 a/c@host1 a/d@host1
     a 10.9.0.2 02:00:0a:09:00:02, b 10.9.0.3 02:00:0a:09:00:03, c 10.9.0.4 02:00:0a:09:00:04, d 10.9.0.5 02:00:0a:09:00:05 | rev 3 | changed <host1>
     > endpoint a/e@host1 a/f@host1
-    subnet-exhausted /endpoints/1: All addresses of 10.9.0.0/29 are taken in a: delete endpoints, or create a network with a larger subnet
+    subnet-exhausted /endpoints/1: All addresses of 10.9.0.0/29 are taken in a: delete endpoints, or run \`agent network update a --grow\`
     > endpoint a/e@host1
     e 10.9.0.6 02:00:0a:09:00:06 | rev 4 | changed <host1>
     > endpoint a/f@host1
-    subnet-exhausted /endpoints/0: All addresses of 10.9.0.0/29 are taken in a: delete endpoints, or create a network with a larger subnet
+    subnet-exhausted /endpoints/0: All addresses of 10.9.0.0/29 are taken in a: delete endpoints, or run \`agent network update a --grow\`
     > drop c
     ids <c> | rev 5 | changed <host1>
     > endpoint a/f@host1
