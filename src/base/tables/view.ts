@@ -41,17 +41,18 @@ export class TableView<Item, Shown, Context = void> {
   /** The view of this version. It stays the same object until it changes, and is the source itself if it shows just that. */
   of(table: Table<Item>, context: Context): Table<Shown> {
     const [last, source] = [this.#last, walk(table)];
-    const stale = last === null ? new Set<Item>() : this.#staleIn(table, last.context, context);
-    if (last?.source === source && stale?.size === 0) {
+    if (last === null) return this.#first(table, context);
+    const stale = this.#staleIn(table, last.context, context);
+    if (last.source === source && stale?.size === 0) {
       this.#last = { ...last, context };
       return last.shown;
     }
-    const known = last?.source ?? [];
+    const known = last.source;
     const hunks = stale === null ? [{ at: 0, removed: known.length, added: source }] : hunksBetween(
       stale.size === 0 ? known : known.map((item) => stale.has(item) ? undefined as Item : item),
       source,
     );
-    const [had, hadCounts] = [last === null ? [] : walk(last.shown), last?.counts ?? []];
+    const [had, hadCounts] = [walk(last.shown), last.counts];
     const changes: Hunk<Shown>[] = [];
     const counted: Hunk<number>[] = [];
     let [place, offset] = [0, 0];
@@ -72,11 +73,23 @@ export class TableView<Item, Shown, Context = void> {
       }
       counted.push({ at, removed, added: results.map(({ length }) => length) });
     }
-    const shown = last !== null && changes.length === 0
+    const shown = changes.length === 0
       ? last.shown
       : this.#versionOf(withHunks(had, changes), table);
     this.#last = { source, context, shown, counts: withCounts(hadCounts, counted) };
     return shown;
+  }
+
+  #first(table: Table<Item>, context: Context): Table<Shown> {
+    const source = walk(table);
+    const items: Shown[] = [];
+    const counts = source.map((item) => {
+      const made = this.#rule.show(item, context);
+      for (let at = 0; at < made.length; at++) items.push(made[at] as Shown);
+      return made.length;
+    });
+    this.#last = { source, context, shown: this.#versionOf(items, table), counts };
+    return this.#last.shown;
   }
 
   #staleIn(table: Table<Item>, before: Context, now: Context): ReadonlySet<Item> | null {

@@ -100,7 +100,7 @@ export class ReconciledOverlay implements Overlay {
       : { possible: projection, faults: [] };
     const managers = this.#managers?.();
     const desired = buildDesired(possible, local, managers);
-    const anew = (): Desired => buildDesired(structuredClone(possible), local, managers);
+    const anew = (): Desired => buildDesired(JSON.parse(JSON.stringify(possible)), local, managers);
     this.#subnets?.update(desired.subnets);
     this.#origins.set(desired, { projection, anew, bootKey: this.#keys.pair, faults });
     this.#reconciler.setDesired(desired);

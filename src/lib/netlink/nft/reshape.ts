@@ -193,11 +193,12 @@ function planChange(
 
 /** Elements that are the same object need no comparison as text, unless a changed element may be a second copy of them. */
 function changeKeys(table: NftTable, set: NftSet, had: readonly NftKey[]): readonly Request[] {
+  // A full pass makes equal keys in the same order. After a change, this ends at the lengths or at the first new key.
+  if (isSameJson(had, set.elements)) return [];
   if (set.isDistinct) {
     const { removed, added } = changesBetween(tableOf(had), tableOf(set.elements));
     return changeNftElements(table, set, added, removed.map((key) => ({ key })));
   }
-  if (isSameJson(had, set.elements)) return [];
   const gone = new Set(had);
   const changed = [...set.elements.filter((key) => !gone.delete(key)), ...gone];
   // One value is not enough: all elements of a network may begin or end with its VNI.

@@ -225,7 +225,7 @@ export function writeSysctl(namespace: NetworkNamespace, name: string, value: st
 }
 
 function sysctlPath(name: string): string {
-  if (!name.startsWith("net/") || name.split("/").some((part) => part === "" || part === "..")) {
+  if (!name.startsWith("net/") || /\/(\.\.)?(\/|$)/.test(name)) {
     throw new TypeError(
       `Cannot use sysctl ${
         JSON.stringify(name)
