@@ -56,7 +56,6 @@ Deno.test("the page for fleets leads from an image to an upgrade, which loses no
     await follow(cloud);
     const ping = blocks.shift();
     await waitFor("the first reply", () => box.sh(ping), SLOW_MS);
-    assert.match(await box.sh("agent status"), /direct/);
 
     const names = writeRelease(`${directory}/packages`, new Signer(), "9.0.0");
     Deno.removeSync(`${directory}/packages/SHA256SUMS.sig`);
@@ -68,6 +67,7 @@ Deno.test("the page for fleets leads from an image to an upgrade, which loses no
     await box.sh("agent netns add till pos");
     const [ip] = /10\.[\d.]+/.exec(await box.sh(ping));
     await waitFor("the till", () => box.sh(`ip netns exec till ping -c 1 -W 1 ${ip}`));
+    assert.match(await box.sh("agent status"), /direct/);
     const pinger = await Pinger.start(
       {
         spawn: (script) => box.spawn(`ip netns exec till ${script}`),
