@@ -13,17 +13,16 @@ import { ruleRows } from "./datapath/rules.ts";
 import { ipv6Rows } from "./datapath/ipv6.ts";
 import { differences } from "./kernel_settings.ts";
 import {
-  packetRate,
   type Path,
-  prefixed,
   roundTrips,
+  startDiscarder,
   startReceivers,
   tcpThroughput,
 } from "./load/traffic.ts";
 import { report, runPair, runPairs, type Titles } from "./pairs.ts";
 import { HAND_MADE_WORKLOAD, handMadeAddress, setUpByHand } from "./peers/hand_made.ts";
 import { makePodPaths } from "./peers/hand_made_pods.ts";
-import { packetTurn, takeTurns } from "./turns.ts";
+import { packetTurn, streamTurn, takeTurns } from "./turns.ts";
 
 const titles: Titles = {
   tcp1: ["TCP, 1 stream, Gbit/s", 2],
@@ -103,26 +102,26 @@ function plainRows({ pairs, seconds, pings }: Options): Promise<Figures> {
     const paths = await makePaths(cluster.host(1), cluster.host(2));
     await showDifferences(cluster.host(1));
     for (const path of paths) await startReceivers(path);
-    const measurements = [
-      tcpThroughput(1, seconds),
-      tcpThroughput(4, seconds),
-      packetRate(seconds),
-      roundTrips(pings),
-    ];
+    for (const path of paths) await startDiscarder(path);
+    const [ours, byHand] = paths;
+    const measurements = [tcpThroughput(4, seconds), roundTrips(pings)];
     // What is slow the first time (caches, a route, a TCP metric) is no part of the comparison.
-    await runPair(paths, [tcpThroughput(1, 1), packetRate(1), roundTrips(pings)]);
-    return report(await runPairs(paths, measurements, { pairs, titles }), titles);
+    await runPair(paths, measurements);
+    const streams = await takeTurns(streamTurn, ours, { tcp1: byHand }, { pairs, seconds });
+    const packets = await takeTurns(packetTurn, ours, { pps: byHand }, { pairs, seconds });
+    const others = await runPairs(paths, measurements, { pairs, titles });
+    return report(others.map((pair, at) => ({ ...pair, ...streams[at], ...packets[at] })), titles);
   });
 }
 
 function podRows({ pairs, seconds }: Options): Promise<Figures> {
   return withHosts(6, async (_lab, hosts) => {
     const { ours, byHand } = await makePodPaths(hosts);
-    const paths = [ours, byHand] as const;
-    for (const path of paths) await startReceivers(path);
-    const measurements = [prefixed("pod", tcpThroughput(1, seconds))];
-    await runPair(paths, measurements);
-    return report(await runPairs(paths, measurements, { pairs, titles: podTitles }), podTitles);
+    for (const path of [ours, byHand]) await startDiscarder(path);
+    return report(
+      await takeTurns(streamTurn, ours, { pod_tcp1: byHand }, { pairs, seconds }),
+      podTitles,
+    );
   });
 }
 

@@ -50,6 +50,15 @@ export async function startReceivers({ to, netns, ip }: Path): Promise<void> {
   });
 }
 
+/** Starts the server of `streamTurn`, and waits until it listens. */
+export async function startDiscarder({ to, netns }: Path): Promise<void> {
+  to.spawn(inside(netns, ...program("connections", "discard")), { output: "null" });
+  await waitFor(
+    `streams to be accepted in ${netns}`,
+    async () => await to.exec(...inside(netns, "ss", "-Hltn", "sport = 9")) !== "",
+  );
+}
+
 /** Starts the server of {@linkcode connectionRate}, and waits until it listens. */
 export async function startAcceptor({ to, netns }: Path): Promise<void> {
   to.spawn(inside(netns, ...program("connections", "accept")), { output: "null" });
