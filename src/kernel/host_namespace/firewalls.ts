@@ -58,10 +58,10 @@ interface Drops {
   readonly count: DropCount;
   /** By counter: the number of arrivals when none had been dropped. An equal number needs no further reading. */
   readonly settled: Map<string, bigint>;
-  /** By counter: the number of connections that had passed at this agent's first reading. */
-  readonly firstPassed: Map<string, bigint>;
-  /** Whether a connection has passed since then. */
-  hasPassedSome: boolean;
+  /** By counter: what had arrived and passed in each direction at this agent's first reading. */
+  readonly first: Map<string, Readonly<Record<"arrivals" | "passes", readonly bigint[]>>>;
+  /** The counters with a direction in which connections have arrived since then, and none has passed. */
+  readonly shut: Set<string>;
   lastAtMs: number;
   /** Whether the drops since the last reading have a cause that is gone. */
   isMended: boolean;
@@ -148,20 +148,29 @@ export class Firewalls {
   /** Reads the counters of our table. @returns whether connections were dropped since then @throws {NetlinkError} */
   count(connection: Connection, opener: Opener): boolean {
     const read = (chain: string) =>
-      connection.dump(dumpNftCounters(HOST_TABLES[opener.family], chain)).flat()
-        .reduce((sum, { packets }) => sum + packets, 0n);
+      connection.dump(dumpNftCounters(HOST_TABLES[opener.family], chain)).flat().map((
+        { packets },
+      ) => packets);
+    const total = (counts: readonly bigint[]): bigint => counts.reduce((sum, one) => sum + one, 0n);
     const drops = this.#dropsOf(opener);
     const sum = { atLeast: 0n, atMost: 0n };
     for (const { name, isAllOrNothing } of opener.share?.watched?.counted ?? []) {
       const [before, after] = countersOf(name);
-      const arrived = read(before);
+      const arrivals = read(before);
+      const arrived = total(arrivals);
       if (arrived === drops.settled.get(name)) continue;
-      const passed = read(after);
-      drops.hasPassedSome ||= passed !== drops.firstPassed.getOrInsert(name, passed);
+      const passes = read(after);
+      const passed = total(passes);
+      const first = drops.first.getOrInsert(name, { arrivals, passes });
+      const isShut = passes.some((count, at) =>
+        count === first.passes[at] && arrivals[at] !== first.arrivals[at]
+      );
+      if (isShut) drops.shut.add(name);
+      else drops.shut.delete(name);
       if (passed === arrived) drops.settled.set(name, arrived);
       else drops.settled.delete(name);
       if (isAllOrNothing && passed > 0n) continue;
-      const { atLeast, atMost } = boundDrops(arrived, passed, read(before));
+      const { atLeast, atMost } = boundDrops(arrived, passed, total(read(before)));
       sum.atLeast += atLeast;
       sum.atMost += atMost;
     }
@@ -196,8 +205,8 @@ export class Firewalls {
       {
         count: new DropCount(),
         settled: new Map(),
-        firstPassed: new Map(),
-        hasPassedSome: false,
+        first: new Map(),
+        shut: new Set<string>(),
         lastAtMs: -Infinity,
         isMended: false,
         alarm: null,
@@ -254,7 +263,7 @@ function describeDrops(
   { where, firewalldRemedy }: WatchedConnections,
   chains: readonly ForeignChain[],
   ofLegacy: readonly FirewallWish[],
-  { hasPassedSome }: Pick<Drops, "hasPassedSome">,
+  { shut }: Pick<Drops, "shut">,
 ): string | null {
   const others = chains.filter(({ accepting, wish }) =>
     accepting.length === 0 || wish.position === "last"
@@ -266,7 +275,7 @@ function describeDrops(
   ]);
   if (names.size === 0 && chains.some(({ leading }) => leading.length === 1)) {
     // Only the user's own chain can have dropped them. A ban of some clients is no fault.
-    if (hasPassedSome) return null;
+    if (shut.size === 0) return null;
     names.add(`chain ${USER_CHAIN}`);
   }
   const culprits = names.size > 0 ? [...names].join(" or ") : "the rules of a different program";

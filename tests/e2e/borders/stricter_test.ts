@@ -152,4 +152,18 @@ Deno.test("stricter settings stand", (t) =>
         }
       },
     );
+
+    await t.step(
+      "a DOCKER-USER that blocks all published ports draws a warning, although egress passes",
+      async () => {
+        await host.sh("iptables -I DOCKER-USER -o agent0 -p tcp --syn -j REJECT");
+        await host.killAgent("TERM");
+        await host.restartAgent();
+        await waitFor("the warning", async () => {
+          await host.sh(from("job", "203.0.113.32"));
+          assert(!await works(outside, visits("203.0.113.67")[0]));
+          return /chain DOCKER-USER/.test(JSON.stringify(await host.socket.get("/v1/self")));
+        });
+      },
+    );
   }));
