@@ -1,4 +1,4 @@
-// needs: root vxlan nft
+// needs: root vxlan nft by-name
 import assert from "node:assert/strict";
 import { alone } from "../e2e/offline/scene.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
