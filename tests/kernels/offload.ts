@@ -30,6 +30,8 @@ const FEW_REPEATS = 15;
 
 /** The devices of the manager whose packets pass in ESP. */
 const SEALED = [
+  "agent-later vxlan0",
+  "agent-later vxlan1",
   "agent-plain vxlan1",
   "agent-shop vxlan0",
   "agent-shop vxlan1",
