@@ -11,8 +11,8 @@ import { Child, type ChildOptions } from "./child.ts";
 import { hasOwnNetwork, type Supply } from "./supplies.ts";
 import { casesOf, partsOf, type Place, readReport, type TestRun } from "./test_plan.ts";
 
-/** How long one job may take. */
-const LIMIT_SECONDS = 1500;
+/** How long one job may take. The emulated ARM kernel needs 25 minutes of a slow core. */
+const LIMIT_SECONDS = 2400;
 
 export interface Job {
   readonly title: string;
