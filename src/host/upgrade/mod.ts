@@ -15,4 +15,4 @@ export { upgradesIn } from "./assembly.ts";
 export { judge } from "./judge.ts";
 export { becomeInstalled } from "./machine.ts";
 export { RESTART_CODE, trialOfProcess } from "./trial.ts";
-export type { Upgrades } from "./upgrades.ts";
+export { Upgrades } from "./upgrades.ts";

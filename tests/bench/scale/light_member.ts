@@ -191,7 +191,7 @@ export class LightMember {
     const upgrades = this.upgrades = new LightUpgrades({
       ...ports,
       files: this.#files,
-      fetch: (path) => agent.fetchFromAny(path),
+      get: (path) => agent.fetchFromAny(path),
       onChange: () => agent.factsChanged(),
     }, this.#facts.agentVersion);
     const agent = this.agent = new HostAgent({

@@ -16,7 +16,6 @@ import {
 import { CommandError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { choice, client, duration, integer, labelOptions, reference, text } from "../../options.ts";
-import type { Ports } from "../../ports.ts";
 import { note, print } from "../../print.ts";
 import { namesOf } from "./endpoint_rows.ts";
 import { untilEncrypted, warnOfSwitchover } from "./network_encrypt.ts";
