@@ -180,7 +180,7 @@ agent_unpack() {
     set -- --no-code-cache "$@"
     # A worker runs most of its code too seldom to repay a compiler. That code would take 7 MB, and the compiler's
     # thread a third of the wake-ups. Hot code, such as that of a busy name server, is still optimized.
-    _agent_memory=$_agent_memory,--no-sparkplug,--invocation-count-for-maglev=4000,--invocation-count-for-turbofan=200000,--invocation-count-for-osr=20000
+    _agent_memory=$_agent_memory,--no-sparkplug,--invocation-count-for-maglev=4000,--invocation-count-for-turbofan=30000
     # To wake other threads costs more than to collect 1 MB.
     _agent_memory=$_agent_memory,--no-parallel-scavenge,--no-concurrent-array-buffer-sweeping
     # With a young space of 1 MB, the leader of a large cluster would spend a third of its time on collecting garbage.
