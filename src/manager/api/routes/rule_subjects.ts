@@ -164,8 +164,7 @@ export class RuleSubjects {
     }
     if (pattern === PUBLIC) return this.#olderHostsWarning();
     const range = prefix === undefined ? null : Cidr.parse(prefix);
-    const covers = (one: Cidr): boolean =>
-      range !== null && one.overlaps(range) && one.prefixLength <= range.prefixLength;
+    const covers = (one: Cidr): boolean => range !== null && isWithin(range, one);
     if (NEVER_OUTSIDE.some(covers)) {
       return direction === "ingress"
         ? `No client arrives from ${prefix}. Those of the host itself get an address of the host, so only outside:any allows them.`
@@ -214,9 +213,11 @@ export class RuleSubjects {
     const { name, subnet, addedSubnets } = this.#network;
     for (const side of ["from", "to"] as const) {
       const end = rule[side];
-      if (end.kind !== "subnet" || !isWithin(subnet, end.prefix)) continue;
+      if (end.kind !== "subnet") continue;
+      const named = Cidr.parse(end.prefix);
+      if (!isWithin(Cidr.parse(subnet), named)) continue;
       const missing = addedSubnets.find((prefix) =>
-        !isWithin(prefix, end.prefix) &&
+        !isWithin(Cidr.parse(prefix), named) &&
         !this.#ruleKeys.has(keyOf({ ...rule, [side]: { kind: "subnet", prefix } }))
       );
       if (missing !== undefined) {
@@ -283,7 +284,6 @@ export function isLinkLocal({ family, value }: IpAddress): boolean {
   return family === 6 && value >> 118n === 0x3fan;
 }
 
-function isWithin(inner: string, outer: string): boolean {
-  const [one, other] = [Cidr.parse(inner), Cidr.parse(outer)];
-  return other.overlaps(one) && other.prefixLength <= one.prefixLength;
+function isWithin(inner: Cidr, outer: Cidr): boolean {
+  return outer.overlaps(inner) && outer.prefixLength <= inner.prefixLength;
 }
