@@ -48,7 +48,7 @@ export function closingOf(
   ];
 }
 
-/** The same for the subnets that a network does not have yet. */
+/** The prefixes that hosts would close if a network got these further subnets. */
 export function closingOfGrowth(
   state: View["state"],
   network: Network | undefined,

@@ -142,7 +142,7 @@ export class EncryptionKeys {
     return this.#log.write({ ...origin, command: { kind: "network.update", body } });
   }
 
-  /** The same for a specification. A network that has keys ignores the secret. */
+  /** Writes a specification, with a new secret if it asks for encryption. A network that has keys ignores the secret. */
   putNetwork(origin: RequestOrigin, put: NetworkPut): Promise<Outcome> {
     const body = { ...put, ...(put.encrypted && { secret: this.#rotation.newSecret() }) };
     return this.#log.write({ ...origin, command: { kind: "network.put", body } });

@@ -44,7 +44,7 @@ function setScene(...lines) {
     });
   };
   elect();
-  /** These hosts report at once. Resolves with those that get an offer. */
+  /** Lets the named hosts report at once. Resolves with the hosts that get an offer. */
   const report = async (names, phase) => {
     const orders = await Promise.all(
       names.map((name) =>
@@ -79,7 +79,7 @@ Deno.test("waves grow to their limit, each after the one before has passed, also
   assert.deepEqual(sizes, [1, 4, 8, 8, 4]);
 });
 
-Deno.test("one worker gets a release first, and nobody gets it after its failure or during a pause", async () => {
+Deno.test("one worker gets a release first, and no host gets the release after a failure or during a pause", async () => {
   const { report, apply } = setScene();
   assert.deepEqual(await report(["cloud1", ...BOXES]), ["box0"]);
   await report(["box0"], "fetched");

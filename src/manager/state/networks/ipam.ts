@@ -55,7 +55,7 @@ export function automaticAddresses(
   };
 }
 
-/** The same for each subnet of a network, ascending. A range limits only the first subnet. */
+/** The automatic addresses of each subnet of a network, ascending. A range limits only the first subnet. */
 export function automaticSpans(
   network: Pick<Network, "subnet" | "ipRange" | "addedSubnets">,
 ): readonly AddressSpan[] {

@@ -130,7 +130,7 @@ const status = command("status", {
 const trust = command("trust", {
   brief: "Pin the release keys of this host, or show them.",
   description:
-    "Replaces the keys of this host. Whoever has the private half of such a key, and a manager's rights, can run any program here as root. Without a key, the host takes part in no rollout.",
+    "Replaces the keys of this host. A person with the private key and a manager's rights can run any program here as root. Without a key, the host takes part in no rollout.",
   examples: ["agent upgrade trust release_key.pub", "agent upgrade trust --none"],
   parameters: {
     ...client,
