@@ -2,6 +2,7 @@ import {
   continueTable,
   findOrdered,
   type Id,
+  isSameJson,
   mergeOrdered,
   type PieceReader,
   view,
@@ -129,13 +130,20 @@ export function readProjection(
     ...rest
   } = content;
   const portsOf = Map.groupBy([...published, ...published6], ({ endpointId }) => endpointId);
-  const endpointsOf = (
-    { id, endpoints: sent }: ProjectedNetwork,
-  ): ProjectedNetwork["endpoints"] => {
-    const endpoints = rest.node.isSpoke ? endpointsInOrder(sent) : sent;
-    const earlier = findOrdered(before?.networks ?? [], (one) => one.id, id);
+  const readNetwork = (one: SentProjection["networks"][number]): ProjectedNetwork => {
+    const endpoints = rest.node.isSpoke ? endpointsInOrder(one.endpoints) : one.endpoints;
+    const earlier = findOrdered(before?.networks ?? [], ({ id }) => id, one.id);
     if (earlier !== null) continueTable(endpoints, earlier.endpoints);
-    return portsOf.size === 0 ? endpoints : withPorts(endpoints, portsOf);
+    const network = {
+      ...one,
+      endpoints: portsOf.size === 0 ? endpoints : withPorts(endpoints, portsOf),
+      ...(one.rules &&
+        { rules: { defaultAction: one.rules.defaultAction, rules: readRules(one.rules) } }),
+      ...(one.border && { border: { rules: readRules(one.border) } }),
+    };
+    // A network that has not changed stays the same object, so that its readers can skip it.
+    const isSame = earlier?.endpoints === network.endpoints && isSameJson(earlier, network);
+    return isSame ? earlier : network;
   };
   const known = levelledNetworks.flatMap(({ level, ...one }) => level <= OWN_LEVEL ? [one] : []);
   const all = [...networks, ...farNetworks, ...routedNetworks, ...extendedNetworks, ...known].sort((
@@ -152,13 +160,7 @@ export function readProjection(
     ...(ingress6 !== undefined && { ingress: [...rest.ingress, ...ingress6] }),
     ...addresses?.[0],
     ...(transit !== undefined && { transit }),
-    networks: all.map((one) => ({
-      ...one,
-      endpoints: endpointsOf(one),
-      ...(one.rules &&
-        { rules: { defaultAction: one.rules.defaultAction, rules: readRules(one.rules) } }),
-      ...(one.border && { border: { rules: readRules(one.border) } }),
-    })),
+    networks: all.map(readNetwork),
     digest,
   };
   return projection.node.isSpoke ? inOrder(projection) : projection;

@@ -1,32 +1,24 @@
 import { Cidr, type Id, isContainerId, itemOf, MAX_ALIASES } from "../../base/mod.ts";
 import type { LocalEndpoint, ProjectedNetwork, Projection } from "../../model/mod.ts";
 import {
-  defaultMac,
   FAR_PREFIX,
-  hasFailoverGroups,
   ipv6AddressOf,
   isIpv4Only,
-  nameServerIn,
-  projectedOptionsOf,
   reachIn,
   subnetAt,
   subnetsBeside,
 } from "../../protocol/mod.ts";
 import { buildBorder } from "../border/mod.ts";
 import { buildGateway } from "./build_gateway.ts";
-import { buildGrants } from "./build_grants.ts";
 import { buildIpsec } from "./build_ipsec.ts";
-import { buildRemotes } from "./build_remotes.ts";
+import { buildNetworks, type BuiltNetwork } from "./build_networks.ts";
 import { buildSubnets } from "./build_subnets.ts";
-import {
-  type Desired,
-  type DesiredEndpoint,
-  type DesiredNetwork,
-  type DesiredRoute,
-  type DesiredSubnets,
-  type NameServerAddress,
-  realPrefixesOf,
-  routesOf,
+import type {
+  Desired,
+  DesiredEndpoint,
+  DesiredNetwork,
+  DesiredRoute,
+  DesiredSubnets,
 } from "../round/mod.ts";
 import { mergePrefixes } from "../filters/mod.ts";
 import { buildHostInterfaces } from "../host_interfaces/mod.ts";
@@ -47,22 +39,17 @@ export function buildDesired(
 ): Desired {
   const { node } = projection;
   const reachOf = reachIn(projection);
-  const networks = new Map(projection.networks.map((network) => [
-    network.id,
-    { network, routes: buildRoutes(network), nameServer: nameServerOf(network) },
-  ]));
+  const networks = buildNetworks(projection, reachOf);
   const endpoints = attachments.flatMap((attachment) => {
-    const shared = networks.get(attachment.networkId);
-    return shared === undefined ? [] : buildEndpoint(node.id, shared, attachment) ?? [];
+    const network = networks.get(attachment.networkId);
+    return network === undefined ? [] : buildEndpoint(node.id, network, attachment) ?? [];
   });
   const { encryptions, ...ipsec } = buildIpsec(projection, reachOf);
   const hostInterfaces = buildHostInterfaces(projection, endpoints);
   const subnets = buildSubnets(projection, attachments, hostInterfaces, managers);
-  const built = projection.networks.map((network): DesiredNetwork => ({
-    ...buildNetwork(projection, network),
+  const built = [...networks.values()].map(({ network, desired }): DesiredNetwork => ({
+    ...desired,
     encryption: encryptions.get(network.id) ?? null,
-    ...buildRemotes(projection, network, reachOf),
-    grants: buildGrants(projection, network, reachOf),
     ...(network.services &&
       { balancer: buildBalancer(projection, network, routesBehind(network, endpoints)) }),
   }));
@@ -85,17 +72,10 @@ function withFarPrefix(subnets: DesiredSubnets): DesiredSubnets {
   return { ...subnets, prefixes: mergePrefixes(prefixes, Infinity).map(String) };
 }
 
-/** What the endpoints of a network have in common. It is made once for all of them. */
-interface Shared {
-  readonly network: ProjectedNetwork;
-  readonly routes: readonly DesiredRoute[];
-  readonly nameServer: NameServerAddress;
-}
-
 /** Null: in the projection it is not an endpoint of this host. */
 function buildEndpoint(
   here: Id,
-  { network, routes: allRoutes, nameServer }: Shared,
+  { network, routes: allRoutes, desired: { nameServer } }: BuiltNetwork,
   { endpointId, networkId, target, interfaceName, isContainer }: LocalEndpoint,
 ): DesiredEndpoint | null {
   const endpoint = itemOf(network.endpoints, endpointId);
@@ -142,14 +122,6 @@ function buildEndpoint(
   };
 }
 
-/** A route without its endpoint is left out. Packets for it take the default route, and the gateway or the host refuses them. */
-function buildRoutes({ routes = [], endpoints }: ProjectedNetwork): readonly DesiredRoute[] {
-  return routes.flatMap(({ prefix, endpointId }) => {
-    const via = endpointId === null ? null : itemOf(endpoints, endpointId)?.ip;
-    return via ? [{ prefix, via }] : [];
-  });
-}
-
 function routesBehind(
   { id }: ProjectedNetwork,
   endpoints: readonly DesiredEndpoint[],
@@ -157,52 +129,4 @@ function routesBehind(
   return endpoints.filter(({ networkId }) => networkId === id).flatMap(({ ip: via, behind = [] }) =>
     behind.map(({ prefix }) => ({ prefix, via }))
   );
-}
-
-function buildNetwork(
-  projection: Projection,
-  network: ProjectedNetwork,
-): Omit<DesiredNetwork, "remotes" | "encryption" | "grants"> {
-  const { node } = projection;
-  const { id, name, vni, port, mtuBytes, unguardedNodes, subnet6, rules } = network;
-  const { subnet, endpoints } = network;
-  const routed = routesOf(network);
-  const realPrefixes = realPrefixesOf(projection, id);
-  return {
-    id,
-    name,
-    vni,
-    port,
-    mtuBytes,
-    mayBeUnguarded: unguardedNodes.includes(node.id),
-    vtepAddress: node.vtepAddress,
-    nameServer: nameServerOf(network),
-    ...projectedOptionsOf(network),
-    ...(network.switchover &&
-      { switchover: { ...network.switchover, plainPort: projection.plainVxlanPort } }),
-    ...(routed.length > 0 && { routed }),
-    ...(realPrefixes.length > 0 && { realPrefixes }),
-    ...(hasFailoverGroups(network) && { answersEchoes: true }),
-    ...(rules &&
-      {
-        rules: {
-          ...rules,
-          nodeId: node.id,
-          subnet,
-          subnet6,
-          endpoints,
-          ...(network.services && { hasServices: true }),
-        },
-      }),
-  };
-}
-
-function nameServerOf({ subnet, vni }: ProjectedNetwork): NameServerAddress {
-  const prefix = Cidr.parse(subnet);
-  const address = nameServerIn(prefix);
-  return {
-    ip: `${address}`,
-    prefixLength: prefix.prefixLength,
-    mac: defaultMac(vni, Number(address.value)),
-  };
 }

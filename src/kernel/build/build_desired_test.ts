@@ -304,3 +304,34 @@ Deno.test("a route is closed to the host and to its containers only where they a
     undefined,
   ]);
 });
+
+Deno.test("a network that stays the same object is built again when the projection around it changes", () => {
+  const hostOf = (nodeId, index, site) => ({ nodeId, index, site, hostname: site, bootKey: null });
+  const sites = {
+    own: "here",
+    mtuBytes: 1400,
+    hosts: [hostOf(HERE, 1, "here"), hostOf(THERE, 2, "there")].sort((one, other) =>
+      one.nodeId < other.nodeId ? -1 : 1
+    ),
+    nearOnly: [],
+  };
+  const switchover = { step: "receive", vni: 5000 };
+  const networks = [{ ...network(3, "shop"), switchover }];
+  const builtOf = (projection) => buildDesired(projection, []).networks;
+  let projection = { ...PROJECTION, networks };
+  for (
+    const change of [
+      { node: { ...PROJECTION.node, vtepAddress: "192.0.2.9" } },
+      { plainVxlanPort: 4789 },
+      { realPrefixes: [{ networkId: id(3), prefix: "192.168.1.0/24" }] },
+      { sites },
+      { transit: { id: id(7), port: 20_000, encryption: { epochs: [], holders: [] } } },
+    ]
+  ) {
+    const before = builtOf(projection);
+    assert.equal(builtOf({ ...projection })[0].grants, before[0].grants);
+    projection = { ...projection, ...change };
+    assert.notDeepEqual(builtOf(projection), before, Object.keys(change)[0]);
+    assert.deepEqual(builtOf(projection), builtOf(structuredClone(projection)));
+  }
+});

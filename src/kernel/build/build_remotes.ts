@@ -43,7 +43,7 @@ const REMOTES = { near: remotesView(), far: remotesView() } as const;
 
 /** An endpoint whose host is neither near nor can be reached in ESP is left out. */
 export function buildRemotes(
-  { node, transit, sites }: Projection,
+  { node, transit, sites }: Pick<Projection, "node" | "transit" | "sites">,
   network: ProjectedNetwork,
   reachOf: ReachOf,
 ): Pick<DesiredNetwork, "remotes" | "far"> {

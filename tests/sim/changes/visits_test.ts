@@ -153,3 +153,23 @@ for (const hostname of ["h0", "shop1a"]) {
     }
   });
 }
+
+Deno.test("a change of one network builds no other network again", () => {
+  const talk = fleetAfter(
+    "change pos default=deny",
+    "rule pos web db",
+    "endpoint pos/web@cloud1 ports=80:80",
+    "endpoint pos/db@cloud2",
+    "endpoint plain/app@cloud1",
+  );
+  const follower = new Follower(idOf("cloud1"));
+  const grants = () =>
+    Object.fromEntries(
+      follower.follow(talk.state).desired.networks.map((one) => [one.name, one.grants]),
+    );
+  const before = grants();
+  sayAll(talk, "endpoint plain/cache@cloud2");
+  const after = grants();
+  assert.notEqual(after.plain, before.plain);
+  assert(after.pos !== undefined && after.pos === before.pos);
+});

@@ -111,11 +111,11 @@ const PROJECTION: Rows<Projection> = {
   digest: "lazy",
 };
 
-/** Whether `after` has all grants of `before`. It skips the hosts and endpoints that the two share, of which a hub has thousands. */
+/** Whether `after` has all grants of `before`. It skips the networks, hosts and endpoints that the two share: a hub has thousands. */
 export function keepsGrants(before: Projection, after: Projection): boolean {
   const [had, has] = [new Map<Id, Endpoints>(), new Map<Id, Endpoints>()];
-  for (const { id, endpoints } of after.networks) {
-    const earlier = findOrdered(before.networks, (one) => one.id, id);
+  for (const { id, endpoints } of withoutShared(after.networks, before.networks, idOf)) {
+    const earlier = findOrdered(before.networks, idOf, id);
     // What an endpoint grants also depends on its network's rules. But a change of those takes a grant away by itself.
     const { removed, added } = changesBetween(earlier?.endpoints ?? endpoints, endpoints);
     // Any other endpoint of a host gives that host's grant, too.
@@ -128,7 +128,7 @@ export function keepsGrants(before: Projection, after: Projection): boolean {
   return grantsOf(before, after, had).isSubsetOf(grantsOf(after, before, has));
 }
 
-/** A projection with only these endpoints, and without the hosts that it shares with the other. */
+/** A projection with only these endpoints, and without the networks and hosts that it shares with the other. */
 function reduced(
   one: Projection,
   other: Projection,
@@ -137,7 +137,7 @@ function reduced(
   const { networks, sites } = one;
   return {
     ...one,
-    networks: networks.map((network) => (
+    networks: withoutShared(networks, other.networks, idOf).map((network) => (
       { ...network, endpoints: tableOf(endpoints.get(network.id) ?? []) }
     )),
     ...(sites && {
@@ -147,6 +147,10 @@ function reduced(
       },
     }),
   };
+}
+
+function idOf({ id }: ProjectedNetwork): Id {
+  return id;
 }
 
 function list<Whole>(rows: Rows<Whole>, whole: Whole, projection: Projection): readonly string[] {

@@ -1,0 +1,120 @@
+/** What follows for a network from the projection alone. A network that has not changed is not built again. Pure. */
+import { Cidr, type Id, isSameJson, itemOf } from "../../base/mod.ts";
+import type { ProjectedNetwork, Projection } from "../../model/mod.ts";
+import {
+  defaultMac,
+  hasFailoverGroups,
+  nameServerIn,
+  projectedOptionsOf,
+  type ReachOf,
+} from "../../protocol/mod.ts";
+import {
+  type DesiredNetwork,
+  type DesiredRoute,
+  type NameServerAddress,
+  realPrefixesOf,
+  routesOf,
+} from "../round/mod.ts";
+import { buildGrants } from "./build_grants.ts";
+import { buildRemotes } from "./build_remotes.ts";
+
+/** All of a projection that a network's build may read beside that network. */
+type Surroundings = Pick<
+  Projection,
+  "node" | "sites" | "transit" | "plainVxlanPort" | "realPrefixes"
+>;
+
+/** A network without what depends on keys, or on this host's attachments. */
+export interface BuiltNetwork {
+  /** Its source. */
+  readonly network: ProjectedNetwork;
+  /** Its part of the desired state. */
+  readonly desired: Omit<DesiredNetwork, "encryption" | "balancer">;
+  /** The routes that its endpoints have in common. */
+  readonly routes: readonly DesiredRoute[];
+}
+
+/** The last build of each version of a network. It only saves work: no result depends on it. */
+const lastBuilds = new WeakMap<ProjectedNetwork, readonly [Surroundings, BuiltNetwork]>();
+
+/** The networks by id, in the order of the projection. @param reachOf of this projection */
+export function buildNetworks(
+  { networks, node, sites, transit, plainVxlanPort, realPrefixes }: Projection,
+  reachOf: ReachOf,
+): ReadonlyMap<Id, BuiltNetwork> {
+  const surroundings: Surroundings = {
+    node,
+    plainVxlanPort,
+    ...(sites && { sites }),
+    ...(transit && { transit }),
+    ...(realPrefixes && { realPrefixes }),
+  };
+  return new Map(networks.map((network) => {
+    const [before, last] = lastBuilds.get(network) ?? [];
+    const built = last !== undefined && isSameJson(before, surroundings) ? last : {
+      network,
+      desired: buildNetwork(surroundings, network, reachOf),
+      routes: buildRoutes(network),
+    };
+    lastBuilds.set(network, [surroundings, built]);
+    return [network.id, built];
+  }));
+}
+
+function buildNetwork(
+  surroundings: Surroundings,
+  network: ProjectedNetwork,
+  reachOf: ReachOf,
+): BuiltNetwork["desired"] {
+  const { node, plainVxlanPort } = surroundings;
+  const { id, name, vni, port, mtuBytes, unguardedNodes, subnet6, rules } = network;
+  const { subnet, endpoints } = network;
+  const routed = routesOf(network);
+  const realPrefixes = realPrefixesOf(surroundings, id);
+  return {
+    id,
+    name,
+    vni,
+    port,
+    mtuBytes,
+    mayBeUnguarded: unguardedNodes.includes(node.id),
+    vtepAddress: node.vtepAddress,
+    nameServer: nameServerOf(network),
+    ...projectedOptionsOf(network),
+    ...(network.switchover && { switchover: { ...network.switchover, plainPort: plainVxlanPort } }),
+    ...(routed.length > 0 && { routed }),
+    ...(realPrefixes.length > 0 && { realPrefixes }),
+    ...(hasFailoverGroups(network) && { answersEchoes: true }),
+    ...(rules &&
+      {
+        rules: {
+          ...rules,
+          nodeId: node.id,
+          subnet,
+          subnet6,
+          endpoints,
+          ...(network.services && { hasServices: true }),
+        },
+      }),
+    ...buildRemotes(surroundings, network, reachOf),
+    grants: buildGrants(surroundings, network, reachOf),
+  };
+}
+
+/** A route without its endpoint is left out. Packets for it take the default route, and the gateway or the host refuses them. */
+function buildRoutes({ routes = [], endpoints }: ProjectedNetwork): readonly DesiredRoute[] {
+  return routes.flatMap(({ prefix, endpointId }) => {
+    const via = endpointId === null ? null : itemOf(endpoints, endpointId)?.ip;
+    return via ? [{ prefix, via }] : [];
+  });
+}
+
+function nameServerOf({ subnet, vni }: ProjectedNetwork): NameServerAddress {
+  const prefix = Cidr.parse(subnet);
+  const address = nameServerIn(prefix);
+  return {
+    ip: `${address}`,
+    prefixLength: prefix.prefixLength,
+    mac: defaultMac(vni, Number(address.value)),
+  };
+}
