@@ -1,4 +1,4 @@
-import { Cidr, IpAddress } from "../../base/mod.ts";
+import { Cidr, IpAddress, isSameJson } from "../../base/mod.ts";
 import type { Link, SourcePorts, VxlanInfo } from "../../lib/netlink/mod.ts";
 import { isBefore, nameServerIn } from "../../protocol/mod.ts";
 import {
@@ -210,7 +210,9 @@ class Planner {
     this.#planDetour(bridge);
     this.#planSenders(byPort);
     const keepsDevices = [...this.#removals, ...this.#devices].every(isOfPort);
-    const known = keepsDevices && !switchover && !checked?.network.switchover ? checked : null;
+    const known = keepsDevices && isSameJson(switchover, checked?.network.switchover)
+      ? checked
+      : null;
     const entries = planEntries(this.#network, byPort, this.#sandbox, vxlan, far, known);
     return {
       refusal: null,

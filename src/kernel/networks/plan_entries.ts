@@ -168,6 +168,9 @@ function changedSince(checked: CheckedEntries, network: DesiredNetwork, sandbox:
       bridgeEntries: only(macs, sandbox.bridgeEntries),
       vxlanEntries: only(macs, sandbox.vxlanEntries),
       farEntries: only(macs, sandbox.farEntries),
+      detourEntries: new Map(
+        [...sandbox.detourEntries ?? []].map(([index, entries]) => [index, only(macs, entries)]),
+      ),
       neighbours: only(ips, sandbox.neighbours),
     },
   };

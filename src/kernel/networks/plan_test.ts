@@ -664,3 +664,33 @@ address add fd00::2/64 dev eth0 nodad in /run/netns/web
   reconcile(kernel, { ...shop, remotes: [] }, [web]);
   assert.equal(kernel.sandbox?.neighbours.size, 0);
 });
+
+Deno.test("within a step of a switchover, a plan reads only the endpoints that have changed", () => {
+  const remoteOf = (last) => (
+    { ip: `10.64.0.${last}`, mac: `02:00:0a:40:00:${last}`, vtepAddress: "192.0.2.2" }
+  );
+  const [stays, goes, comes] = [10, 11, 12].map(remoteOf);
+  let reads = 0;
+  const watched = new Proxy(stays, { get: (remote, key) => (reads++, remote[key]) });
+  const kernel = shopKernel();
+  let last = null;
+  for (const step of ["receive", "connect", "test", "send", "close", "return"]) {
+    const switchover = { step, vni: 4097, plainPort: SHOP.port };
+    const [before, after] = [goes, comes].map((one) => (
+      { ...BANK, far: FAR, switchover: { ...switchover }, remotes: [watched, one] }
+    ));
+    const since = (network, checked) =>
+      planSandbox(network, [], kernel.sandbox, undefined, {
+        network: checked,
+        localMacs: new Set(),
+      });
+    if (last !== null) assert.deepEqual(since(before, last), plan(kernel, before, []), step);
+    reconcile(kernel, before, []);
+    reads = 0;
+    const changed = since(after, before);
+    assert.equal(reads, 0, step);
+    assert.match(text(changed.removals), /00:11 dev vxlan2 self/, step);
+    assert.deepEqual(changed, plan(kernel, after, []), step);
+    last = before;
+  }
+});

@@ -4,7 +4,13 @@ import { LINK } from "../../../lib/netlink/testing/link.ts";
 import type { WorkloadTarget } from "../../../model/mod.ts";
 import { ANY_SOURCE_PORT, ipv6SwitchOf, LINK_GROUP } from "../../access/mod.ts";
 import type { Sender } from "../../filters/mod.ts";
-import { endpointAlias, FAR_VXLAN, networkAlias } from "../../round/mod.ts";
+import {
+  DETOUR_DEVICES,
+  endpointAlias,
+  FAR_VXLAN,
+  isDetour,
+  networkAlias,
+} from "../../round/mod.ts";
 import { ipv6AddressesOf } from "../ipv6.ts";
 import type { BridgeEntry, Sandbox, TargetState, VxlanEntry } from "../model.ts";
 import type { Device, DeviceChanges, Operation } from "../operation.ts";
@@ -63,6 +69,7 @@ export class SimulatedKernel {
           hostNamespaceId: 0,
           farNamespaceId: FAR_NAMESPACE_ID,
           farEntries: new Map(),
+          detourEntries: new Map(),
           copies: new Map(),
           settings: new Map(),
           senders: new Map(),
@@ -130,7 +137,8 @@ export class SimulatedKernel {
         const sourcePorts = encryptedFrom ?? ANY_SOURCE_PORT;
         const local = IpAddress.parse(operation.local);
         const info = { ...VXLAN, vni, port, local, sourcePorts };
-        const linkNamespaceId = device.name === FAR_VXLAN ? FAR_NAMESPACE_ID : 0;
+        const isFar = [FAR_VXLAN, DETOUR_DEVICES.far.name].includes(device.name);
+        const linkNamespaceId = isFar ? FAR_NAMESPACE_ID : 0;
         this.#addLink(box, { ...LINK, ...device, mtuBytes, info, linkNamespaceId });
         return;
       }
@@ -171,7 +179,8 @@ export class SimulatedKernel {
     box.addresses.splice(0, Infinity, ...box.addresses.filter((one) => one.index !== device.index));
     forgetPort(box, device.index);
     box.copies.delete(device.index);
-    if (link.name === FAR_VXLAN) box.farEntries.clear();
+    if (isDetour(link)) box.detourEntries.delete(link.index);
+    else if (link.name === FAR_VXLAN) box.farEntries.clear();
     else if (link.info?.kind === "vxlan") {
       box.vxlanEntries.clear();
       box.neighbours.clear();
@@ -224,6 +233,7 @@ export interface MutableSandbox extends Sandbox {
   readonly bridgeEntries: Map<string, BridgeEntry>;
   readonly vxlanEntries: Map<string, VxlanEntry>;
   readonly farEntries: Map<string, VxlanEntry>;
+  readonly detourEntries: Map<number, Map<string, VxlanEntry>>;
   readonly copies: Map<number, Set<string>>;
   readonly neighbours: Map<string, string>;
 }
@@ -320,7 +330,8 @@ function change(links: Map<number, Link>, device: Device, changes: DeviceChanges
   links.set(device.index, { ...link, ...others, ...joined });
 }
 
-function entriesOf(box: MutableSandbox, { name }: Device): Map<string, VxlanEntry> {
+function entriesOf(box: MutableSandbox, { name, index }: Device): Map<string, VxlanEntry> {
+  if (isDetour({ index })) return box.detourEntries.getOrInsert(index, new Map());
   return name === FAR_VXLAN ? box.farEntries : box.vxlanEntries;
 }
 
