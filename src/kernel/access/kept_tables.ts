@@ -106,7 +106,12 @@ export class KeptTables {
 
   /** The dry run: what {@linkcode set} would send; empty when all is right. @throws {NetlinkError} */
   async plan(tables: readonly NftTable[], among = this.#ids): Promise<readonly Request[]> {
-    return requestsOf(await this.#plan(aimsOf(tables, among)));
+    const aims = aimsOf(tables, among).map((aim) => {
+      // An equal table that was set has the hashes of its elements, and the next change continues it.
+      const given = this.#given.get(aim.key);
+      return given && isSameJson(given, aim.table) ? { ...aim, table: given } : aim;
+    });
+    return requestsOf(await this.#plan(aims));
   }
 
   /** The same, for a planner that cannot wait. */

@@ -8,8 +8,12 @@ export interface HostFilter {
   readonly where?: string;
   /** Names it in messages. */
   readonly title: string;
-  /** Null when nothing needs it. It changes nothing. */
-  build(desired: Desired): NftTable | null;
+  /**
+   * Null when nothing needs it. It changes nothing.
+   *
+   * @param how `anew`: it neither uses nor replaces what earlier calls have built
+   */
+  build(desired: Desired, how?: "anew"): NftTable | null;
   /** Whether an endpoint must not be attached without the table. Pure. */
   guards(endpoint: DesiredEndpoint, network: DesiredNetwork): boolean;
 }

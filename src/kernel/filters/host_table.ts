@@ -68,9 +68,10 @@ export class HostTable implements KernelPart {
   }
 
   /** What would be done, one line each. @throws {NetlinkError} */
-  plan({ desired }: Round): Promise<readonly string[]> {
-    const requests = this.#plan(this.#tableOf(desired));
-    return Promise.resolve(requests.map((request) => `${this.#where}: ${request.describe()}`));
+  async plan({ desired }: Round): Promise<readonly string[]> {
+    const table = this.#tableOf(desired, "anew");
+    const requests = table === null ? this.#planRemoval() : await this.#tables.plan([table]);
+    return requests.map((request) => `${this.#where}: ${request.describe()}`);
   }
 
   /** Makes the table right, before later parts make the interfaces that need it. */
@@ -104,7 +105,7 @@ export class HostTable implements KernelPart {
       const outcome = await this.#tables.set(wanted === null ? [] : [wanted]);
       if (outcome !== "right") round.note(this.#where, 1, outcome === "repaired" ? [title] : []);
     } catch (error) {
-      if (wanted !== null || this.#plan(null).length > 0) failures.push(messageOf(error));
+      if (wanted !== null || this.#planRemoval().length > 0) failures.push(messageOf(error));
     }
     // A failure is reported in each round.
     this.#desired = failures.length === 0 ? round.desired : null;
@@ -121,12 +122,11 @@ export class HostTable implements KernelPart {
   }
 
   /** Null when nothing needs the table, or the kernel does not support such tables. */
-  #tableOf(desired: Desired): NftTable | null {
-    return this.#options.support.lacks("members") ? null : this.#filter.build(desired);
+  #tableOf(...how: Parameters<HostFilter["build"]>): NftTable | null {
+    return this.#options.support.lacks("members") ? null : this.#filter.build(...how);
   }
 
-  #plan(table: NftTable | null): readonly Request[] {
-    if (table !== null) return this.#tables.planAtOnce([table]);
+  #planRemoval(): readonly Request[] {
     try {
       return this.#tables.planAtOnce([]);
     } catch {

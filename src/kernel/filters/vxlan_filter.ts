@@ -165,11 +165,12 @@ export function vxlanFilter(
     readonly seesEsp: boolean;
   },
 ): HostFilter {
-  const check = new SenderPlanner("near");
+  const kept = new SenderPlanner("near");
   return {
     table: VXLAN_TABLE,
     title: "the filter of other hosts' packets",
-    build: ({ networks, gateway }) => {
+    build: ({ networks, gateway }, how) => {
+      const check = how === "anew" ? new SenderPlanner("near") : kept;
       const { seesEsp, ...rest } = options();
       const checked = onTheWire(networks).filter(({ encryption }) =>
         seesEsp || encryption === null
@@ -182,13 +183,14 @@ export function vxlanFilter(
 
 /** The same between sites. It has the ports of all keys, so it also holds while a network's last peer there goes. */
 export function farVxlanFilter(): HostFilter {
-  const check = new SenderPlanner("far");
+  const kept = new SenderPlanner("far");
   return {
     table: VXLAN_TABLE,
     where: FAR_NAMESPACE,
     title: "the filter of packets from other sites",
-    build: ({ networks, far }) => {
+    build: ({ networks, far }, how) => {
       if (far === undefined || networks.length === 0) return null;
+      const check = how === "anew" ? new SenderPlanner("far") : kept;
       const { sets, chains } = check.plan(4, onTheWire(networks));
       const inEsp = checkInEsp(far.networks);
       return {

@@ -97,8 +97,23 @@ export class Endpoints {
       planBridgeEntry(endpoint.mac, sandbox, port).length === 0;
   }
 
-  /** Plans what to do for one endpoint, from the present state. */
-  plan(endpoint: DesiredEndpoint, live: LiveSandbox | null, bridge: Device): EndpointPlan {
+  /** The dry run for one endpoint. If an attached one is right, the next round need not enter its workload again. */
+  preview(endpoint: DesiredEndpoint, live: LiveSandbox | null, bridge: Device): EndpointPlan {
+    const before = this.#states.get(endpoint.id) ?? UNKNOWN;
+    const port = live && linkNamed(live.sandbox.links, portName(endpoint.id));
+    const plan = this.#plan(endpoint, live, bridge);
+    const isRight = plan.kind === "attached" && plan.operations.length === 0;
+    if (isRight && before.kind === "attached" && port !== null) {
+      // That round still plans the port, and begins the watches that the endpoint needs.
+      this.#states.set(endpoint.id, {
+        ...before,
+        verified: { endpoint, port, isPortRight: false },
+      });
+    }
+    return plan;
+  }
+
+  #plan(endpoint: DesiredEndpoint, live: LiveSandbox | null, bridge: Device): EndpointPlan {
     const sandbox = live?.sandbox ?? EMPTY_SANDBOX;
     const target = this.#lookAtTarget(endpoint, sandbox, live?.connection ?? null);
     const { seen } = this.#states.get(endpoint.id) ?? UNKNOWN;
@@ -116,7 +131,7 @@ export class Endpoints {
     const wasAttached = before.kind === "attached";
     if (endpoint.routes !== undefined) live.watchRoutes();
     if (endpoint.ip6 !== undefined) live.watchIpv6();
-    const plan = this.plan(endpoint, live, bridge);
+    const plan = this.#plan(endpoint, live, bridge);
     const planned = linkNamed(live.sandbox.links, portName(endpoint.id));
     if (plan.kind !== "attached") {
       this.#states.set(endpoint.id, { ...before, kind: plan.kind, verified: null });

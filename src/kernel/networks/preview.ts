@@ -25,7 +25,7 @@ export function previewSandbox(
   const { bridge } = plan;
   for (const endpoint of endpoints) {
     if (bridge === null) break;
-    const own = states.plan(endpoint, live, bridge);
+    const own = states.preview(endpoint, live, bridge);
     if (own.kind === "attached") operations.push(...own.operations);
     if (own.kind === "refused") refusals.push(own.reason);
   }
