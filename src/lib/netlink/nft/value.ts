@@ -119,7 +119,10 @@ export function encodeValue(type: NftType, value: NftValue): Uint8Array {
     }
     if (bytes <= 3 || type === "integer32") {
       checkRange(type, value, 0, 2 ** (8 * bytes) - 1);
-      return Uint8Array.of(value >>> 24, value >>> 16, value >>> 8, value).subarray(4 - bytes);
+      // No `subarray`: it would move each small array out of V8's heap.
+      const encoded = new Uint8Array(bytes);
+      for (let at = 0; at < bytes; at++) encoded[at] = value >>> 8 * (bytes - 1 - at);
+      return encoded;
     }
   } else if (value instanceof IpAddress) {
     const address = value.toBytes();
