@@ -1,4 +1,11 @@
-import { type Id, type Logger, messageOf, RepeatingTask, shortageOf } from "../base/mod.ts";
+import {
+  type Id,
+  type Logger,
+  messageOf,
+  RepeatingTask,
+  type Role,
+  shortageOf,
+} from "../base/mod.ts";
 import { removeIfThere } from "../host/files/mod.ts";
 import { requireRoom } from "../host/machine/mod.ts";
 import { IdentityStore, type OwnLeader } from "../host/mod.ts";
@@ -40,6 +47,8 @@ export class ManagerRole implements OwnLeader {
   /** The disk has lost acknowledged data: this host is no manager, whatever its certificate says. */
   #isLost = false;
   #fault: string | null = null;
+  /** The roles in the certificate and in the record, which each projection asks for. Null: one of the files may have changed. */
+  #roles: Readonly<Record<"certified" | "recorded", Role>> | null = null;
   readonly #resumption = new RepeatingTask(systemClock, () => this.#resume());
   /** Control address of this host; null while this machine must not act as a manager. */
   #address: string | null;
@@ -80,9 +89,12 @@ export class ManagerRole implements OwnLeader {
    * change has replaced must not make a voting manager delete its store.
    */
   settle(incarnation: Id, committed?: ProjectionHeader["committed"]): void {
-    const { role } = this.#identity.readTls();
-    const isSettled = role === this.#identity.readRecord().role;
-    if (isSettled && (role === "worker" || this.#manager !== null || this.#fault !== null)) return;
+    const { certified, recorded } = this.#roles ??= {
+      certified: this.#identity.readTls().role,
+      recorded: this.#identity.readRecord().role,
+    };
+    const hasBegun = certified === "worker" || this.#manager !== null || this.#fault !== null;
+    if (certified === recorded && hasBegun) return;
     // A failure here, for example a port that is in use, must not end the agent: its networks go on.
     this.#turn = this.#turn.then(() => this.#settle(incarnation, committed)).catch(
       (error: unknown) => {
@@ -90,7 +102,7 @@ export class ManagerRole implements OwnLeader {
           reason: messageOf(error),
         });
       },
-    );
+    ).finally(() => void (this.#roles = null));
   }
 
   /**
@@ -149,6 +161,7 @@ export class ManagerRole implements OwnLeader {
   }
 
   setIdentity(identity: TlsIdentity, trust: Trust): void {
+    this.#roles = null;
     this.#manager?.setIdentity(identity, trust);
   }
 
