@@ -1,7 +1,12 @@
 import { messageOf } from "../base/mod.ts";
 import type { Lifecycle, RunOptions } from "../clients/cli/mod.ts";
 import { READY_STATUS } from "../host/service/mod.ts";
-import { needingRoot, notifyServiceManager, raiseOpenFileLimit } from "../lib/sys/mod.ts";
+import {
+  needingRoot,
+  notifyServiceManager,
+  raiseOpenFileLimit,
+  seedTlsEarly,
+} from "../lib/sys/mod.ts";
 
 /**
  * The life of an agent on this host, for the command line. Each part is loaded only when it is needed. Code
@@ -10,7 +15,10 @@ import { needingRoot, notifyServiceManager, raiseOpenFileLimit } from "../lib/sy
  */
 export const lifecycle: Lifecycle = {
   init: async (options, say) => (await import("./setup/repeat.ts")).initOnce(options, say),
-  join: async (options, say) => (await import("./setup/repeat.ts")).joinOnce(options, say),
+  join: async (options, say) => {
+    seedTlsEarly();
+    return (await import("./setup/repeat.ts")).joinOnce(options, say);
+  },
   recover: async (...args) => (await import("./setup/recover.ts")).recoverCluster(...args),
   restore: async (options, say, tell) =>
     (await import("./setup/restore.ts")).restoreBackup(options, say, tell),
@@ -60,6 +68,7 @@ async function runAndTell({ mayBegin, ...options }: RunOptions): Promise<number>
   );
   try {
     raiseOpenFileLimit();
+    seedTlsEarly();
     const { runAgentOrJudge } = await import("./supervised.ts");
     if (await mayBegin() === "never") return 0;
     return await runAgentOrJudge({

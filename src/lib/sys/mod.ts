@@ -106,7 +106,7 @@ export {
   uptimeMs,
 } from "./processes/process.ts";
 export { onProcessor, processors } from "./processes/processors.ts";
-export { systemRandom } from "./random.ts";
+export { seedTlsEarly, systemRandom } from "./random.ts";
 export { namespaceCookie } from "./namespaces/namespace_cookie.ts";
 export {
   identifyResolvConf,

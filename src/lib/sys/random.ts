@@ -25,3 +25,14 @@ export const systemRandom: Random = {
     }
   },
 };
+
+/**
+ * Has the runtime seed the random generator of its TLS library, off the thread. Otherwise the first handshake
+ * does that, and holds the thread for over 100 ms on a slow core.
+ */
+export function seedTlsEarly(): void {
+  // The making of this key uses that generator, on a different thread.
+  crypto.subtle.generateKey({ name: "ECDSA", namedCurve: "P-256" }, false, ["sign"]).catch(() => {
+    // The first handshake meets the same fault, and reports it.
+  });
+}
