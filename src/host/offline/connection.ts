@@ -1,4 +1,11 @@
-import { type Clock, type Logger, plainTime, RepeatingTask } from "../../base/mod.ts";
+import {
+  type Cancel,
+  type Clock,
+  type Logger,
+  plainTime,
+  RepeatingTask,
+  scheduleTimeout,
+} from "../../base/mod.ts";
 import type { KnownFault, SpareCount } from "../../model/mod.ts";
 import { formatSpares } from "../../protocol/mod.ts";
 import { unlessAborted } from "../abort.ts";
@@ -8,6 +15,11 @@ import type { KeptProjection } from "./kept/kept_projection.ts";
 
 /** How long a host is without a stream before it works alone: longer than an election. */
 const PATIENCE_MS = 3_000;
+/**
+ * Number of steps in which that time is counted. On a starved core each step is late, and so is the election. The exchange with
+ * peers would then take half of the CPU that the host needs to find its leader.
+ */
+const PATIENCE_STEPS = 100;
 
 /** Ports and callbacks of {@linkcode HostConnection}. */
 export interface HostConnectionOptions {
@@ -27,23 +39,21 @@ export interface HostConnectionOptions {
 export class HostConnection implements ConnectionState {
   readonly #options: HostConnectionOptions;
   readonly #looks: RepeatingTask;
-  readonly #patience: RepeatingTask;
   readonly #decided = Promise.withResolvers<void>();
   readonly #applied = Promise.withResolvers<void>();
   /** When the stream ended or this process began, by the monotonic clock: the other one may say 1970 at first. */
   #lostAtMs: number;
+  #cancelPatience: Cancel = () => {};
+  /** Whether the patience has run out since the stream ended. */
+  #hasWaited = false;
   #isConnected = false;
   #isLed = false;
+  #isClosed = false;
 
   constructor(options: HostConnectionOptions) {
     this.#options = options;
     this.#lostAtMs = options.clock.monotonicMs();
     this.#looks = new RepeatingTask(options.clock, () => this.#look());
-    this.#patience = new RepeatingTask(options.clock, () => {
-      const leftMs = this.#lostAtMs + PATIENCE_MS - options.clock.monotonicMs();
-      if (leftMs > 0) this.#patience.later(leftMs);
-      else options.onOffline();
-    });
     if (options.kept.found === null) this.#decided.resolve();
     else this.#looks.later(PATIENCE_MS);
   }
@@ -75,7 +85,7 @@ export class HostConnection implements ConnectionState {
     const { projection, clock } = this.#options;
     const forMs = clock.monotonicMs() - this.#lostAtMs;
     const isAlone = this.isCutOff && projection.value !== null &&
-      (forMs >= PATIENCE_MS || projection.isKept);
+      (this.#hasWaited || projection.isKept);
     return isAlone ? Math.round(clock.nowMs() - forMs) : null;
   }
 
@@ -91,11 +101,18 @@ export class HostConnection implements ConnectionState {
 
   /** The stream from the leader has begun or ended. */
   setStream(link: "up" | "down"): void {
+    const { clock, onOffline } = this.#options;
     this.#isConnected = link === "up";
+    this.#hasWaited = false;
+    this.#cancelPatience();
     if (this.#isConnected) return;
     this.#isLed = false;
-    this.#lostAtMs = this.#options.clock.monotonicMs();
-    this.#patience.later(PATIENCE_MS);
+    this.#lostAtMs = clock.monotonicMs();
+    if (this.#isClosed) return;
+    this.#cancelPatience = scheduleTimeout(clock, PATIENCE_MS, () => {
+      this.#hasWaited = true;
+      onOffline();
+    }, PATIENCE_STEPS);
   }
 
   /** @param held the number of endpoints that wait for their workloads */
@@ -107,7 +124,8 @@ export class HostConnection implements ConnectionState {
   }
 
   close(): void {
-    this.#patience.close();
+    this.#isClosed = true;
+    this.#cancelPatience();
     this.#decide();
   }
 
