@@ -86,8 +86,9 @@ async function fullWorker(worker: ClusterHost, manager: ClusterHost): Promise<vo
 
 async function fullRun(worker: ClusterHost, manager: ClusterHost): Promise<void> {
   await worker.killAgent();
+  // The agent deletes a file of names that it cannot renew, and the boot key would fit into its place.
   await worker.sh(
-    "cd /run; rm agent/boot.key agent/projection.json; mount -o remount,size=8m .; ! cat /dev/zero >ballast",
+    "cd /run; rm agent/boot.key agent/projection.json agent/names.json; mount -o remount,size=8m .; ! cat /dev/zero >ballast",
   );
   worker.startAgent();
   const advice = /cannot write its boot key.*Make room/;
