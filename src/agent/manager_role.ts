@@ -47,8 +47,6 @@ export class ManagerRole implements OwnLeader {
   /** The disk has lost acknowledged data: this host is no manager, whatever its certificate says. */
   #isLost = false;
   #fault: string | null = null;
-  /** The roles in the certificate and in the record, which each projection asks for. Null: one of the files may have changed. */
-  #roles: Readonly<Record<"certified" | "recorded", Role>> | null = null;
   readonly #resumption = new RepeatingTask(systemClock, () => this.#resume());
   /** Control address of this host; null while this machine must not act as a manager. */
   #address: string | null;
@@ -84,17 +82,13 @@ export class ManagerRole implements OwnLeader {
   }
 
   /**
-   * Gives this host the role in its certificate, after a promotion or demotion. `incarnation` is the
+   * Gives this host the `role` in its certificate, after a promotion or demotion. `incarnation` is the
    * cluster's, and `committed` the leader's. Call it only when the leader has accepted the certificate. A late certificate that a newer
    * change has replaced must not make a voting manager delete its store.
    */
-  settle(incarnation: Id, committed?: ProjectionHeader["committed"]): void {
-    const { certified, recorded } = this.#roles ??= {
-      certified: this.#identity.readTls().role,
-      recorded: this.#identity.readRecord().role,
-    };
-    const hasBegun = certified === "worker" || this.#manager !== null || this.#fault !== null;
-    if (certified === recorded && hasBegun) return;
+  settle(role: Role, incarnation: Id, committed?: ProjectionHeader["committed"]): void {
+    const isSettled = role === this.#identity.readRecord().role;
+    if (isSettled && (role === "worker" || this.#manager !== null || this.#fault !== null)) return;
     // A failure here, for example a port that is in use, must not end the agent: its networks go on.
     this.#turn = this.#turn.then(() => this.#settle(incarnation, committed)).catch(
       (error: unknown) => {
@@ -102,7 +96,7 @@ export class ManagerRole implements OwnLeader {
           reason: messageOf(error),
         });
       },
-    ).finally(() => void (this.#roles = null));
+    );
   }
 
   /**
@@ -161,7 +155,6 @@ export class ManagerRole implements OwnLeader {
   }
 
   setIdentity(identity: TlsIdentity, trust: Trust): void {
-    this.#roles = null;
     this.#manager?.setIdentity(identity, trust);
   }
 

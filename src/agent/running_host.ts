@@ -262,7 +262,7 @@ export async function startHost(
     paths: () => farPaths.list(),
     pathRevision: () => paths.revision,
     onIdentity: (identity, trust) => manager.setIdentity(identity, trust),
-    onAccepted: (incarnation, committed) => manager.settle(incarnation, committed),
+    onAccepted: (incarnation, committed) => manager.settle(agent.role, incarnation, committed),
     onManagers: () => manager.managersChanged(),
     onRemoved: () => {
       logger.error("This node was removed from the cluster: its networks are taken down", {
