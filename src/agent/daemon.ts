@@ -1,6 +1,6 @@
 import type { LogLevel } from "../base/mod.ts";
 import { type HostApp, listenForScrapes } from "../host/api/mod.ts";
-import { pathsOf, StateFiles } from "../host/files/mod.ts";
+import { pathsOf, serveOnSocket, StateFiles } from "../host/files/mod.ts";
 import {
   checkAttachments,
   checkCredentials,
@@ -19,7 +19,6 @@ import { untilUnlocked } from "./locked.ts";
 import { ManagerRole } from "./manager_role.ts";
 import { openMachine, type RunningHost, startHost } from "./running_host.ts";
 import { settleStore } from "../host/machine/mod.ts";
-import { serveOnSocket } from "./socket.ts";
 import { AGENT_VERSION } from "./version.ts";
 
 /** Default port of `--metrics`. */

@@ -1,8 +1,8 @@
 import type { Logger } from "../base/mod.ts";
 import { createLockedApp } from "../host/api/mod.ts";
+import { serveOnSocket } from "../host/files/mod.ts";
 import type { LockableFiles } from "../lib/autolock/mod.ts";
 import type { Directories } from "../model/mod.ts";
-import { serveOnSocket } from "./socket.ts";
 import { AGENT_VERSION } from "./version.ts";
 
 const SIGNALS = ["SIGTERM", "SIGINT"] as const;

@@ -41,3 +41,4 @@ export {
   WAITING_FILE,
 } from "./paths.ts";
 export { RunDirectory } from "./run_files.ts";
+export { serveOnSocket } from "./socket.ts";

@@ -1,13 +1,12 @@
-import { keepServing, type LastingServer } from "../base/mod.ts";
-import type { HostApp } from "../host/api/mod.ts";
-import { pathsOf, removeIfThere } from "../host/files/mod.ts";
-import { systemClock } from "../lib/sys/mod.ts";
-import type { Directories } from "../model/mod.ts";
+import { keepServing, type LastingServer } from "../../base/mod.ts";
+import { systemClock } from "../../lib/sys/mod.ts";
+import type { Directories } from "../../model/mod.ts";
+import { pathsOf, removeIfThere } from "./paths.ts";
 
 /** Serves an app on the agent's socket. The caller holds the lock of the directories. */
 export function serveOnSocket(
   directories: Directories,
-  app: Pick<HostApp, "fetch">,
+  app: { readonly fetch: (request: Request) => Response | Promise<Response> },
 ): LastingServer {
   const { socket: path } = pathsOf(directories);
   // Only root may enter the directory: ensure that before the socket is bound in it.
