@@ -12,6 +12,7 @@
 import { parseArgs } from "node:util";
 import { type ClusterHost, RUN_DIR, STATE_DIR, withHosts } from "../lab/cluster/cluster.ts";
 import { pause } from "../lab/cluster/wait.ts";
+import { inOwnTurn, inOwnTurns } from "./against/own_turn.ts";
 import { type Join, type Memory, memoryOf, timedJoin, withCpuMs } from "./agent_process.ts";
 import { measureFirstReply, range } from "./load/first_replies.ts";
 import { runLoad, tlsServer, useAllCpus } from "./load/load.ts";
@@ -21,7 +22,8 @@ import { percentile } from "./statistics.ts";
 const LOAD_NETWORKS = 20;
 const LOAD_ENDPOINTS = 1000;
 const CONNECTIONS = 16;
-const NOOP_RUNS = 15;
+/** A plan leaves work for the round after it, which the next plan of the same turn waits for. */
+const NOOP = { turns: 10, each: 5 } as const;
 /** How long agents rest before their memory is read. V8 begins to shrink a heap 30 s after the work, or later. */
 const REST_MS = 60_000;
 
@@ -58,11 +60,11 @@ async function measureJoins(
   fresh: readonly ClusterHost[],
 ): Promise<readonly number[]> {
   const { token } = await manager.createToken({ uses: fresh.length });
-  const joins: Join[] = [];
-  for (const host of fresh) {
-    joins.push(await timedJoin(host, manager.address, token));
-    await host.ready();
-  }
+  const joins = await inOwnTurns(fresh.length, async (number): Promise<Join> => {
+    const join = await timedJoin(fresh[number], manager.address, token);
+    await fresh[number].ready();
+    return join;
+  });
   const times = joins.map(({ ms }) => ms);
   console.log(`join, from exec to ready, ${fresh.length} fresh hosts: ${range(times, 0)} ms`);
   for (const [index, { step }] of (joins[0]?.steps ?? []).entries()) {
@@ -103,19 +105,23 @@ function showMemory(title: string, { rssMb, pssMb }: Memory): void {
  */
 async function measureNoop(title: string, host: ClusterHost): Promise<number> {
   const times: number[] = [];
-  for (let run = 0; run < NOOP_RUNS; run++) {
-    const startMs = performance.now();
-    const operations = await host.plan();
-    times.push(performance.now() - startMs);
-    if (operations.length > 0) throw new Error(`${host.name} is not at rest: ${operations[0]}`);
-  }
+  await inOwnTurns(NOOP.turns, async () => {
+    for (let run = 0; run < NOOP.each; run++) {
+      const startMs = performance.now();
+      const operations = await host.plan();
+      times.push(performance.now() - startMs);
+      if (operations.length > 0) throw new Error(`${host.name} is not at rest: ${operations[0]}`);
+    }
+  });
   console.log(`no-op reconciliation of the ${title}: ${range(times, 1)} ms`);
   return percentile(times, 50);
 }
 
-/** As {@linkcode runLoad}, and tells. */
+/** As {@linkcode runLoad}, in turns of a second. It prints the medians. */
 async function measureLoad(title: string, from: ClusterHost, plan: LoadPlan): Promise<number> {
-  const { requestsPerS, p50Ms, p99Ms } = await runLoad(from.lab, plan);
+  const turns = await inOwnTurns(plan.seconds, () => runLoad(from.lab, { ...plan, seconds: 1 }));
+  const [requestsPerS, p50Ms, p99Ms] = (["requestsPerS", "p50Ms", "p99Ms"] as const)
+    .map((name) => percentile(turns.map((one) => one[name]), 50));
   console.log(
     `${title}, ${plan.connections} connections: ${requestsPerS.toFixed(0)}/s, ` +
       `p50 ${p50Ms.toFixed(2)} ms, p99 ${p99Ms.toFixed(2)} ms`,
@@ -156,12 +162,14 @@ async function run(
   fresh: readonly ClusterHost[],
   options: Options,
 ): Promise<void> {
-  await manager.must("init");
-  await manager.ready();
+  await inOwnTurn(async () => {
+    await manager.must("init");
+    await manager.ready();
+  });
   const joinMs = await measureJoins(manager, fresh);
   const [worker, idle, left, right] = fresh;
   if (!worker || !idle || !left || !right) throw new RangeError("4 hosts have joined");
-  await makeLoad(manager, idle, [manager, worker]);
+  await inOwnTurn(() => makeLoad(manager, idle, [manager, worker]));
   const [noopMs, noopCpuMs] = await withCpuMs(
     [worker],
     () => measureNoop(`worker, ${LOAD_NETWORKS} networks`, worker),
@@ -195,7 +203,7 @@ async function run(
     manager_pss_mb: managerAfter.pssMb,
     manager_rss_mb_busy: managerBusy.rssMb,
     noop_reconcile_ms: noopMs,
-    noop_reconcile_cpu_ms: noopCpuMs / NOOP_RUNS,
+    noop_reconcile_cpu_ms: noopCpuMs / (NOOP.turns * NOOP.each),
     noop_reconcile_ms_manager: managerNoopMs,
   };
   const rounded = Object.fromEntries(

@@ -1,6 +1,6 @@
 /**
  * `scripts/bench NAME --against COMMIT`: runs this tree's benchmark with two programs, and compares its last lines.
- * The order is swapped from turn to turn, so a machine that slows down weighs on both alike.
+ * The order is swapped from turn to turn, so a machine that slows down weighs on both alike. Runs at once can use `own_turn.ts`.
  *
  * Arguments: COMMIT PROGRAM RUNS in-turn|at-once COMMAND...
  *
@@ -10,6 +10,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { compare, type Figures, formatComparisons, parseFigures, type Turn } from "./comparison.ts";
+import { TURNS_VARIABLE } from "./own_turn.ts";
 
 const [commit, program, runs, order, command, ...args] = Deno.args;
 
@@ -30,9 +31,12 @@ async function runTurn(number: number): Promise<Turn> {
   const runOurs = () => run("this tree", {});
   const runTheirs = () => run(commit, { AGENT: program });
   if (order === "at-once") {
+    const directory = Deno.makeTempDirSync();
+    Deno.env.set(TURNS_VARIABLE, directory);
     const [ours, theirs] = [runOurs(), runTheirs()];
     // A failure must not leave the other lab running.
     await Promise.allSettled([ours, theirs]);
+    Deno.removeSync(directory, { recursive: true });
     return { ours: await ours, theirs: await theirs };
   }
   return number % 2 === 0

@@ -13,6 +13,7 @@ import { inNamespace, openNamespace } from "../../../src/lib/sys/mod.ts";
 import type { Attachment } from "../../../src/model/mod.ts";
 import type { NetworkRequest, NetworkView } from "../../../src/protocol/schema/mod.ts";
 import { Socket } from "../../lab/cluster/socket.ts";
+import { inOwnTurns } from "../against/own_turn.ts";
 
 /** One of the two hosts. */
 export interface FirstReplySide {
@@ -45,6 +46,8 @@ export interface FirstReply {
 const PORT = 7;
 /** How soon a datagram that was not answered is followed by the next. */
 const RETRY_MS = 2;
+/** Number of networks in one turn of a comparison. */
+const EACH_TURN = 5;
 const DEADLINE_MS = 10_000;
 
 type Datagrams = Deno.DatagramConn;
@@ -116,11 +119,14 @@ async function main(plan: FirstReplyPlan): Promise<void> {
     answering: new Socket(() => plan.answering.socket),
   };
   for (const socket of Object.values(sockets)) await socket.get("/readyz");
-  for (const [index, socket] of askers.entries()) {
-    const netns = [plan.asking.netns[index] ?? "", plan.answering.netns[index] ?? ""] as const;
-    const request = { name: `first-${index}`, encrypted: plan.encrypted };
-    console.log(JSON.stringify(await measure(request, sockets, netns, socket)));
-  }
+  const all = [...askers.entries()];
+  await inOwnTurns(Math.ceil(all.length / EACH_TURN), async (turn) => {
+    for (const [index, socket] of all.slice(turn * EACH_TURN, (turn + 1) * EACH_TURN)) {
+      const netns = [plan.asking.netns[index] ?? "", plan.answering.netns[index] ?? ""] as const;
+      const request = { name: `first-${index}`, encrypted: plan.encrypted };
+      console.log(JSON.stringify(await measure(request, sockets, netns, socket)));
+    }
+  });
 }
 
 if (import.meta.main) {
