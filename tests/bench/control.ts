@@ -25,7 +25,9 @@ const CONNECTIONS = 16;
 /** A plan leaves work for the round after it, which the next plan of the same turn waits for. */
 const NOOP = { turns: 10, each: 5 } as const;
 /** How long agents rest before their memory is read. V8 begins to shrink a heap 30 s after the work, or later. */
-const REST_MS = 60_000;
+const REST_MS = 45_000;
+/** For how many seconds it is then read. Each audit makes a manager 5 % larger for a moment, so this is the time between two. */
+const MEMORY_SECONDS = 30;
 
 interface Options {
   readonly joins: number;
@@ -93,6 +95,20 @@ async function makeLoad(
     for (const host of attached) await host.addWorkload(`load-${index}`, [network]);
   }
   for (const host of attached) await host.ready();
+}
+
+/** The median memory of each host's agent, after a rest. */
+async function measureMemory(hosts: readonly ClusterHost[]): Promise<readonly Memory[]> {
+  await pause(REST_MS);
+  const readings: (readonly Memory[])[] = [];
+  while (readings.length < MEMORY_SECONDS) {
+    readings.push(hosts.map(memoryOf));
+    await pause(1_000);
+  }
+  return hosts.map((_, at) => ({
+    rssMb: percentile(readings.map((all) => all[at].rssMb), 50),
+    pssMb: percentile(readings.map((all) => all[at].pssMb), 50),
+  }));
 }
 
 function showMemory(title: string, { rssMb, pssMb }: Memory): void {
@@ -177,8 +193,7 @@ async function run(
   const managerNoopMs = await measureNoop(`manager, ${LOAD_NETWORKS} networks`, manager);
   const load = `${LOAD_NETWORKS} networks, ${LOAD_ENDPOINTS} endpoints`;
   const managerBusy = memoryOf(manager);
-  await pause(REST_MS);
-  const [managerAfter, workerAfter, workerEmpty] = [manager, worker, left].map(memoryOf);
+  const [managerAfter, workerAfter, workerEmpty] = await measureMemory([manager, worker, left]);
   showMemory("worker, no network", workerEmpty);
   showMemory("manager, right after the work", managerBusy);
   showMemory(`manager, ${load}`, managerAfter);
