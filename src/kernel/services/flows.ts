@@ -1,41 +1,61 @@
 /** Which of a balancer's connections conntrack has to forget. Pure. */
+import { isSameJson } from "../../base/mod.ts";
 import type { Flow } from "../../lib/netlink/mod.ts";
 import type { ServicePort } from "../../model/mod.ts";
 import type { BalancerFamily } from "../round/mod.ts";
 
-/** For each virtual IP, the addresses that may go on answering. */
-export type Answerers = ReadonlyMap<string, ReadonlySet<string>>;
+/** Where the flows to one virtual IP may go on leading. */
+interface ServiceAnswerers {
+  readonly addresses: ReadonlySet<string>;
+  /** Absent: a flow keeps the port that it has. */
+  readonly ports?: readonly ServicePort[];
+}
+
+/** By virtual IP. */
+export type Answerers = ReadonlyMap<string, ServiceAnswerers>;
 
 /**
  * A TCP connection stays with its replica as long as that exists, and has not failed. A UDP flow never ends by itself, so it leaves a replica
- * that gets no new ones. That includes the balancer itself, which has refused it while there was no backend.
+ * that gets no new ones. That includes the balancer itself, which has refused it while there was no backend, or no such port.
+ * A UDP flow also follows a change of its port.
  */
 export function answerersOf(
   { services, addressOf }: BalancerFamily,
   protocol: ServicePort["protocol"],
 ): Answerers {
-  return new Map(
-    services.filter(({ ports }) => ports.some((one) => one.protocol === protocol)).map(
-      ({ ip, replicas, failed = [], shares, ingress }) => {
-        const backends = [...shares, ...(ingress?.isStandby === false ? ingress.shares : [])]
-          .flat();
-        const ips = protocol === "tcp"
-          ? replicas.map((one) => one.ip).filter((one) => !failed.includes(one))
-          : backends.length > 0
-          ? backends
-          : [ip];
-        return [`${addressOf(ip)}`, new Set(ips.map((one) => `${addressOf(one)}`))];
-      },
-    ),
-  );
+  const setOf = (ips: readonly string[]): ReadonlySet<string> =>
+    new Set(ips.map((one) => `${addressOf(one)}`));
+  return new Map(services.flatMap((service): [string, ServiceAnswerers][] => {
+    const { ip, replicas, failed = [], shares, ingress } = service;
+    const ports = service.ports.filter((one) => one.protocol === protocol);
+    const key = `${addressOf(ip)}`;
+    if (protocol === "tcp") {
+      const ips = replicas.map((one) => one.ip).filter((one) => !failed.includes(one));
+      return ports.length === 0 ? [] : [[key, { addresses: setOf(ips) }]];
+    }
+    const backends = ports.length === 0
+      ? []
+      : [...shares, ...(ingress?.isStandby === false ? ingress.shares : [])].flat();
+    return [[key, { addresses: setOf(backends.length > 0 ? backends : [ip]), ports }]];
+  }));
 }
 
 /** Whether a flow may have become stale. Reading conntrack is dear, so it is not done otherwise. */
 export function mayHaveStale(before: Answerers, after: Answerers): boolean {
-  return after.entries().some(([ip, now]) => before.get(ip)?.isSubsetOf(now) !== true);
+  return after.entries().some(([ip, now]) => {
+    const had = before.get(ip);
+    return had?.addresses.isSubsetOf(now.addresses) !== true || !isSameJson(had.ports, now.ports);
+  });
 }
 
-/** Whether a flow to a virtual IP leads to an address that may not answer any more. */
-export function isStale({ destination, answeredBy }: Flow, answerers: Answerers): boolean {
-  return answerers.get(`${destination}`)?.has(`${answeredBy}`) === false;
+/** Whether a flow to a virtual IP leads to an address or a port that may not answer any more. */
+export function isStale(flow: Flow, answerers: Answerers): boolean {
+  const { destination, destinationPort, answeredBy, answeredByPort } = flow;
+  const service = answerers.get(`${destination}`);
+  if (service === undefined) return false;
+  if (!service.addresses.has(`${answeredBy}`)) return true;
+  if (service.ports === undefined || answeredBy.equals(destination)) return false;
+  return !service.ports.some(({ port, lastPort = port, targetPort = destinationPort }) =>
+    port <= destinationPort && destinationPort <= lastPort && targetPort === answeredByPort
+  );
 }

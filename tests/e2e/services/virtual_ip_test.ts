@@ -120,6 +120,23 @@ Deno.test("a service has one address that outlasts its replicas", (t) =>
       },
     );
 
+    await t.step("a UDP flow follows a port that comes, changes its target, and goes", async () => {
+      for (
+        const [ports, answer] of [
+          ["--port 53/udp", "!refused"],
+          ["--port 53/udp --port 5353:53/udp", "web2"],
+          ["--port 53/udp --port 5353:54/udp", "!refused"],
+          ["--port 5353:53/udp", "web2"],
+          ["--port 81", "!refused"],
+        ]
+      ) {
+        await addService(one, `--port 80 ${ports}`);
+        for (const from of [client, web2]) {
+          for (const to of [ip, ip6]) await leadsTo(answer, from, to, { ...flow, port: 5353 });
+        }
+      }
+    });
+
     await t.step("its removal leaves nothing in the kernel", async () => {
       await must("service rm shop web");
       await waitFor("the kernel as before", async () => await kernel() === before);
