@@ -3,6 +3,11 @@ import { type Claimant, type LeaderCheckOptions, READINESS } from "./leader_chec
 
 /** Minimum time between two questions to one manager, however many requests wait. */
 const MIN_INTERVAL_MS = 50;
+/**
+ * How long a manager is left alone for each millisecond that its answer took beyond that interval, and the longest such rest.
+ * On starved cores every request is late, and the questions would cost as much as the requests.
+ */
+const REST = { factor: 8, longestMs: 2_000 } as const;
 /** How long after its last answer a leader counts as busy, and not as silent. */
 const BUSY_MS = 1_000;
 
@@ -77,6 +82,8 @@ export class LeaderWatch {
     const { dialer, clock, headers, adopt, slackMs } = this.#options;
     if (clock.monotonicMs() < (this.#nextAtMs.get(address) ?? 0)) return;
     this.#nextAtMs.set(address, Infinity);
+    const askedAtMs = clock.monotonicMs();
+    let restMs = 0;
     try {
       const timeoutMs = READINESS.timeoutMs + slackMs();
       const { status, peer } = await dialer.request({
@@ -85,6 +92,7 @@ export class LeaderWatch {
         address,
         headers: headers(),
       });
+      restMs = REST.factor * (clock.monotonicMs() - askedAtMs - MIN_INTERVAL_MS);
       if (status !== 200 || !await adopt({ ...peer, address, refuses: false })) return;
       for (const [request, silent] of this.#waiting) {
         if (silent === address) continue;
@@ -95,7 +103,8 @@ export class LeaderWatch {
     } catch (error) {
       if (!(error instanceof TlsDialError)) throw error;
     } finally {
-      this.#nextAtMs.set(address, clock.monotonicMs() + MIN_INTERVAL_MS);
+      const pauseMs = Math.max(MIN_INTERVAL_MS, Math.min(restMs, REST.longestMs));
+      this.#nextAtMs.set(address, clock.monotonicMs() + pauseMs);
     }
   }
 }

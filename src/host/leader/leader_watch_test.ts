@@ -1,0 +1,30 @@
+import assert from "node:assert/strict";
+import { HandClock } from "../../base/testing/clock.ts";
+import { LeaderWatch } from "./leader_watch.ts";
+
+/** How often a different manager is asked while a request waits for 3 s. */
+async function questionsIfAnswersTake(tookMs) {
+  const clock = new HandClock();
+  const after = (ms, value) => new Promise((resolve) => clock.schedule(ms, () => resolve(value)));
+  let questions = 0;
+  const watch = new LeaderWatch({
+    clock,
+    dialer: { request: () => (questions++, after(tookMs, { status: 421 })) },
+    headers: () => ({}),
+    slackMs: () => 0,
+    othersThan: () => ["follower"],
+  });
+  const request = { address: "leader", signal: new AbortController().signal };
+  const answer = watch.during(request, 200, () => after(3_000, "done"));
+  for (let step = 0; step < 300; step++) {
+    clock.pass(10);
+    await Promise.resolve();
+  }
+  assert.equal(await answer, "done");
+  return questions;
+}
+
+Deno.test("a manager that answers slowly is seldom asked whether it leads", async () => {
+  assert.equal(await questionsIfAnswersTake(300), 2);
+  assert(await questionsIfAnswersTake(10) > 15);
+});
