@@ -12,10 +12,16 @@ import {
 } from "./check_scope.ts";
 
 const TICK_MS = 1_000;
-/** How long all members must be up to date before new hosts are checked. */
-const SETTLED_TICKS = 2;
-/** Maximum time that new hosts wait for the others. */
-const PATIENCE_TICKS = 30;
+/**
+ * How long all members must be up to date before a check with this cause, and the maximum time that it waits for that.
+ * A turn yields to changes: its frames would slow down hosts that are behind already.
+ */
+const WAITS: Readonly<
+  Partial<Record<CheckCause, { settledTicks: number; patienceTicks: number }>>
+> = {
+  "new-pair": { settledTicks: 2, patienceTicks: 30 },
+  turn: { settledTicks: 1, patienceTicks: 120 },
+};
 /** How often pairs with a fault are checked again, so that a mended fault disappears soon. */
 const FAULTS_EVERY_TICKS = 10;
 /** Minimum time between two checks of a host on which something changes all the time. */
@@ -243,7 +249,6 @@ export class CheckSchedule {
     const waiting = this.#waitingOn(networkId, cause);
     waiting.nodeIds.add(nodeId);
     if (cause === "new-pair" || cause === "changed") waiting.farIds.add(nodeId);
-    if (cause === "new-pair") waiting.cause = cause;
   }
 
   #wantPair(networkId: Id, pair: NodePair, cause: CheckCause): void {
@@ -260,6 +265,7 @@ export class CheckSchedule {
         ticks: 0,
         settledTicks: 0,
       };
+    if (cause === "new-pair" || waiting.cause === "turn") waiting.cause = cause;
     this.#waiting.set(networkId, waiting);
     return waiting;
   }
@@ -270,8 +276,9 @@ export class CheckSchedule {
     const members = state().nodesOfNetwork(networkId);
     waiting.ticks++;
     waiting.settledTicks = this.#isSettled(members) ? waiting.settledTicks + 1 : 0;
-    const isReady = waiting.cause !== "new-pair" || waiting.settledTicks >= SETTLED_TICKS ||
-      waiting.ticks >= PATIENCE_TICKS;
+    const wait = WAITS[waiting.cause];
+    const isReady = wait === undefined || waiting.settledTicks >= wait.settledTicks ||
+      waiting.ticks >= wait.patienceTicks;
     // Hosts that are one step of a switchover apart probe by different devices.
     const isSwitching = isBefore(state().networks.get(networkId)?.switchover?.step, "done");
     if (!isReady || isSwitching || checks.isBusy(networkId)) return;

@@ -99,3 +99,21 @@ Deno.test(
     schedule.close();
   },
 );
+
+Deno.test("a turn waits up to two minutes for a host that is behind, and a fault does not", async () => {
+  const { cluster, schedule, members: [one, two], busy, faults, during, join } = await setUp(2);
+  await using _ = cluster;
+  await join(one, two);
+  assert.deepEqual(during(5_000), ["new-pair host1 host2"]);
+  busy.add(two);
+  assert.deepEqual(during(130_000), []);
+  assert.deepEqual(during(10_000), ["turn host1 host2"]);
+  assert.deepEqual(during(30_000), []);
+  busy.clear();
+  assert.deepEqual(during(1_000), ["turn host1 host2"]);
+  busy.add(two);
+  assert.deepEqual(during(5_000), []);
+  faults.push({ from: one, to: two });
+  assert.deepEqual(during(10_000), ["fault host1 host2"]);
+  schedule.close();
+});
