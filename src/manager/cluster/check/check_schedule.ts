@@ -265,7 +265,11 @@ export class CheckSchedule {
         ticks: 0,
         settledTicks: 0,
       };
-    if (cause === "new-pair" || waiting.cause === "turn") waiting.cause = cause;
+    if (cause !== waiting.cause && (cause === "new-pair" || waiting.cause === "turn")) {
+      // Each cause has a patience of its own.
+      waiting.cause = cause;
+      waiting.ticks = waiting.settledTicks = 0;
+    }
     this.#waiting.set(networkId, waiting);
     return waiting;
   }

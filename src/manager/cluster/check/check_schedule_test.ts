@@ -117,3 +117,18 @@ Deno.test("a turn waits up to two minutes for a host that is behind, and a fault
   assert.deepEqual(during(10_000), ["fault host1 host2"]);
   schedule.close();
 });
+
+Deno.test("a new pair waits for its hosts, however long a turn has waited before it", async () => {
+  const { cluster, schedule, members: [one, two, three], busy, during, join } = await setUp(3);
+  await using _ = cluster;
+  await join(one, two);
+  during(5_000);
+  busy.add(two);
+  assert.deepEqual(during(60_000), []);
+  await join(three);
+  assert.deepEqual(during(25_000), []);
+  busy.clear();
+  assert.deepEqual(during(1_000), []);
+  assert.deepEqual(during(1_000), ["new-pair host1 host2 host3"]);
+  schedule.close();
+});
