@@ -4,7 +4,7 @@ import { type Claimant, type LeaderCheckOptions, READINESS } from "./leader_chec
 /** Minimum time between two questions to one manager, however many requests wait. */
 const MIN_INTERVAL_MS = 50;
 /**
- * How long a manager is left alone for each millisecond that its answer took beyond that interval, and the longest such rest.
+ * How long a manager is left alone for each millisecond that its answer took beyond that interval and the round trip, and the longest such rest.
  * On starved cores every request is late, and the questions would cost as much as the requests.
  */
 const REST = { factor: 8, longestMs: 2_000 } as const;
@@ -32,6 +32,8 @@ export class LeaderWatch {
   readonly #nextAtMs = new Map<string, number>();
   /** The last answer of a leader, with its monotonic time. */
   #answered = { address: "", atMs: 0 };
+  /** The time of the quickest answer so far. Distance delays every answer, and load only some. */
+  #roundTripMs = Infinity;
 
   constructor(options: LeaderWatchOptions) {
     this.#options = options;
@@ -71,11 +73,21 @@ export class LeaderWatch {
     let cancel = clock.schedule(patienceMs, look);
     this.#waiting.set(replaced, request.address);
     try {
-      return await ask({ ...request, signal: AbortSignal.any([request.signal, replaced.signal]) });
+      const signal = AbortSignal.any([request.signal, replaced.signal]);
+      const answer = await ask({ ...request, signal });
+      this.#noteTime(beganMs);
+      return answer;
     } finally {
       cancel();
       this.#waiting.delete(replaced);
     }
+  }
+
+  /** An answer has come. Returns how much longer than the round trip it took. */
+  #noteTime(askedAtMs: number): number {
+    const tookMs = this.#options.clock.monotonicMs() - askedAtMs;
+    this.#roundTripMs = Math.min(this.#roundTripMs, tookMs);
+    return tookMs - this.#roundTripMs;
   }
 
   async #probe(address: string): Promise<void> {
@@ -92,7 +104,7 @@ export class LeaderWatch {
         address,
         headers: headers(),
       });
-      restMs = REST.factor * (clock.monotonicMs() - askedAtMs - MIN_INTERVAL_MS);
+      restMs = REST.factor * (this.#noteTime(askedAtMs) - MIN_INTERVAL_MS);
       if (status !== 200 || !await adopt({ ...peer, address, refuses: false })) return;
       for (const [request, silent] of this.#waiting) {
         if (silent === address) continue;
