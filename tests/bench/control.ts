@@ -12,7 +12,7 @@
 import { parseArgs } from "node:util";
 import { type ClusterHost, RUN_DIR, STATE_DIR, withHosts } from "../lab/cluster/cluster.ts";
 import { pause } from "../lab/cluster/wait.ts";
-import { inOwnTurn, inOwnTurns } from "./against/own_turn.ts";
+import { inOwnTurn, inOwnTurns, sideBySide } from "./against/own_turn.ts";
 import { type Join, type Memory, memoryOf, timedJoin, withCpuMs } from "./agent_process.ts";
 import { measureFirstReply, range } from "./load/first_replies.ts";
 import { runLoad, tlsServer, useAllCpus } from "./load/load.ts";
@@ -44,7 +44,7 @@ function parse(args: string[]): Options {
     options: {
       joins: { type: "string", default: "9" },
       networks: { type: "string", default: "50" },
-      seconds: { type: "string", default: "4" },
+      seconds: { type: "string", default: "8" },
     },
   });
   const options = {
@@ -133,11 +133,11 @@ async function measureNoop(title: string, host: ClusterHost): Promise<number> {
   return percentile(times, 50);
 }
 
-/** As {@linkcode runLoad}, in turns of a second. It prints the medians. */
+/** As {@linkcode runLoad}, in rounds of a second. It prints the medians. */
 async function measureLoad(title: string, from: ClusterHost, plan: LoadPlan): Promise<number> {
-  const turns = await inOwnTurns(plan.seconds, () => runLoad(from.lab, { ...plan, seconds: 1 }));
+  const rounds = await sideBySide(plan.seconds, () => runLoad(from.lab, { ...plan, seconds: 1 }));
   const [requestsPerS, p50Ms, p99Ms] = (["requestsPerS", "p50Ms", "p99Ms"] as const)
-    .map((name) => percentile(turns.map((one) => one[name]), 50));
+    .map((name) => percentile(rounds.map((one) => one[name]), 50));
   console.log(
     `${title}, ${plan.connections} connections: ${requestsPerS.toFixed(0)}/s, ` +
       `p50 ${p50Ms.toFixed(2)} ms, p99 ${p99Ms.toFixed(2)} ms`,

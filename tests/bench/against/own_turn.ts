@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { waitFor } from "../../lab/cluster/wait.ts";
 
 /** The variable that names a directory which both runs share. */
 export const TURNS_VARIABLE = "AGENT_BENCH_TURNS";
@@ -30,5 +31,30 @@ export async function inOwnTurns<Result>(
 ): Promise<readonly Result[]> {
   const results: Result[] = [];
   while (results.length < count) results.push(await inOwnTurn(() => work(results.length)));
+  return results;
+}
+
+/** How long the other run may take to come to the same point. */
+const MEETING_MS = 300_000;
+let meetings = 0;
+
+/**
+ * The results of `count` rounds that both runs begin together. It suits work that fills the CPUs: each run gets half of
+ * the machine, whatever its speed is at that moment.
+ */
+export async function sideBySide<Result>(
+  count: number,
+  work: () => Promise<Result>,
+): Promise<readonly Result[]> {
+  const directory = Deno.env.get(TURNS_VARIABLE);
+  const results: Result[] = [];
+  while (results.length < count) {
+    if (directory !== undefined) {
+      const meeting = `${directory}/meeting-${meetings++}`;
+      Deno.writeTextFileSync(meeting, "x", { append: true });
+      await waitFor("the other run", () => Deno.statSync(meeting).size === 2, MEETING_MS);
+    }
+    results.push(await work());
+  }
   return results;
 }
