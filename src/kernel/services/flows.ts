@@ -14,29 +14,32 @@ interface ServiceAnswerers {
 /** By virtual IP. */
 export type Answerers = ReadonlyMap<string, ServiceAnswerers>;
 
+/** Who may answer the flows of one protocol. */
+export function answerersOf(family: BalancerFamily, protocol: ServicePort["protocol"]): Answerers {
+  return protocol === "tcp" ? tcpAnswerersOf(family) : udpAnswerersOf(family);
+}
+
+/** A TCP connection stays with its replica as long as that exists, and has not failed. */
+function tcpAnswerersOf({ services, addressOf }: BalancerFamily): Answerers {
+  const served = services.filter(({ ports }) => ports.some((one) => one.protocol === "tcp"));
+  return new Map(served.map(({ ip, replicas, failed = [] }) => {
+    const ips = replicas.map((one) => one.ip).filter((one) => !failed.includes(one));
+    return [`${addressOf(ip)}`, { addresses: new Set(ips.map((one) => `${addressOf(one)}`)) }];
+  }));
+}
+
 /**
- * A TCP connection stays with its replica as long as that exists, and has not failed. A UDP flow never ends by itself, so it leaves a replica
- * that gets no new ones. That includes the balancer itself, which has refused it while there was no backend, or no such port.
- * A UDP flow also follows a change of its port.
+ * A UDP flow never ends by itself, so it leaves a replica that gets no new ones. That includes the balancer itself, which has
+ * refused it while there was no backend, or no such port. A UDP flow also follows a change of its port.
  */
-export function answerersOf(
-  { services, addressOf }: BalancerFamily,
-  protocol: ServicePort["protocol"],
-): Answerers {
-  const setOf = (ips: readonly string[]): ReadonlySet<string> =>
-    new Set(ips.map((one) => `${addressOf(one)}`));
-  return new Map(services.flatMap((service): [string, ServiceAnswerers][] => {
-    const { ip, replicas, failed = [], shares, ingress } = service;
-    const ports = service.ports.filter((one) => one.protocol === protocol);
-    const key = `${addressOf(ip)}`;
-    if (protocol === "tcp") {
-      const ips = replicas.map((one) => one.ip).filter((one) => !failed.includes(one));
-      return ports.length === 0 ? [] : [[key, { addresses: setOf(ips) }]];
-    }
+function udpAnswerersOf({ services, addressOf }: BalancerFamily): Answerers {
+  return new Map(services.map(({ ip, shares, ingress, ports: all }) => {
+    const ports = all.filter((one) => one.protocol === "udp");
     const backends = ports.length === 0
       ? []
       : [...shares, ...(ingress?.isStandby === false ? ingress.shares : [])].flat();
-    return [[key, { addresses: setOf(backends.length > 0 ? backends : [ip]), ports }]];
+    const addresses = (backends.length > 0 ? backends : [ip]).map((one) => `${addressOf(one)}`);
+    return [`${addressOf(ip)}`, { addresses: new Set(addresses), ports }];
   }));
 }
 
