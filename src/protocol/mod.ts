@@ -277,6 +277,7 @@ export {
   isBefore,
   isEncryptedNetwork,
   needsSealedTunnel,
+  refusesCleartext,
   SWITCHOVER_STEPS,
   usesTransit,
   type WithKeys,

@@ -1,6 +1,6 @@
 /** What a host shows about sites: its paths with names, and cleartext that should be between sites. */
 import type { KnownFault, NamedPath, PeerPath, Projection } from "../../model/mod.ts";
-import { hostsOf, isBefore, reachIn, scopeOf } from "../../protocol/mod.ts";
+import { hostsOf, reachIn, refusesCleartext, scopeOf } from "../../protocol/mod.ts";
 
 /** Adds the names to a host's paths. Undefined in a cluster with one site. */
 export function namedPaths(
@@ -23,7 +23,7 @@ export function publicCleartextFaults(projection: Projection | null): readonly K
   if (projection === null || scopeOf(projection.node.vtepAddress) !== "public") return [];
   const reachOf = reachIn(projection);
   for (const { name, encryption, switchover, endpoints } of projection.networks) {
-    if (encryption !== null && !isBefore(switchover?.step, "close")) continue;
+    if (refusesCleartext({ keys: encryption, switchover })) continue;
     const peer = hostsOf(endpoints).find((one) =>
       one.nodeId !== projection.node.id && reachOf(one)?.side === "near" &&
       scopeOf(one.vtepAddress) === "public"

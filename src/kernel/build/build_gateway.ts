@@ -10,11 +10,11 @@ import {
   ALL_OF_IPV6,
   CARRIER_PORT,
   ipv6AddressOf,
-  isBefore,
   isForIpv6,
   isSamePort,
   MIN_IPV6_MTU_BYTES,
   readinessIn,
+  refusesCleartext,
 } from "../../protocol/mod.ts";
 import { buildRefused } from "./build_subnets.ts";
 import { type DesiredEndpoint, realPrefixesOf, routesOf } from "../round/mod.ts";
@@ -197,9 +197,8 @@ function buildEncrypted(
   return ports.length + addresses.length === 0 ? {} : { encrypted: { ports, addresses } };
 }
 
-/** Whether a network accepts no cleartext. */
 function isClosed(network: ProjectedNetwork | undefined): boolean {
-  return !!network?.encryption && !isBefore(network.switchover?.step, "close");
+  return refusesCleartext({ keys: network?.encryption ?? null, switchover: network?.switchover });
 }
 
 function buildMoved(

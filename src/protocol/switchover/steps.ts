@@ -49,9 +49,14 @@ export function needsSealedTunnel({ isEncrypted, switchover }: IngressPort): boo
   return isEncrypted === true || switchover !== undefined;
 }
 
+/** Whether a network accepts no cleartext. In a switchover that holds before people are told that it is encrypted. */
+export function refusesCleartext({ keys, switchover }: WithKeys): boolean {
+  return keys !== null && !isBefore(switchover?.step, "close");
+}
+
 /** Whether a network uses the transit keys between sites. */
 export function usesTransit(
   { encryption, switchover }: Pick<WithKeys, "switchover"> & { readonly encryption: object | null },
 ): boolean {
-  return encryption === null || isBefore(switchover?.step, "close");
+  return !refusesCleartext({ keys: encryption, switchover });
 }

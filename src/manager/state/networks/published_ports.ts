@@ -7,7 +7,13 @@ import type {
   Node,
   PublishedPort,
 } from "../../../model/mod.ts";
-import { ALL_OF_IPV6, CARRIER_PORT, isBefore, isForIpv6, siteOf } from "../../../protocol/mod.ts";
+import {
+  ALL_OF_IPV6,
+  CARRIER_PORT,
+  isForIpv6,
+  refusesCleartext,
+  siteOf,
+} from "../../../protocol/mod.ts";
 import { ENCRYPTED_INGRESS, INGRESS_OVER_IPV6, IPV6_PORT, requireLevel } from "../levels.ts";
 import { hasIpv6Underlay } from "../nodes/site_index.ts";
 import { reject, rejectValue } from "../rejected.ts";
@@ -114,13 +120,9 @@ export function nodesWithIngress(tables: Tables): Iterable<Id> {
 
 /** Whether the port that these endpoints share passes between hosts only in ESP. They are on one network. */
 export function isEncryptedPort(tables: Tables, sharing: readonly Endpoint[]): boolean {
-  return sharing.some(({ networkId }) => {
-    const { keys, switchover } = present(
-      tables.networks.get(networkId),
-      "The network of an endpoint",
-    );
-    return keys !== null && !isBefore(switchover?.step, "close");
-  });
+  return sharing.some(({ networkId }) =>
+    refusesCleartext(present(tables.networks.get(networkId), "The network of an endpoint"))
+  );
 }
 
 /** Whether a node's program can pass connections to ports of every host over its underlay. */
