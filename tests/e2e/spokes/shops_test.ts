@@ -83,7 +83,7 @@ Deno.test("two shops share a network with the cloud, and nothing with each other
         await cloud.must("network", "create", "office");
         await assert.rejects(
           north.addWorkload("spy", ["office"]),
-          /no network "office" that admits/,
+          /no network \\"office\\" that admits north1/,
         );
       },
     );
