@@ -185,6 +185,7 @@ agent_unpack() {
     _agent_memory=$_agent_memory,--no-parallel-scavenge,--no-concurrent-array-buffer-sweeping
     # With a young space of 1 MB, the leader of a large cluster would spend a third of its time on collecting garbage.
     # A manager optimizes its hot code early, and saves 5 MB by interpreting the rest.
+    # A heap that grows by 25 % would save it 9 MB after work, and cost about a sixth of its requests by TLS.
     [ ! -d "${_agent_runtime%/runtime/*}/store" ] || _agent_memory=--max-semi-space-size=16,--heap-growing-percent=50,--no-sparkplug
     # One thread does nearly all the work. The C library's arenas for the others would keep 1 MB.
     export MALLOC_ARENA_MAX=1
