@@ -50,9 +50,10 @@ Deno.test("the agent passes the trial, and a module that cannot be loaded fails 
     const command = [Deno.execPath(), "run", "--allow-all", "--no-config", entry];
     const trial = () => tryProgram(command, info, Deno.makeTempDirSync({ dir: directory }));
     assert.equal(await trial(), undefined);
-    const [daemon] = /daemon-\d+\.js/.exec(Deno.readTextFileSync(entry)) ?? [];
-    Deno.writeTextFileSync(entry.replace(/entry\.js$/, `${daemon}`), "throw new Error('broken')");
-    assert.match(await trial() ?? "", /at `try-parts`.*: daemon-\d+\.js: Error: broken$/);
+    const [module] = /restore-\d+\.js/.exec(Deno.readTextFileSync(entry)) ??
+      assert.fail("`agent restore` has no module of its own");
+    Deno.writeTextFileSync(entry.replace(/entry\.js$/, module), "throw new Error('broken')");
+    assert.match(await trial() ?? "", /at `try-parts`.*: restore-\d+\.js: Error: broken$/);
   }));
 
 Deno.test("with --form compiled, the build fails and makes no other form", () =>
