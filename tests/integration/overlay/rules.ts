@@ -247,11 +247,10 @@ async function counts(lab: Lab): Promise<void> {
   assert.ok(await lab.reaches("web", "10.64.0.4"));
   const check = async () => {
     await shop.talks.expect({ pass: all });
-    assert.deepEqual(await shop.counts(1), {
-      allowed: { "web job 80": 1 },
-      refused: [],
-      refusedCount: 0,
-    });
+    const { countedForMs, ...counted } = await shop.counts(1);
+    assert.deepEqual(counted, { allowed: { "web job 80": 1 }, refused: [], refusedCount: 0 });
+    // This lab has no state directory, so the time begins anew at a restart.
+    assert.ok(countedForMs > 0);
     const { allowed, refusedCount } = await shop.counts(2);
     assert.deepEqual([allowed, refusedCount], [{ "web db 5432": 2 }, 2]);
     assert.deepEqual(await shop.refused(2), [
