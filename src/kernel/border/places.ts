@@ -169,7 +169,8 @@ export class GatewayPlace extends BorderPlace {
 }
 
 /** The denied addresses that have no endpoint any more. */
-function findEnded({ endpoints, gateway }: Desired, live: LiveBorder): readonly IpAddress[] {
+function findEnded(desired: Desired, live: LiveBorder): readonly IpAddress[] {
+  const { endpoints, gateway, border = NO_BORDER } = desired;
   const denied = BORDER_DIRECTIONS.flatMap((direction) =>
     ([4, 6] as const).flatMap((family) =>
       live.elementsOf(BORDER_TABLE, subjectSet(direction, "deny", family)).map(String)
@@ -177,7 +178,10 @@ function findEnded({ endpoints, gateway }: Desired, live: LiveBorder): readonly 
   );
   const present = [
     ...endpoints.flatMap(routedAddressesOf),
-    ...gateway.workloads.flatMap(({ addresses }) => addresses),
+    ...[gateway, gateway.ipv6].flatMap((one) => one?.workloads ?? [])
+      .flatMap(({ addresses }) => addresses),
+    // The border has both addresses of a service, also when only one of them is published.
+    ...border.workloads.flatMap((one) => one.endpoints).flatMap(({ addresses }) => addresses),
   ];
   const ended = new Set(denied).difference(new Set(present));
   return [...ended].map((one) => IpAddress.parse(one));

@@ -56,6 +56,11 @@ Deno.test("the ingress port of a service", (t) =>
       }
       await allLeadTo("web1 web2", [...ipv4, ...ipv6]);
       assert.deepEqual(await two.plan(), []);
+      await publish("--publish 8080:80");
+      await allLeadTo("!refused", ipv6);
+      assert.deepEqual(await two.plan(), []);
+      await publish("--publish 8080:80 --publish [::]:8080:80");
+      await allLeadTo("web1 web2", ipv6);
     });
 
     await t.step("prefers a replica that fails its check to a drained one", async () => {
