@@ -16,6 +16,7 @@ export const RELEASES = [
   "648144cf",
   "529dc90d",
   "bc230115",
+  "9322af8d",
 ] as const;
 
 /** Single commands, each with its Debian package. */

@@ -90,7 +90,7 @@ export const Level = {
    */
   spokes: 11,
   /**
-   * Release 0.6.0. Each change of a format until that release belongs to this level.
+   * Release 0.6.0:
    *
    * - A host says for which peers it wants new keys, so that a spoke's limit holds for what it causes at a hub.
    * - A service with an option that 0.4 would ignore is refused beside such a host.
@@ -103,6 +103,10 @@ export const Level = {
    * - A host says since when it has counted, and whether an outside address is on one of its links.
    */
   fleets: 12,
+  /**
+   * Release 0.7.0. Each change of a format until that release belongs to this level.
+   */
+  unattended: 13,
 } as const;
 
 /** The highest level that this program understands. */
