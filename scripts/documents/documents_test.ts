@@ -3,16 +3,16 @@ import { findRetiredWords } from "./retired_words.ts";
 
 const root = new URL("../../", import.meta.url);
 const read = (path: string) => Deno.readTextFileSync(new URL(path, root));
-const documents = ["README.md", "CONTRIBUTING.md", "CHANGELOG.md"].concat(
+const documents = ["README.md", "CONTRIBUTING.md", "CHANGELOG.md", "tests/README.md"].concat(
   filesIn("docs/"),
 ).filter((path) => path.endsWith(".md"));
 
 /** A file of tests, and the quoted name of one of them. */
 const NAMED_TEST = /`((?:src|tests)\/\S+\.ts)`[^"`]{0,40}"([^"]+)"/g;
 /** These pages describe the source, in which a projection is one input of the desired state. */
-const ABOUT_PROJECTIONS = /^(CONTRIBUTING\.md|docs\/develop\/)/;
+const ABOUT_PROJECTIONS = /^docs\/develop\//;
 /** Maximum length of the pages that are not generated, as `wc -w` counts. */
-const MAX_WORDS = 76_000;
+const MAX_WORDS = 80_000;
 
 /** The paths of all files in a folder and below it. */
 function filesIn(folder: string): string[] {
@@ -86,4 +86,10 @@ Deno.test("the reference of metrics names each one", () => {
     names.filter((name) => !read("docs/reference/metrics.md").includes(`\`${name}\``)),
     [],
   );
+});
+
+Deno.test("scripts/bench --help lists every benchmark", () => {
+  const benchmarks = filesIn("tests/bench/").filter((path) => read(path).startsWith("// needs:"))
+    .flatMap((path) => /^tests\/bench\/(\w+)(?<!_test)\.ts$/.exec(path)?.[1] ?? []);
+  assert.deepEqual(read("tests/bench/help.txt").match(/(?<=^ {2})\w+/gm), benchmarks.sort());
 });
