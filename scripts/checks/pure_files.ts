@@ -4,6 +4,7 @@ export const pureFiles: readonly RegExp[] = [
   /(^|\/)src\/health\//,
   /(^|\/)src\/protocol\/[^/]+$/,
   /(^|\/)src\/protocol\/trace\//,
+  /(^|\/)src\/manager\/cluster\/keys\/switchover_decision\.ts$/,
   /(^|\/)src\/lib\/raft\//,
   /(^|\/)src\/lib\/esp\//,
   /(^|\/)src\/lib\/paths\//,

@@ -4,13 +4,13 @@ import { siteOf } from "../../../protocol/mod.ts";
 import type { NetworkChecks } from "../check/network_checks.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { Confirmations } from "../nodes/confirmations.ts";
-
-/** How long the packets of the step before may still be on their way. It also gathers the confirmations of many hosts. */
-const SETTLE_MS = 500;
-/** How long a step waits for a host that answers, and has no peer in its site. Such a host can lose packets, but leaks none. */
-const COURTESY_MS = 60_000;
-/** Time between two checks while ESP does not pass, and after a failed write. */
-const RETRY_MS = 10_000;
+import {
+  decideStep,
+  failedHosts,
+  RETRY_MS,
+  SETTLE_MS,
+  type StepDecision,
+} from "./switchover_decision.ts";
 
 /** What {@linkcode Switchovers} needs. */
 export interface SwitchoversOptions {
@@ -27,10 +27,8 @@ interface Seen {
   readonly revision: number;
   readonly sinceMs: number;
   confirmedAtMs?: number;
-  /** When the next check may begin; null: one runs. */
-  checkAtMs: number | null;
-  /** The hosts between which the last check has failed. */
-  blocked: readonly Id[];
+  isTesting: boolean;
+  lastTest?: { readonly atMs: number; readonly failed: readonly Id[] };
 }
 
 /** Takes each network through its switchover. The step is in the log, and hosts confirm it again to each new leader. */
@@ -69,8 +67,7 @@ export class Switchovers {
   waitsFor({ id }: Pick<Network, "id">): readonly Id[] {
     const { switchover } = this.#log.state.networks.get(id) ?? {};
     if (switchover === undefined || switchover.step === "done") return [];
-    const missing = this.#missing(id, switchover);
-    return missing.length > 0 ? missing : this.#seenOf(id, switchover).blocked;
+    return this.#decide(id, switchover).waitsFor;
   }
 
   forget(nodeId: Id): void {
@@ -102,72 +99,68 @@ export class Switchovers {
         0,
         256,
       );
-    if (step === "done" ? back.length === 0 : !this.#isConfirmed(id, switchover)) return;
+    if (step === "done" ? back.length === 0 : !this.#runStep(id, switchover)) return;
     await this.#options.showInstalled(new Set([id, transit?.id ?? id]));
     await this.#log.commit("leader", { kind: "network.step", body: { id, confirmed: step, back } });
   }
 
-  #isConfirmed(id: Id, switchover: Switchover): boolean {
-    const [seen, nowMs] = [this.#seenOf(id, switchover), this.#options.clock.monotonicMs()];
-    if (this.#missing(id, switchover).length > 0) {
-      // No report says that a host has fallen silent.
-      if (nowMs - seen.sinceMs < COURTESY_MS) this.#task.later(RETRY_MS / 5);
-      return false;
+  /** Carries out the decision about a step. Returns whether the step is complete. */
+  #runStep(id: Id, switchover: Switchover): boolean {
+    const { checks, clock } = this.#options;
+    const seen = this.#seenOf(id, switchover);
+    const check = checks.of(id);
+    if (seen.isTesting && check !== null && check.finishedAtMs !== null) {
+      const failed = failedHosts(check, this.#testedSites(id, switchover));
+      seen.lastTest = { atMs: clock.monotonicMs(), failed };
+      seen.isTesting = false;
     }
-    const waitMs = (seen.confirmedAtMs ??= nowMs) + SETTLE_MS - nowMs;
-    if (waitMs > 0) this.#task.later(waitMs);
-    return waitMs <= 0 && (switchover.step !== "test" || this.#passesEsp(id, switchover, seen));
+    const { action, retryInMs } = this.#decide(id, switchover);
+    if (retryInMs !== undefined) this.#task.later(retryInMs);
+    if (action === "settle") seen.confirmedAtMs ??= clock.monotonicMs();
+    if (action === "start-test") {
+      checks.start(id, "asked", [...this.#testedSites(id, switchover).keys()]);
+      seen.isTesting = true;
+    }
+    // A pass counts only now: by the next attempt, the network may have a new host.
+    if (seen.lastTest?.failed.length === 0) delete seen.lastTest;
+    return action === "advance";
   }
 
-  #missing(id: Id, switchover: Switchover): readonly Id[] {
+  #decide(id: Id, switchover: Switchover): StepDecision {
+    const { clock, isSilent } = this.#options;
     const { state } = this.#log;
     const { all, near, hasIngress } = state.switchoverHostsOf(id);
-    const isCourteous =
-      this.#options.clock.monotonicMs() - this.#seenOf(id, switchover).sinceMs < COURTESY_MS;
     // The transit keys for the ingress ports come a moment after the first step.
     const keyedAt = new Map(
       hasIngress ? state.transit?.keys.holders.map(({ nodeId, since }) => [nodeId, since]) : [],
     );
-    const least = hasIngress && state.transit === null ? Infinity : switchover.revision;
-    return [...all.difference(new Set(switchover.givenUp))].filter((nodeId) =>
-      this.#confirmations.of(nodeId) < Math.max(least, keyedAt.get(nodeId) ?? 0) &&
-      (near.has(nodeId) || (isCourteous && !this.#options.isSilent(nodeId)))
-    );
+    const hosts = [...all].map((nodeId) => ({
+      id: nodeId,
+      confirmed: this.#confirmations.of(nodeId),
+      keyedAt: hasIngress && state.transit === null ? Infinity : keyedAt.get(nodeId) ?? 0,
+      maySendCleartext: near.has(nodeId),
+      isSilent: isSilent(nodeId),
+    }));
+    return decideStep({
+      ...this.#seenOf(id, switchover),
+      switchover,
+      hosts,
+      nowMs: clock.monotonicMs(),
+    });
   }
 
-  /** There is no way back, so a firewall that drops ESP must be found while the plain devices still carry the traffic. */
-  #passesEsp(id: Id, { givenUp }: Switchover, seen: Seen): boolean {
-    const { checks, clock } = this.#options;
+  /** The site of each host that has to pass the path test. */
+  #testedSites(id: Id, { givenUp }: Switchover): ReadonlyMap<Id, string> {
     const { state } = this.#log;
     const hosts = state.nodesOfNetwork(id).filter((one) => !givenUp.includes(one));
-    if (seen.checkAtMs !== null && seen.checkAtMs <= clock.monotonicMs()) {
-      checks.start(id, "asked", hosts);
-      seen.checkAtMs = null;
-    }
-    const check = checks.of(id);
-    if (seen.checkAtMs !== null || check === null || check.finishedAtMs === null) {
-      this.#task.later(Math.max((seen.checkAtMs ?? 0) - clock.monotonicMs(), SETTLE_MS));
-      return false;
-    }
-    const siteAt = (nodeId: Id): string => siteOf(state.nodes.get(nodeId) ?? {});
-    const failed = check.verdicts.filter(({ from, to, small }) =>
-      small.outcome !== "ok" && siteAt(from) === siteAt(to) && !givenUp.includes(from) &&
-      !givenUp.includes(to)
-    );
-    // A check that has broken off has no verdicts.
-    seen.blocked = check.directions === 0
-      ? [...Map.groupBy(hosts, siteAt).values()].filter(({ length }) => length > 1).flat()
-      : [...new Set(failed.flatMap(({ from, to }) => [from, to]))];
-    seen.checkAtMs = clock.monotonicMs() + RETRY_MS;
-    this.#task.later(RETRY_MS);
-    return seen.blocked.length === 0;
+    return new Map(hosts.map((one) => [one, siteOf(state.nodes.get(one) ?? {})]));
   }
 
   #seenOf(id: Id, { revision }: Switchover): Seen {
     const before = this.#seen.get(id);
     const seen = before?.revision === revision
       ? before
-      : { revision, sinceMs: this.#options.clock.monotonicMs(), checkAtMs: 0, blocked: [] };
+      : { revision, sinceMs: this.#options.clock.monotonicMs(), isTesting: false };
     this.#seen.set(id, seen);
     return seen;
   }
