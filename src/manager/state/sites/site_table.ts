@@ -28,9 +28,19 @@ export function allSites(tables: Tables): ReadonlyMap<string, Site> {
   }));
 }
 
+/** Whether a site is a hub or a spoke; undefined if there is no such site. Unlike `siteNamed`, it reads at most one member. */
+export function kindOfSite(tables: Tables, name: string): "hub" | "spoke" | undefined {
+  const [member] = tables.sites.members.get(name) ?? [];
+  // All members of a site agree, so their order does not matter.
+  const source = tables.level < Level.fleets && member !== undefined
+    ? tables.nodes.get(member)
+    : siteNamed(tables, name);
+  return source && (source.isSpoke ? "spoke" : "hub");
+}
+
 /** Whether a site is a spoke. */
 export function isSpokeSite(tables: Tables, name: string): boolean {
-  return siteNamed(tables, name)?.isSpoke ?? false;
+  return kindOfSite(tables, name) === "spoke";
 }
 
 /** The members of a site, ordered by id. */

@@ -11,7 +11,7 @@ import { enrolledName, siteOf } from "../../../protocol/mod.ts";
 import { hostnamesOf, SPOKE } from "../levels.ts";
 import { hostsOn } from "../nodes/sites.ts";
 import { reject, rejectValue } from "../rejected.ts";
-import { findSite, isSpokeSite, siteNamed } from "../sites/site_table.ts";
+import { findSite, isSpokeSite, kindOfSite, siteNamed } from "../sites/site_table.ts";
 import type { Tables } from "../tables.ts";
 
 type TokenTerms = Pick<Token, "role" | "site" | "isSpoke" | "needsApproval">;
@@ -108,7 +108,7 @@ function requireAware(nodes: readonly Pick<Node, "id" | "facts">[], where: strin
 }
 
 function requireNoHub(tables: Tables, site: string, field: string): void {
-  if (siteNamed(tables, site)?.isSpoke !== false) return;
+  if (kindOfSite(tables, site) !== "hub") return;
   rejectValue(
     field,
     `The site ${site} is a hub. To make it a spoke: agent site update ${site} --spoke`,
