@@ -3,16 +3,13 @@
  *
  * @module
  */
-import { Buffer } from "node:buffer";
 import { existsSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 import { withoutProxies } from "../../tests/lab/namespaces.ts";
-import { Child, type ChildOptions } from "./child.ts";
+import { capture } from "./capture.ts";
 import { hasOwnNetwork, type Supply } from "./supplies.ts";
 import { casesOf, partsOf, type Place, readReport, type TestRun } from "./test_plan.ts";
-
-/** How long one job may take. The emulated ARM kernel needs 25 minutes of a slow core. */
-const LIMIT_SECONDS = 2400;
+import { cacheModules, runtimeTemplate } from "./warm_up.ts";
 
 export interface Job {
   readonly title: string;
@@ -32,6 +29,7 @@ export interface Setting {
   /** The directory of the whole run. */
   readonly work: string;
   readonly signal: AbortSignal;
+  readonly timeoutSeconds: number;
 }
 
 export interface Outcome {
@@ -58,35 +56,6 @@ export const staticChecks: Readonly<Record<string, { args: string[]; uses?: Supp
 
 export const staticTitles: readonly string[] = Object.keys(staticChecks);
 
-/** Runs a command to its end, with both outputs as one text. */
-async function capture(
-  command: readonly string[],
-  options: Omit<ChildOptions, "stdio">,
-  signal: AbortSignal,
-): Promise<{ status: number; output: string; seconds: number }> {
-  const began = performance.now();
-  const child = new Child(command, {
-    ...options,
-    env: { ...options.env ?? Deno.env.toObject(), NO_COLOR: "1" },
-    stdio: ["ignore", "pipe", "pipe"],
-  });
-  const parts: Uint8Array[] = [];
-  for (const stream of [child.process.stdout, child.process.stderr]) {
-    stream?.on("data", (part: Uint8Array) => parts.push(part));
-  }
-  const end = (): void => void child.end({ graceMs: 3000 });
-  const timer = setTimeout(() => {
-    parts.push(Buffer.from(`\nended after ${LIMIT_SECONDS} s, its limit\n`));
-    end();
-  }, LIMIT_SECONDS * 1000);
-  signal.addEventListener("abort", end);
-  const status = await child.status;
-  signal.removeEventListener("abort", end);
-  clearTimeout(timer);
-  const seconds = (performance.now() - began) / 1000;
-  return { status, output: Buffer.concat(parts).toString(), seconds };
-}
-
 /** A command that is itself one test. */
 export function checkJob(title: string, command: readonly string[]): Job {
   return {
@@ -95,8 +64,8 @@ export function checkJob(title: string, command: readonly string[]): Job {
     parts: [title],
     place: "host",
     needsGuest: false,
-    run: async ({ cpu, signal }) => {
-      const { status, output, seconds } = await capture(command, { cpu }, signal);
+    run: async (setting) => {
+      const { status, output, seconds } = await capture(command, { cpu: setting.cpu }, setting);
       return status === 0
         ? { passed: 1, failed: 0, cases: 0, seconds, details: "" }
         : { passed: 0, failed: 1, cases: 0, seconds, details: relevant(output) };
@@ -127,8 +96,9 @@ export function testJob(run: TestRun, options: TestOptions): Job {
 async function runTests(
   run: TestRun,
   { filter, coverage }: TestOptions,
-  { cpu, work, signal }: Setting,
+  setting: Setting,
 ): Promise<Outcome> {
+  const { cpu, work } = setting;
   const deno = Deno.execPath();
   const name = run.title.replaceAll(/\W+/g, "-");
   const report = `${work}/${name}.xml`;
@@ -164,20 +134,36 @@ async function runTests(
     AGENT_LAB_HOSTS: run.hostKind,
   };
   const { status, output, seconds } = run.kernel !== undefined
-    ? await capture([...stockGuest, run.kernel, entry, report, ...filters], { cpu }, signal)
+    ? await capture([...stockGuest, run.kernel, entry, report, ...filters], { cpu }, setting)
     : run.place === "guest"
-    ? await capture([...lab, ...command], { env }, signal)
+    ? await capture(
+      [...lab, ...command],
+      { env: { ...env, ...await warmUp(run, entry, setting) } },
+      setting,
+    )
     : await capture(command, {
       cpu: run.place === "whole-host" ? undefined : cpu,
       // Temporary files go to a directory that is removed even if the test is killed.
       env: { ...env, TMPDIR: work, AGENT_LAB_RUNTIME: runtime },
       apart: isApart ? "machine" : "processes",
-    }, signal);
+    }, setting);
   const xml = existsSync(report) ? Deno.readTextFileSync(report) : undefined;
   const verdict = readReport(xml, run, { status, filtered: filter !== undefined });
   const failed = verdict.failed + verdict.problems.length;
   const details = failed === 0 ? "" : [relevant(output), ...verdict.problems].join("\n");
   return { passed: verdict.passed, failed, cases: casesOf(output), seconds, details };
+}
+
+/** Prepares a run in the guest, and returns the variables that it needs. */
+async function warmUp(
+  run: TestRun,
+  entry: string,
+  setting: Setting,
+): Promise<Record<string, string>> {
+  await cacheModules(entry, setting);
+  // Integration tests in the guest call the source, so they would only pay for the copy.
+  const template = run.suite === "integration" ? undefined : await runtimeTemplate(setting);
+  return template === undefined ? {} : { AGENT_LAB_RUNTIME_TEMPLATE: template };
 }
 
 /**

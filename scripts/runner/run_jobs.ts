@@ -8,6 +8,7 @@ import type { Job, Outcome } from "./jobs.ts";
 import type { Prepared } from "./prepare.ts";
 import type { Progress } from "./progress.ts";
 import { schedule } from "./scheduler.ts";
+import { timeoutOf } from "./times.ts";
 
 export interface RunOptions {
   readonly cpus: readonly number[];
@@ -45,7 +46,8 @@ export async function runJobs(
     if (signal.aborted) return;
     if (!canRun) return void withoutGuest.push(job);
     const earlier = job === build ? undefined : progress?.outcomeOf(job.title);
-    const outcome = earlier ?? await job.run({ cpu, work, signal });
+    const outcome = earlier ??
+      await job.run({ cpu, work, signal, timeoutSeconds: timeoutOf(job.group) });
     if (signal.aborted) return;
     outcomes.set(job, outcome);
     progress?.add(job.title, outcome);

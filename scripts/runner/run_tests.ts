@@ -19,7 +19,7 @@ import { leftOutBy } from "./sizes.ts";
 import { isOnPath } from "./supplies.ts";
 import { allTestFiles, pathsIn } from "./test_files.ts";
 import { groupOf, suiteOf } from "./test_plan.ts";
-import { saveTimes } from "./times.ts";
+import { doublings, saveTimes } from "./times.ts";
 
 const COVERAGE = `${Deno.cwd()}/dist/coverage`;
 
@@ -150,7 +150,9 @@ async function main(): Promise<number> {
     const passed = prepared.jobs.filter((job) => outcomes.get(job)?.failed === 0);
     const groups = [...Map.groupBy(passed, ({ group }) => group)];
     const known = new Set([...all.map(groupOf), ...staticTitles]);
-    saveTimes(new Map(groups.map(([group, jobs]) => [group, sum("seconds", jobs)])), known);
+    const measured = new Map(groups.map(([group, jobs]) => [group, sum("seconds", jobs)]));
+    for (const line of doublings(measured)) console.log(line);
+    saveTimes(measured, known);
   }
   if (request.onlyFailed) console.log("Left out: all that has passed, perhaps before an edit.");
   else if (request.size !== undefined && request.filter === undefined) {

@@ -1,16 +1,41 @@
 /**
- * How long the groups of tests take. Only their order and their shards follow from it, so old times do no harm.
+ * How long each group of tests takes. The order of jobs, their shards and their timeouts follow from it.
  *
  * @module
  */
 const FILE = new URL("times.json", import.meta.url);
-/** How long a group without a time is taken to last. */
+/** How long a group without a recorded time is assumed to take. */
 const UNKNOWN_SECONDS = 60;
+/** Minimum timeout of a job. A short job takes far longer with empty caches, or if it has to run in the guest. */
+const MIN_TIMEOUT_SECONDS = 600;
+/** Maximum timeout of a job, and that of a job without a recorded time. The emulated ARM kernel needs 25 minutes. */
+const MAX_TIMEOUT_SECONDS = 2400;
+/** How many times slower than recorded a job may be, on top of the minimum. */
+const SLOWDOWN = 5;
+/** Minimum increase that is reported as a doubling. Smaller ones are noise. */
+const NOISE_SECONDS = 10;
 
-const saved: Readonly<Record<string, number>> = JSON.parse(Deno.readTextFileSync(FILE));
+type Times = Readonly<Record<string, number>>;
+
+const saved: Times = JSON.parse(Deno.readTextFileSync(FILE));
 
 export function secondsOf(group: string): number {
   return saved[group] ?? UNKNOWN_SECONDS;
+}
+
+/** The seconds after which a job of this group counts as hung. */
+export function timeoutOf(group: string, times: Times = saved): number {
+  return Math.min(MAX_TIMEOUT_SECONDS, MIN_TIMEOUT_SECONDS + SLOWDOWN * (times[group] ?? Infinity));
+}
+
+/** One line for each group that took at least twice its recorded time. */
+export function doublings(measured: ReadonlyMap<string, number>, times: Times = saved): string[] {
+  return [...measured].flatMap(([group, seconds]) => {
+    const before = times[group] ?? Infinity;
+    return seconds >= Math.max(2 * before, before + NOISE_SECONDS)
+      ? [`Time has doubled: ${group} took ${Math.ceil(seconds)} s, up from ${before} s.`]
+      : [];
+  });
 }
 
 /** Replaces the times of the `measured` groups, and forgets the groups that are not `known`. */

@@ -160,9 +160,13 @@ export class TestLab {
  */
 const runtimeDirectory = Deno.env.get("AGENT_LAB_RUNTIME") ??
   (Deno.env.get("AGENT_LAB") === "guest" ? "/tmp/agent-runtime" : undefined);
-const shareRuntime = runtimeDirectory === undefined
-  ? ""
-  : `mkdir -p -m 700 "${runtimeDirectory}"\nmount --bind "${runtimeDirectory}" /run/runtime`;
+// The template is copied, not mounted: its caches are SQLite files, whose locks do not work across kernels.
+const shareRuntime = runtimeDirectory === undefined ? "" : `
+if [ -n "$AGENT_LAB_RUNTIME_TEMPLATE" ] && [ ! -d "${runtimeDirectory}" ]; then
+  cp -a "$AGENT_LAB_RUNTIME_TEMPLATE" "${runtimeDirectory}"
+fi
+mkdir -p -m 700 "${runtimeDirectory}"
+mount --bind "${runtimeDirectory}" /run/runtime`;
 
 /**
  * Makes the mount point /var/lib/agent without changing the machine. If it is missing, /var/lib becomes a
