@@ -51,6 +51,11 @@ export class NameDraft {
     for (const alias of aliases) this.#aliases.add(`${alias} ${spoke}`);
   }
 
+  /** Whether an existing endpoint loses a name or an alias. */
+  get hasLosers(): boolean {
+    return this.#losers.size > 0;
+  }
+
   /** Takes the names from the endpoints of silent nodes. Call it before the claims are written. */
   commit(revision: number): void {
     for (const loser of this.#losers.values()) {

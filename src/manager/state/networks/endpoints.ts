@@ -16,7 +16,7 @@ import { chooseAddresses, type Draft, macOf, type Planned } from "./choose_addre
 import { changesIngress, NameDraft } from "./endpoint_names.ts";
 import { formatIpv4 } from "./ipam.ts";
 import { asKept, isNotKept, keepsPlaces, requireResumable } from "./kept_places.ts";
-import { isAmongFirstHosts, touchedByEnd, touchedPatiently } from "./patience.ts";
+import { isAmongFirstHosts, keepsRights, touchedByEnd, touchedPatiently } from "./patience.ts";
 import { nodesWithPortsOf, requireFreePorts } from "./published_ports.ts";
 import { requireRoomForSpares } from "./spares.ts";
 
@@ -75,8 +75,10 @@ export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
         nodes.add(place.nodeId);
       }
       hosts.commit();
-      // An address that changes its owner takes a right away.
-      let mayWait = yielding.size === 0;
+      // Peers must learn of a lost right at once. Rights are lost when an address or a name changes its owner,
+      // and when an endpoint that peers believe is running resumes with fewer names or ports.
+      let mayWait = yielding.size === 0 && !made.some(({ draft }) => draft.names.hasLosers) &&
+        made.every(({ resumed, asked }) => resumed === null || keepsRights(resumed, asked));
       for (const nodeId of nodesWithPortsOf(tables, endpoints)) nodes.add(nodeId);
       for (const [{ index, network }, own] of Map.groupBy(made, ({ draft }) => draft)) {
         for (const nodeId of index.nodes.keys()) nodes.add(nodeId);

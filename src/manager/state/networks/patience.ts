@@ -1,6 +1,6 @@
 /** Which hosts may hear late that endpoints have come or gone. All other changes are sent at once. */
-import type { Id } from "../../../base/mod.ts";
-import type { Endpoint } from "../../../model/mod.ts";
+import { type Id, isSameJson } from "../../../base/mod.ts";
+import type { Endpoint, NewEndpoint } from "../../../model/mod.ts";
 import { hasBorder, namesOf } from "../../../protocol/mod.ts";
 import type { Touched } from "../decision.ts";
 import type { Tables } from "../tables.ts";
@@ -16,6 +16,15 @@ const FIRST_HOSTS = 8;
 export function isAmongFirstHosts(tables: Tables, networkId: Id, nodeId: Id): boolean {
   const index = tables.networkIndex(networkId);
   return index.nodes.size <= FIRST_HOSTS && countNotKept(index, nodeId) === 1;
+}
+
+/** Whether a resumed endpoint still has every name and port that its peers know. */
+export function keepsRights(
+  before: Endpoint,
+  { name, aliases = [], ports = [] }: NewEndpoint,
+): boolean {
+  return namesOf(before).every((one) => one === name || aliases.includes(one)) &&
+    before.ports.every((one) => ports.some((port) => isSameJson(one, port)));
 }
 
 /** What a change of some endpoints has touched, if the hosts of other endpoints may wait for it. */

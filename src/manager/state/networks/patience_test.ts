@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import { OWN_LEVEL } from "../../../protocol/mod.ts";
+import { idOf } from "../conversation_test.ts";
+import { fleetAfter } from "../testing/fleet.ts";
+
+for (
+  const [what, fields, isDelayed] of [
+    ["a new name", { name: "fresh" }, true],
+    ["an endpoint that resumes unchanged", { id: idOf("web"), name: "web", resumes: true }, true],
+    ["a name taken from a silent host", { name: "api" }, false],
+    ["an alias taken from a silent host", { name: "fresh", aliases: ["api"] }, false],
+    ["a running endpoint that resumes under another name", {
+      id: idOf("web"),
+      name: "fresh",
+      resumes: true,
+    }, false],
+  ]
+) {
+  Deno.test(`peers ${isDelayed ? "may learn late" : "learn at once"} of ${what}`, () => {
+    const talk = fleetAfter(
+      `join cloud3 level=${OWN_LEVEL}`,
+      "network bank default=deny",
+      "rule bank api db",
+      "rule bank web db",
+      "endpoint bank/db@cloud1 bank/api@cloud2 bank/web@cloud3 bank/job@cloud3",
+    );
+    const { kind, body } = talk.command("endpoint", ["bank/next@cloud3"]);
+    const endpoints = [{ ...body.endpoints[0], ...fields }];
+    const { outcome, changed } = talk.apply({
+      kind,
+      body: { endpoints, silentNodes: [idOf("cloud2")] },
+    });
+    assert(outcome.ok, JSON.stringify(outcome));
+    assert(changed.nodes.has(idOf("cloud1")));
+    assert.equal(changed.patientNodes?.has(idOf("cloud1")) ?? false, isDelayed);
+  });
+}
