@@ -69,6 +69,11 @@ export function answerQuestion(
   return { code: NOERROR, records, name };
 }
 
+/** Whether the network answers for `NAME.NETWORK`, with addresses or because it had the name recently. */
+export function isNameOf(network: NamedNetwork, name: string): boolean {
+  return (findFirst(name, [network], []) ?? network.addressesInSpoke(name)) !== null;
+}
+
 /** Java asks for ANY when it wants both families. A name has so few records that it gets all (RFC 8482, section 4.1). */
 function isAsked(type: number, wanted: number | null): boolean {
   return wanted === type || wanted === TYPE_ANY;

@@ -254,7 +254,7 @@ export class NamedNetwork {
     return this.holdersOf(name).some(({ spoke }) => spoke !== undefined);
   }
 
-  /** The records of a name with its spoke, such as `stock.shop7`. None: the spoke is on the network, and lacks the name. Null: it is not. */
+  /** The records of a name with its spoke, such as `stock.shop7`. None: the spoke is or recently was on the network, and lacks the name. Null: it is not. */
   addressesInSpoke(name: string): readonly AnswerRecord[] | null {
     const holders = BY_NAME_IN_SPOKE.of(this.#endpoints, name);
     if (holders.length > 0) {
@@ -263,7 +263,10 @@ export class NamedNetwork {
       );
     }
     const site = name.slice(name.lastIndexOf(".") + 1);
-    return site !== name && BY_SPOKE.of(this.#endpoints, site).length > 0 ? [] : null;
+    if (site === name) return null;
+    return BY_SPOKE.of(this.#endpoints, site).length > 0 || this.#former.hadSpoke(this.id, site)
+      ? []
+      : null;
   }
 
   /**

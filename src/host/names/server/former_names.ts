@@ -1,4 +1,4 @@
-import { namesOf } from "../../../protocol/mod.ts";
+import { BY_SPOKE, namesOf } from "../../../protocol/mod.ts";
 import {
   changesBetween,
   type Clock,
@@ -43,6 +43,10 @@ export class FormerNames {
     for (const { id: networkId, endpoints: before } of this.#networks) {
       const now = present.get(networkId) ?? tableOf([]);
       for (const endpoint of changesBetween(before, now).removed) {
+        const { spoke } = endpoint;
+        if (spoke !== undefined && BY_SPOKE.of(now, spoke).length === 0) {
+          this.#add(networkId, wildcardOf(spoke));
+        }
         if (itemOf(now, endpoint.id) !== null) continue;
         for (const name of namesOf(endpoint)) this.#add(networkId, name);
       }
@@ -56,6 +60,11 @@ export class FormerNames {
     if (endedAtMs === undefined) return null;
     const goneForMs = this.#clock.nowMs() - endedAtMs;
     return goneForMs < KEPT_MS ? goneForMs : null;
+  }
+
+  /** Whether a spoke's last endpoint left the network recently. */
+  hadSpoke(networkId: Id, spoke: string): boolean {
+    return this.goneForMs(networkId, wildcardOf(spoke)) !== null;
   }
 
   /** All of them, for the next process. */
@@ -78,6 +87,11 @@ export class FormerNames {
     const [oldest = key] = this.#names.keys();
     this.#names.delete(oldest);
   }
+}
+
+/** One entry covers all names in a spoke. No workload can have this name. */
+function wildcardOf(spoke: string): string {
+  return `*.${spoke}`;
 }
 
 function keyOf(networkId: Id, name: string): string {

@@ -6,7 +6,7 @@
  * the network has, or has had.
  */
 import { WORKLOAD_DOMAIN } from "../../../protocol/mod.ts";
-import { parseReverseName } from "./answer.ts";
+import { isNameOf, parseReverseName } from "./answer.ts";
 import type { NamedNetwork } from "./directory.ts";
 
 /**
@@ -24,7 +24,5 @@ export function sortHostQuestion(name: string, networks: readonly NamedNetwork[]
   const dot = name.lastIndexOf(".");
   const network = networks.find((one) => one.name === name.slice(dot + 1));
   if (network === undefined) return "foreign";
-  const short = name.slice(0, Math.max(dot, 0));
-  const isKnown = network.has(short) || network.derivedAddressesOf(short) !== null;
-  return isKnown || network.goneForMs(short) !== null ? "cluster" : "public";
+  return isNameOf(network, name.slice(0, Math.max(dot, 0))) ? "cluster" : "public";
 }

@@ -82,6 +82,45 @@ Deno.test("the name of a workload that has ended is not asked outside for the ho
   assert.equal(await ask(HOST, "web.shop"), "NXDOMAIN SOA");
 });
 
+const BOX = {
+  ...endpointOf(1, 20, null),
+  spoke: "site7",
+  givenNames: { name: "box", aliases: [] },
+};
+const shopWith = (...more) => ({
+  ...SHOP,
+  endpoints: [...SHOP.endpoints, ...more].sort((a, b) => a.id < b.id ? -1 : 1),
+});
+
+Deno.test("a name in a spoke never goes to public DNS, even while the spoke has no workload", async () => {
+  const { ask, update } = start();
+  for (
+    const [endpoints, wanted] of [[[BOX], `NOERROR A ${BOX.ip}`], [[], "NXDOMAIN SOA"], [
+      [BOX],
+      `NOERROR A ${BOX.ip}`,
+    ]]
+  ) {
+    update(shopWith(...endpoints));
+    for (const client of [HOST, WEB]) {
+      assert.equal(await ask(client, "box.site7.shop"), wanted);
+      assert.equal(await ask(client, "typo.site7.shop"), "NXDOMAIN SOA");
+    }
+    assert.equal(await ask(TELLER, "box.site7.shop"), "NXDOMAIN SOA");
+    assert.equal(await ask(HOST, "site7.shop"), UPLINK);
+    assert.equal(await ask(HOST, "www.example.shop"), UPLINK);
+  }
+});
+
+Deno.test("a host resolves each derived name that a workload resolves", async () => {
+  const { ask, update } = start();
+  update({ ...shopWith(endpointOf(1, 21, "mail-api-1", ["api"])), name: "mail_default" });
+  for (const name of ["mail_api", "tasks.api", "tasks.mail_api", "10-64-1-21"]) {
+    for (const client of [WEB, HOST]) {
+      assert.equal(await ask(client, `${name}.mail_default`), "NOERROR A 10.64.1.21", name);
+    }
+  }
+});
+
 Deno.test("no question of the host goes to a server that would ask the agent again", async () => {
   for (const uplinks of [[], ["10.64.1.1"], ["10.64.3.1"]]) {
     assert.equal(await start(uplinks).ask(HOST, "example.shop"), "REFUSED");
