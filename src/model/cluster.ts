@@ -480,6 +480,7 @@ export type RejectionCode =
   | "request-reused"
   | "too-many-requests"
   | "quorum-at-risk"
+  | "not-permitted"
   | "csr-rejected"
   | "clock-skewed"
   | "address-unreachable"

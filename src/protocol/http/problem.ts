@@ -13,7 +13,6 @@ export type ApiCode =
   | "no-such-path"
   | "method-not-allowed"
   | "not-authenticated"
-  | "not-permitted"
   | "not-leader"
   | "unavailable"
   | "busy"

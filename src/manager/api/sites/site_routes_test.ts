@@ -62,7 +62,6 @@ Deno.test("equal claims are flagged, and a name that two hosts have approves nei
     client.ask("POST", `/v1/waiting-hosts/${name}/approve`, { body, ...as && { as } });
   assert.match((await approve("box-aaaaaa")).json.detail, /by its fingerprint/);
   const operator = { kind: "operator", role: "operator", id: client.control.newId() };
-  assert.equal((await approve("aaaa-aabb-bbbb-bbbb", { site: "shop7" }, operator)).status, 403);
   assert.equal((await approve("AAAAAACCCCCCCCCC", {}, operator)).status, 200);
   assert.deepEqual(client.control.approvals, [{ fingerprint: "aaaa-aacc-cccc-cccc" }]);
 });

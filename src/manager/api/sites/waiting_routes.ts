@@ -1,5 +1,5 @@
 import type { WaitingHost } from "../../../model/mod.ts";
-import { ApiProblem, assertNoOperator, type Route } from "../../../protocol/http/mod.ts";
+import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
 import { siteOf } from "../../../protocol/mod.ts";
 import type { WaitingHostView } from "../../../protocol/schema/mod.ts";
 import { formatTime, noQuery, nothing } from "../../../protocol/schema/parts.ts";
@@ -62,16 +62,12 @@ const approveHost = clusterRoute({
   query: noQuery,
   reply: approvedHost,
   handle: async (call) => {
-    const { context: { control, principal }, body, param, mark } = call;
+    const { context: { control }, body, param, mark } = call;
     const view = await control.leader().read();
     const host = findHost(view.waiting(), param);
     // A repeated request finds its host approved.
     if (host === undefined && mark.by === null) {
       throw notFound("waiting host", param, { in: "path", field: "host" });
-    }
-    // A site decides what is sent in the clear.
-    if (view.state.siteMembers.has(body.site ?? host?.site ?? "") && !body.newSite) {
-      assertNoOperator(principal, "add a host to a site that has hosts");
     }
     const fingerprint = host?.fingerprint ?? param;
     const outcome = await control.leader().approve(originOf(call), { ...body, fingerprint });

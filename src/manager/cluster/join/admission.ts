@@ -31,6 +31,7 @@ import type { LeaderLog } from "../leader_log.ts";
 import type { DialTrials } from "../managers/dial_trials.ts";
 import { managerAddresses } from "../nodes/lookup.ts";
 import { RejectedError } from "../rejected_error.ts";
+import { approvedSite } from "./approved_site.ts";
 import type { Issuer } from "./issuer.ts";
 import { Placement } from "./placement.ts";
 import { type Joiner, PROBE_BYTES } from "./site_probe.ts";
@@ -168,8 +169,11 @@ export class MemberAdmission {
       throw new RejectedError({ code: "not-found", message });
     }
     const { request, peerAddress } = applicant;
-    const { site = token.site ?? applicant.site } = approval;
-    const newSite = approval.site === undefined ? token.site === undefined : !!approval.newSite;
+    // Do not await between this check and `place`, which admits only one first host per site.
+    const { site, newSite, hasHosts } = approvedSite(state, origin.principal, approval, {
+      token,
+      applicant,
+    });
     const admit = async (): Promise<Outcome> => {
       const [id, role, { facts, machine = {} }] = [newId(this.#random), token.role, request];
       const { publicKey } = this.#issuer.readRequest(request.csr);
@@ -189,7 +193,6 @@ export class MemberAdmission {
       this.#logger.info("A node was approved", { node: id, fingerprint, site, peer: peerAddress });
       return outcome;
     };
-    const hasHosts = state.siteMembers.has(site);
     // The state refuses these, with a better reason than a probe would give.
     if (hasHosts && (newSite || !state.sites.get(site)?.isSpoke)) return await admit();
     const joiner = joinerOf(request, peerAddress, state.settings);

@@ -380,3 +380,50 @@ Deno.test(
     await assert.rejects(join({ csr: joiner.request(secret).csr }), refusal("token-used-up"));
   },
 );
+
+Deno.test(
+  "an operator approves a site's first host, and no request adds a second",
+  sanitized,
+  async () => {
+    const { joiner, cluster } = await setUp(undefined, ABLE);
+    await using _ = joiner;
+    await using __ = cluster;
+    const site = "shop7";
+    const { secret } = await cluster.token({ isSpoke: true, needsApproval: true, site, uses: 2 });
+    const leader = cluster.plane.leader();
+    for (const last of [1, 2]) {
+      const address = `127.78.0.${last}`;
+      const facts = factsOf(`box${last}`, {
+        ...ABLE,
+        vtepAddress: address,
+        controlAddress: `${address}:7443`,
+      });
+      await assert.rejects(
+        leader.join(joiner.request(secret, { site, facts }), `${address}:5000`),
+        refusal("approval-needed"),
+      );
+    }
+    const [first, second] = leader.peek().waiting();
+    const principal = { kind: "operator", role: "operator", id: cluster.plane.newId() };
+    const approve = ({ fingerprint }, body, origin = { ...cluster.origin(), principal }) =>
+      leader.approve(origin, { fingerprint, ...body })
+        .then((outcome) => outcome.ok ? "ok" : outcome.rejection.code, ({ code }) => code);
+
+    const origin = { ...cluster.origin(), principal };
+    assert.deepEqual(
+      await Promise.all([approve(first, { newSite: true }, origin), approve(second, {})]),
+      ["ok", "unavailable"],
+    );
+    assert.equal(
+      await approve(first, { newSite: true }, origin),
+      "ok",
+      "a retry gets the same answer",
+    );
+    for (const body of [{ newSite: true }, {}, { newSite: false }, { site }]) {
+      assert.equal(await approve(second, body), "not-permitted", JSON.stringify(body));
+    }
+    assert.equal(await approve(second, { site, newSite: true }), "name-taken");
+    assert.equal(await approve(second, { newSite: true }, cluster.origin()), "name-taken");
+    assert.equal(cluster.plane.state.siteMembers.get(site).size, 1);
+  },
+);
