@@ -7,7 +7,7 @@ import type { Command } from "../../src/clients/cli/command.ts";
 import { commands } from "../../src/clients/cli/commands.ts";
 import { EXIT_CODE_TEXTS } from "../../src/clients/cli/exit.ts";
 import { format, runDir, stateDir } from "../../src/clients/cli/options.ts";
-import { formOf, labelOf, shownParameters } from "../../src/clients/cli/usage/help.ts";
+import { paragraphsOf, rowOf, shownParameters, usageOf } from "../../src/clients/cli/usage/help.ts";
 import { code, codeBlock, linkTo, page, prose, table } from "./markdown.ts";
 
 /** A command or a group with all of its words: `agent network create`. */
@@ -33,7 +33,7 @@ export function cliPage(): string {
       overview(top.filter(({ command }) => some.includes(command))),
     ]),
     "## Common options",
-    "A command takes these options if its usage line names them.",
+    "Each command below lists which of these options it accepts.",
     parameterTable(COMMON),
     "## Exit codes",
     table(["code", "meaning"], Object.entries(EXIT_CODE_TEXTS)),
@@ -51,22 +51,25 @@ function overview(all: readonly Named[]): string {
 }
 
 function parameterTable(parameters: readonly Parameter[]): string {
-  const rows = parameters.map((one) => [code(labelOf(one)), prose(one.brief ?? "")]);
+  const rows = parameters.map(rowOf).map(([label, text]) => [code(label), prose(text)]);
   return table(["option or argument", "meaning"], rows);
 }
 
 function section(named: Named, level: string): readonly string[] {
   const { words, command } = named;
-  const head = [`${level} ${words}`, prose(command.brief), prose(command.description ?? "")];
+  const head = [`${level} ${words}`, prose(command.brief), ...paragraphsOf(command).map(prose)];
   const inner = below(named);
   if (inner.length > 0) {
     return [...head, overview(inner), ...inner.flatMap((one) => section(one, `${level}#`))];
   }
   const parameters = shownParameters(command);
+  const isCommon = (one: Parameter) => COMMON.some(({ brief }) => brief === one.brief);
+  const common = parameters.filter(isCommon).map(({ option = "" }) => code(option));
   return [
     ...head,
-    `Usage: ${code([words, ...parameters.map(formOf)].join(" "))}`,
-    parameterTable(parameters.filter((one) => !COMMON.some(({ brief }) => brief === one.brief))),
+    `Usage: ${code([words, ...usageOf(command)].join(" "))}`,
+    parameterTable(parameters.filter((one) => !isCommon(one))),
+    common.length === 0 ? "" : `Common options: ${common.join(", ")}.`,
     codeBlock(command.examples),
   ];
 }

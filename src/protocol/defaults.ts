@@ -17,6 +17,15 @@ export const DURATIONS_MS = {
   epochLimit: [10 * SECOND_MS, 30 * DAY_MS],
 } as const;
 
+/** How long a join token and an operator are valid, unless the request says otherwise. */
+export const DEFAULT_LIFETIMES_MS: { readonly token: number; readonly operator: number } = {
+  token: DAY_MS,
+  operator: 90 * DAY_MS,
+};
+
+/** Options of a rollout, unless the request says otherwise. */
+export const DEFAULT_ROLLOUT = { trialMs: 300_000, maxWave: 64, maxFailures: 0 } as const;
+
 /** Maximum number of published ports of one endpoint. The agent holds a socket for each. */
 export const MAX_PUBLISHED_PORTS = 256;
 

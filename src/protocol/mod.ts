@@ -41,6 +41,8 @@ export {
 } from "./addresses.ts";
 export {
   BOOT_KEY_PACE,
+  DEFAULT_LIFETIMES_MS,
+  DEFAULT_ROLLOUT,
   DEFAULT_SETTINGS,
   DURATIONS_MS,
   GATEWAY_UNREPORTED,

@@ -30,6 +30,8 @@ export interface Parameter<T> {
   readonly times: "optional" | "once" | "any" | "some";
   /** Its line in help; absent for an internal option, which help does not show. */
   readonly brief?: string | undefined;
+  /** The text that is parsed when it is not given. Help shows it. */
+  readonly defaultText?: string;
   /** The refusal when it is missing, if the usual one does not say enough. */
   readonly missing?: string;
   /** Makes the result of all texts that were given. @throws {SyntaxError} when one is wrong */
@@ -48,7 +50,7 @@ export type Results<P extends Parameters> = {
 export interface Explanation {
   /** One sentence. */
   readonly brief: string;
-  /** More than that, if there is more to say. */
+  /** Further details. A blank line separates paragraphs. */
   readonly description?: string;
   /** Complete command lines. */
   readonly examples: readonly string[];
@@ -112,6 +114,17 @@ export function option<T>(
   brief?: string,
 ): Parameter<T | undefined> {
   return { ...optionalArgument(value, brief), option };
+}
+
+/** An option that parses `defaultText` when it is not given. */
+export function optionWithDefault<T>(
+  name: `--${string}`,
+  value: Value<T>,
+  brief: string,
+  defaultText: string,
+): Parameter<T> {
+  const read = ([text = defaultText]: readonly string[]) => value.read(text);
+  return { ...option(name, value, brief), defaultText, read };
 }
 
 /** An option that can be given several times, such as `--label KEY=VALUE`. */

@@ -39,14 +39,17 @@ import { exportNetworks } from "./commands/spec/export.ts";
 import { upgrade } from "./commands/upgrade/upgrade.ts";
 
 const sections: readonly Section[] = [
-  { heading: "First steps", commands: [install, init, join, network, exec, status, doctor, trace] },
   {
-    heading: "Put workloads on networks",
+    heading: "Getting started",
+    commands: [install, init, join, network, exec, status, doctor, trace],
+  },
+  {
+    heading: "Attach workloads",
     commands: [docker, cni, kubernetes, netns, attachment, host],
   },
   { heading: "Addresses, routes and network policy", commands: [endpoint, service, route, rule] },
   { heading: "Networks as files", commands: [apply, exportNetworks] },
-  { heading: "Watch the cluster", commands: [dashboard, events, metrics, plan] },
+  { heading: "Monitor the cluster", commands: [dashboard, events, metrics, plan] },
   { heading: "Manage the cluster", commands: [node, site, token, settings, backup, upgrade] },
   { heading: "Access and keys", commands: [operator, login, logout, ca, autolock, unlock] },
   {

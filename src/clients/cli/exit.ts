@@ -23,14 +23,14 @@ export type ExitCode = typeof EXIT_CODES[keyof typeof EXIT_CODES];
 
 /** Explanations of the exit codes in `agent --help`. */
 export const EXIT_CODE_TEXTS: Readonly<Record<ExitCode, string>> = {
-  0: "done",
-  1: "refused or failed; one line on stderr says why",
-  2: "the arguments are wrong",
-  3: "no agent runs here",
-  4: "no manager can be reached, none leads, or too much is asked at once: try again",
-  5: "shown, but this host is not as the cluster wants it (status, doctor, plan), a probe fails (trace), or a file differs (apply --check)",
-  126: "exec: the command cannot be run",
-  127: "exec: there is no such command; otherwise exec ends as its command does",
+  0: "success",
+  1: "the request failed or was refused; one line on stderr gives the reason",
+  2: "invalid arguments",
+  3: "the agent is not running on this host",
+  4: "no manager is reachable, there is no leader, or there are too many requests; try again",
+  5: "the host is not in its desired state (status, doctor, plan), a probe failed (trace), or the file differs from the cluster (apply --check)",
+  126: "exec: the command cannot be executed",
+  127: "exec: command not found; otherwise exec exits with the command's status",
 };
 
 /** Ends the process. No other code may do that. */

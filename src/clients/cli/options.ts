@@ -1,6 +1,13 @@
 import { type LogLevel, quote } from "../../base/mod.ts";
 import type { Directories } from "../../model/mod.ts";
-import { flag, map, option, type Parameter, repeatedOption, type Value } from "./command.ts";
+import {
+  flag,
+  map,
+  optionWithDefault,
+  type Parameter,
+  repeatedOption,
+  type Value,
+} from "./command.ts";
 import { parseDurationMs } from "./duration.ts";
 
 /** How a result is printed. */
@@ -97,34 +104,32 @@ export function labelOptions(
 
 /** `--json`. */
 export const format: Parameter<Format> = map(
-  flag("--json", "Print JSON for programs."),
+  flag("--json", "Print the output as JSON."),
   (given) => given ? "json" : "text",
 );
 
 /** `--run-dir`. */
-export const runDir: Parameter<string> = map(
-  option("--run-dir", directory, "Directory of the agent's socket; /run/agent by default."),
-  (given) => given ?? DEFAULT_DIRECTORIES.runDir,
+export const runDir: Parameter<string> = optionWithDefault(
+  "--run-dir",
+  directory,
+  "Directory containing the agent's socket.",
+  DEFAULT_DIRECTORIES.runDir,
 );
 
 /** `--state-dir`. */
-export const stateDir: Parameter<string> = map(
-  option(
-    "--state-dir",
-    directory,
-    "Directory of the agent's files that survive a reboot; /var/lib/agent by default.",
-  ),
-  (given) => given ?? DEFAULT_DIRECTORIES.stateDir,
+export const stateDir: Parameter<string> = optionWithDefault(
+  "--state-dir",
+  directory,
+  "Directory for the agent's persistent state.",
+  DEFAULT_DIRECTORIES.stateDir,
 );
 
 /** `--log-level`. */
-export const logLevel: Parameter<LogLevel> = map(
-  option(
-    "--log-level",
-    choice<LogLevel>("LEVEL", ["error", "warn", "info", "debug"]),
-    "The least important lines that are logged: error, warn, info (the default) or debug.",
-  ),
-  (given) => given ?? "info",
+export const logLevel: Parameter<LogLevel> = optionWithDefault(
+  "--log-level",
+  choice<LogLevel>("LEVEL", ["error", "warn", "info", "debug"]),
+  "Minimum severity to log.",
+  "info",
 );
 
 /** Options of all commands that use the agent's socket. */

@@ -20,7 +20,7 @@ export function publicOption(brief: string): Parameter<readonly string[]> {
   return repeatedOption(
     "--public",
     publicAddress,
-    `${brief} An address or a name, with or without a port; can be given up to ${MAX_PUBLIC_ADDRESSES} times.`,
+    `${brief} Accepts up to ${MAX_PUBLIC_ADDRESSES} addresses or DNS names, each with an optional port.`,
   );
 }
 

@@ -52,8 +52,9 @@ export const publish: Parameter<readonly PublishRequest[]> = {
     repeatedOption(
       "--publish",
       publishRequests,
-      "Forward a port of this host to the workload; mode=ingress makes it an ingress port, which every host serves. The port is for " +
-        "IPv4 clients; [::]:8080:80 is for IPv6 clients. Ranges such as 8000-8010:8000-8010 work, too; can be given several times.",
+      "Publish a workload's port on this host, or on every host with mode=ingress. Ports " +
+        "serve IPv4 clients; use [::]:8080:80 for IPv6 clients. Accepts ranges such as " +
+        "8000-8010:8000-8010.",
     ),
     (lists) => {
       const all = lists.flat();
@@ -70,7 +71,7 @@ export const publish: Parameter<readonly PublishRequest[]> = {
 export const aliases: Parameter<readonly string[]> = repeatedOption(
   "--network-alias",
   text("NAME"),
-  "A further name on NETWORK, which several workloads can have; can be given several times.",
+  "Add an alias on NETWORK. Several workloads can share an alias.",
 );
 
 /** `8080:80`, `[::]:8080:80`, `127.0.0.1:5353:53/udp`, `8080:80,mode=ingress`: as `--publish` takes it. */

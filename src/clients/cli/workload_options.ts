@@ -23,20 +23,24 @@ const furtherNetwork: Value<AttachmentNetworkRequest> = {
 
 /** The networks, names and ports of a workload. */
 export const workloadOptions = {
-  network: argument(reference("NETWORK"), "Id or name."),
+  network: argument(reference("NETWORK"), "Network name or ID."),
   more: repeatedOption(
     "--network",
     furtherNetwork,
-    "A further network to be on; can be given several times.",
+    "Attach to an additional network.",
   ),
-  name: option("--name", text("NAME"), "The workload's name on each network."),
+  name: option("--name", text("NAME"), "Name of the workload on each network."),
   aliases,
   publish,
-  ip: option("--ip", text("ADDRESS"), "The workload's address on NETWORK; by default a free one."),
+  ip: option(
+    "--ip",
+    text("ADDRESS"),
+    "Address of the workload on NETWORK (default: a free address).",
+  ),
   interface: option(
     "--interface",
     text("NAME"),
-    "Name of the interface to NETWORK; by default the first free ethN.",
+    "Name of the interface on NETWORK (default: the first free ethN).",
   ),
 };
 

@@ -1,6 +1,6 @@
 import type { Command } from "../command.ts";
 import { EXIT_CODE_TEXTS } from "../exit.ts";
-import { formOf, labelOf, shownParameters } from "./help.ts";
+import { paragraphsOf, rowOf, shownParameters, usageOf } from "./help.ts";
 
 /** The manual page `agent(8)`, in the format of man(7). It has the help of every command. */
 export function formatManual(program: Command, version: string): string {
@@ -17,17 +17,17 @@ export function formatManual(program: Command, version: string): string {
 }
 
 function sectionsOf(command: Command, words: string): readonly string[] {
-  const { commands, brief, description } = command;
+  const { commands, brief } = command;
   if (commands.length > 0) {
     return commands.flatMap((one) => sectionsOf(one, `${words} ${one.name}`));
   }
   const parameters = shownParameters(command);
-  const usage = [words, ...parameters.map(formOf)].join(" ");
+  const usage = [words, ...usageOf(command)].join(" ");
   return [
     `.SS ${words}`,
     escaped(brief),
-    ...[usage, description].flatMap((text) => text === undefined ? [] : [".PP", escaped(text)]),
-    ...parameters.flatMap((one) => item([labelOf(one), one.brief ?? ""])),
+    ...[usage, ...paragraphsOf(command)].flatMap((text) => [".PP", escaped(text)]),
+    ...parameters.map(rowOf).flatMap(item),
     ".PP",
     ...examplesOf(command),
   ];

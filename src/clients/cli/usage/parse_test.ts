@@ -175,7 +175,7 @@ Deno.test("agent --help lists every command and every exit code", async () => {
 Deno.test("agent --help has each command once under a heading, and begins with install", async () => {
   const { stdout } = await runLine("--help");
   const [, ...lists] = stdout.slice(0, stdout.indexOf("\n\nOptions:")).split("\n\n");
-  assert.match(`${lists[0]}`, /^First steps:\n {2}install .*\n {2}init .*\n {2}join /);
+  assert.match(`${lists[0]}`, /^Getting started:\n {2}install .*\n {2}init .*\n {2}join /);
   for (const list of lists) assert.match(list, /^[A-Z].*:(\n {2}\w.*){1,8}$/);
   const names = lists.flatMap((list) => list.match(/(?<=^ {2})\w+/gm) ?? []);
   assert.equal(new Set(names).size, names.length);
@@ -240,8 +240,8 @@ Deno.test("completions are a script, or the next words", async () => {
   }
   assert.equal((await runLine("completions bash network cr")).stdout, "create\n");
   // As release c7976cd has answered the scripts that people have saved.
-  assert.match((await runLine("completions nu network cr")).stdout, /^create\tMake[^\t]+\n$/);
-  assert.match((await runLine("completions pwsh network cr")).stdout, /^create\tcreate\tMake/);
+  assert.match((await runLine("completions nu network cr")).stdout, /^create\tCreate[^\t]+\n$/);
+  assert.match((await runLine("completions pwsh network cr")).stdout, /^create\tcreate\tCreate/);
   assert.equal((await runLine("completions bash -- network create --su")).stdout, "--subnet\n");
   assert.equal((await runLine("completions bash -- token create --role w")).stdout, "worker\n");
 });

@@ -1,7 +1,7 @@
 import { parseKeyList, parseRelease, signerOf } from "../../../lib/releases/mod.ts";
 import type { NewRollout, Rollout, SignedText } from "../../../model/mod.ts";
 import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
-import { Level } from "../../../protocol/mod.ts";
+import { DEFAULT_ROLLOUT, Level } from "../../../protocol/mod.ts";
 import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
 import {
   rolloutPatch,
@@ -14,9 +14,6 @@ import {
 import { type ClusterContext, clusterRoute, submit } from "../cluster_context.ts";
 import type { Control, View } from "../control.ts";
 import { refuseRelease } from "./program_routes.ts";
-
-const DEFAULT_TRIAL_MS = 300_000;
-const DEFAULT_MAX_WAVE = 64;
 
 const common = {
   path: "/v1/upgrade",
@@ -131,9 +128,9 @@ function rolloutOf(control: Control, request: RolloutRequest): NewRollout {
   const {
     release,
     labels = {},
-    trialMs = DEFAULT_TRIAL_MS,
-    maxWave = DEFAULT_MAX_WAVE,
-    maxFailures = 0,
+    trialMs = DEFAULT_ROLLOUT.trialMs,
+    maxWave = DEFAULT_ROLLOUT.maxWave,
+    maxFailures = DEFAULT_ROLLOUT.maxFailures,
   } = request;
   const { signer, version, programs: listed } = readSigned(release, parseRelease);
   const programs = [...new Set(request.architectures ?? listed.keys())].map((architecture) => {

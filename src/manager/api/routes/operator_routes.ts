@@ -1,6 +1,6 @@
 import type { Moment, Operator } from "../../../model/mod.ts";
 import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
-import { dateMs } from "../../../protocol/mod.ts";
+import { dateMs, DEFAULT_LIFETIMES_MS } from "../../../protocol/mod.ts";
 import type { OperatorView } from "../../../protocol/schema/mod.ts";
 import {
   loginReply,
@@ -27,8 +27,6 @@ import {
 } from "../cluster_context.ts";
 import { pageOf } from "../page.ts";
 
-const DEFAULT_LIFETIME_MS = 90 * 24 * 3_600_000;
-
 const createOperator = clusterRoute({
   method: "POST",
   path: "/v1/operators",
@@ -42,7 +40,7 @@ const createOperator = clusterRoute({
   reply: operatorCreated,
   handle: async (call) => {
     const { control } = call.context;
-    const { name, role = "viewer", lifetimeMs = DEFAULT_LIFETIME_MS } = call.body;
+    const { name, role = "viewer", lifetimeMs = DEFAULT_LIFETIMES_MS.operator } = call.body;
     const wanted = { id: control.newId(), name, role, lifetimeMs };
     const { outcome, text } = await control.leader().operators.create(originOf(call), wanted);
     const operator = valueOf("operator.create", doneOf(outcome));

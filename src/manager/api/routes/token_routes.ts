@@ -5,7 +5,7 @@ import {
   problemOfRejection,
   type Route,
 } from "../../../protocol/http/mod.ts";
-import { dateMs } from "../../../protocol/mod.ts";
+import { dateMs, DEFAULT_LIFETIMES_MS } from "../../../protocol/mod.ts";
 import { tokenCreated, tokenRequest, tokenView } from "../../../protocol/schema/cluster.ts";
 import type { TokenView } from "../../../protocol/schema/mod.ts";
 import {
@@ -29,9 +29,8 @@ import {
 import type { View } from "../control.ts";
 import { pageOf } from "../page.ts";
 
-const DEFAULT_LIFETIME_MS = 24 * 3_600_000;
 /** A box may lie in a store for years before its first boot. */
-const IMAGE_LIFETIME_MS = 5 * 365 * DEFAULT_LIFETIME_MS;
+const IMAGE_LIFETIME_MS = 5 * 365 * 24 * 3_600_000;
 const IN_PATH = { in: "path", field: "token" } as const;
 
 const createToken = clusterRoute({
@@ -62,7 +61,7 @@ const createToken = clusterRoute({
       token: {
         id: control.newId(),
         role: role ?? "worker",
-        lifetimeMs: lifetimeMs ?? (needsApproval ? IMAGE_LIFETIME_MS : DEFAULT_LIFETIME_MS),
+        lifetimeMs: lifetimeMs ?? (needsApproval ? IMAGE_LIFETIME_MS : DEFAULT_LIFETIMES_MS.token),
         uses: uses ?? 1,
         ...(Object.keys(labels).length > 0 && { labels }),
         ...(site !== undefined && { site }),

@@ -15,23 +15,26 @@ const WAIT_MS = 5_000;
 const PAUSE_MS = 100;
 
 const enable = command("enable", {
-  brief: "Lock the managers' disks, and print the unlock key.",
+  brief: "Lock the managers' stored data and print the unlock key.",
   description:
-    "From now on, each manager waits for agent unlock after every start. When all disks are locked, the root CA is replaced, and join tokens are revoked. Ends with 5 if a manager is away: it locks its disk when it is back.",
+    "Each manager then waits for `agent unlock` whenever it starts. Once all managers have " +
+    "locked their data, the root CA is rotated and join tokens are revoked.\n\n" +
+    "Exits with status 5 if a manager is unreachable. That manager locks its data when it " +
+    "reconnects.",
   examples: ["agent autolock enable"],
   parameters: client,
   run: (ports, options) => lock(ports, options, "off"),
 });
 
 const rotate = command("rotate", {
-  brief: "Replace the unlock key, and print the new one. This does not need the old one.",
+  brief: "Generate and print a new unlock key. The old key is not required.",
   examples: ["agent autolock rotate"],
   parameters: client,
   run: (ports, options) => lock(ports, options, "on"),
 });
 
 const disable = command("disable", {
-  brief: "Let managers start without the unlock key again.",
+  brief: "Let managers start without the unlock key.",
   examples: ["agent autolock disable"],
   parameters: { runDir: client.runDir },
   run: async (ports, { runDir }) => {
@@ -42,7 +45,7 @@ const disable = command("disable", {
 });
 
 const status = command("status", {
-  brief: "Show whether the managers' disks are locked, and with which key.",
+  brief: "Show whether each manager's data is locked, and with which key.",
   examples: ["agent autolock status"],
   parameters: client,
   run: async (ports, { runDir, format }) => {
@@ -55,7 +58,7 @@ const status = command("status", {
 
 /** `agent autolock …` */
 export const autolock = group("autolock", {
-  brief: "Make a manager's disk useless without a key that you keep.",
+  brief: "Protect the managers' data at rest with an unlock key.",
   examples: ["agent autolock enable"],
   commands: [enable, rotate, disable, status],
 });

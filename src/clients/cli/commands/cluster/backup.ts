@@ -8,13 +8,14 @@ import { note, print } from "../../print.ts";
 
 /** `agent backup` */
 export const backup = command("backup", {
-  brief: "Write the cluster's whole state to an encrypted file.",
+  brief: "Back up the cluster state to an encrypted file.",
   description:
-    "Writes the cluster's whole state to a file, encrypted with a key that is printed once and stored nowhere. Works only on a manager. Later changes are not in the backup.",
+    "Run this command on a manager. The backup contains the full cluster state, but no " +
+    "later changes. Its recovery key is printed once, and is not stored anywhere.",
   examples: ["agent backup /root/cluster.backup"],
   parameters: {
     ...client,
-    path: argument(text("FILE"), "Path of the new file; it must not exist yet."),
+    path: argument(text("FILE"), "Path of the backup file, which must not already exist."),
   },
   run: async (ports, { runDir, format, path }) => {
     if (path === "-") {

@@ -14,7 +14,7 @@ const REASONS: Readonly<Record<PendingRenewal["reason"], string>> = {
 /** For commands by which a node stops being a manager. */
 export const keepRoot = flag(
   "--no-rotate",
-  "Do not replace the root CA, although a manager has had its key.",
+  "Do not rotate the root CA, even though the former manager had its key.",
 );
 
 /** Tells the user what follows when a node has stopped being a manager. */

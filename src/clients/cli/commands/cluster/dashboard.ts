@@ -2,28 +2,33 @@ import type { DashboardSource } from "../../../dashboard/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import { observe } from "../../api/observe.ts";
-import { command, option } from "../../command.ts";
+import { command, optionWithDefault } from "../../command.ts";
 import { CommandError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { integer, runDir } from "../../options.ts";
 import { note } from "../../print.ts";
 
-const DEFAULT_PORT = 7480;
 /** Maximum number of events that the page searches. */
 const MAX_EVENTS = 200;
 
 /** `agent dashboard` */
 export const dashboard = command("dashboard", {
-  brief: "Show the cluster on a page in your browser.",
+  brief: "View the cluster in your browser.",
   description:
-    "Serves a page on 127.0.0.1, and prints a link that works once. The page only reads. From a different " +
-    "machine: ssh -t -L 7480:127.0.0.1:7480 root@HOST agent dashboard",
+    "Serves a read-only dashboard on 127.0.0.1, and prints a single-use link. To open it " +
+    "from another machine, run:\n\n" +
+    "ssh -t -L 7480:127.0.0.1:7480 root@HOST agent dashboard",
   examples: ["agent dashboard", "agent dashboard --port 9000"],
   parameters: {
     runDir,
-    port: option("--port", integer("PORT", 0), "Port of the page; 7480 by default, 0 for any."),
+    port: optionWithDefault(
+      "--port",
+      integer("PORT", 0),
+      "Port to listen on, or 0 for any free port.",
+      "7480",
+    ),
   },
-  run: async (ports, { runDir, port = DEFAULT_PORT }) => {
+  run: async (ports, { runDir, port }) => {
     if (port > 65_535) throw new CommandError(EXIT_CODES.usage, "--port is at most 65535");
     const source = sourceOf(await clusterClient(ports, runDir));
     // Without an agent, this fails as other commands do.

@@ -14,14 +14,15 @@ const POLL_MS = 500;
 
 /** `agent events` */
 export const events = command("events", {
-  brief: "Show who has changed what, and when.",
+  brief: "Show who changed what, and when.",
   description:
-    "The cluster keeps the newest 1,000 events. With --follow and --json, each is one line of JSON.",
+    "The cluster keeps the last 1,000 events. With --follow and --json, prints one JSON " +
+    "object per line.",
   examples: ["agent events --last 20", "agent events --follow"],
   parameters: {
     ...client,
-    limit: option("--last", integer("N", 1), "Only the newest N events."),
-    follow: { ...flag("--follow", "Go on, and print new events as they happen."), short: "f" },
+    limit: option("--last", integer("N", 1), "Show only the last N events."),
+    follow: { ...flag("--follow", "Keep printing new events as they happen."), short: "f" },
   },
   run: async (ports, { runDir, format, limit, follow }) => {
     const agent = await clusterClient(ports, runDir);

@@ -16,27 +16,30 @@ import { readToken } from "../host/membership.ts";
 const cluster = option(
   "--cluster",
   text("NAME"),
-  "Your name for this cluster, if you use several. The variable AGENT_CLUSTER chooses one for all commands.",
+  "Local name for the cluster, if you use several. Set AGENT_CLUSTER to select one for " +
+    "all commands.",
 );
 
 /** `agent login` */
 export const login = command("login", {
-  brief: "Use a cluster from this machine, as an operator.",
+  brief: "Log in to a cluster as an operator.",
   description:
-    "Makes a key in ~/.config/agent, and has it certified with the token that agent operator add printed. It needs no root privileges. Without a token, it renews the certificate, the root CAs and the managers' addresses.",
+    "Creates a key in ~/.config/agent, and obtains a certificate for it with the token from " +
+    "`agent operator add`. Does not require root. Without a token, renews the certificate " +
+    "and refreshes the root CAs and manager addresses.",
   examples: ["agent login manager.example.com --token AGTOP-1-...", "agent login"],
   parameters: {
     format,
     cluster,
     address: optionalArgument(
       text("ADDRESS"),
-      "Address or name of a manager, with or without a port.",
+      "Address or hostname of a manager, with an optional port.",
     ),
-    token: option("--token", text("TOKEN"), "The login token."),
+    token: option("--token", text("TOKEN"), "Login token printed by `agent operator add`."),
     tokenFile: option(
       "--token-file",
       text("PATH"),
-      "A file with the token, or - for standard input.",
+      "Read the token from a file, or - for standard input.",
     ),
   },
   run: async (ports, { format, cluster = namedLogin(ports), address, token, tokenFile }) => {
@@ -68,7 +71,7 @@ export const login = command("login", {
 
 /** `agent logout` */
 export const logout = command("logout", {
-  brief: "Delete an operator's key from this machine.",
+  brief: "Log out, and delete the operator's key from this machine.",
   examples: ["agent logout"],
   parameters: { cluster },
   run: async (ports, { cluster = namedLogin(ports) }) => {

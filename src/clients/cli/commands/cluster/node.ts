@@ -32,7 +32,7 @@ import { noteOpenTokens, tokensAdmitting } from "./admitting_tokens.ts";
 import { keepRoot, noteDeparture } from "./ca_text.ts";
 
 const ls = command("ls", {
-  brief: "List the nodes, whether they are alive, and what they lack.",
+  brief: "List nodes with their status and problems.",
   examples: ["agent node ls", "agent node ls --json"],
   parameters: client,
   run: async (ports, { runDir, format }) => {
@@ -44,9 +44,9 @@ const ls = command("ls", {
 });
 
 const inspect = command("inspect", {
-  brief: "Show a node.",
+  brief: "Show details of a node.",
   examples: ["agent node inspect host2"],
-  parameters: { ...client, node: argument(reference("NODE"), "Id or hostname.") },
+  parameters: { ...client, node: argument(reference("NODE"), "Node hostname or ID.") },
   run: async (ports, { runDir, format, node }) => {
     const agent = await clusterClient(ports, runDir);
     const view = await agent.node(node);
@@ -56,18 +56,20 @@ const inspect = command("inspect", {
 });
 
 const rm = command("rm", {
-  brief: "Remove nodes from the cluster, with their endpoints.",
+  brief: "Remove nodes and their endpoints from the cluster.",
   description:
-    "Removes nodes, with their endpoints, and ends their connections at once. Removing a manager also replaces the root CA. On the node itself, agent leave does this and cleans up too.",
+    "The nodes are disconnected immediately. Removing a manager also rotates the root CA. " +
+    "To remove a node and clean it up as well, run `agent leave` on that node.",
   examples: ["agent node rm host2", "agent node rm box7 --revoke-tokens"],
   parameters: {
     ...client,
     keepRoot,
     revokeTokens: flag(
       "--revoke-tokens",
-      "First revoke the token with which it joined, and those for its site. Tokens with approval stay.",
+      "First revoke the token that the node joined with, and the tokens for its site. Tokens " +
+        "that require approval stay valid.",
     ),
-    nodes: severalArguments(reference("NODE"), "Ids or hostnames."),
+    nodes: severalArguments(reference("NODE"), "Node hostnames or IDs."),
   },
   run: async (ports, { runDir, format, keepRoot, revokeTokens, nodes }) => {
     const agent = await clusterClient(ports, runDir);
@@ -95,9 +97,10 @@ const rm = command("rm", {
 });
 
 const update = command("update", {
-  brief: "Change the labels, the site or the public addresses of a node.",
-  description:
-    "Changes labels, the site or the public addresses of a node, or whether it is a relay. In a site, plain networks are not encrypted, and hosts have to reach each other at their own addresses: agent network check shows whether they do. A host of a spoke can move only to a different spoke, and its keys then change.",
+  brief: "Change a node's labels, site, public addresses or relay role.",
+  description: "Within a site, plain networks are not encrypted, and hosts must reach each other " +
+    "directly. Verify this with `agent network check`. A host in a spoke can move only to " +
+    "another spoke, and the move rotates its keys.",
   examples: [
     "agent node update host2 --label zone=a --rm-label old",
     "agent node update host2 --site office",
@@ -105,22 +108,22 @@ const update = command("update", {
   ],
   parameters: {
     ...client,
-    node: argument(reference("NODE"), "Id or hostname."),
-    labels: labelOptions("--label", "A label to set; can be given several times."),
+    node: argument(reference("NODE"), "Node hostname or ID."),
+    labels: labelOptions("--label", "Add or update a label."),
     removed: repeatedOption(
       "--rm-label",
       text("KEY"),
-      "A label to remove; can be given several times.",
+      "Remove a label.",
     ),
-    site: option("--site", siteName, "Move it into this site, which has to exist."),
-    newSite: option("--new-site", siteName, "Move it into a new site."),
+    site: option("--site", siteName, "Move the node to an existing site."),
+    newSite: option("--new-site", siteName, "Move the node to a new site."),
     publicAddresses: publicOption(
-      "Where hosts of other sites reach it, in place of the present list.",
+      "Replace the public addresses that other sites use to reach the node.",
     ),
-    noPublic: flag("--no-public", "Remove its public addresses."),
-    relay: flag("--relay", "Let it pass on the packets of pairs that have no direct path."),
-    noRelay: flag("--no-relay", "Do not, even if it is a manager."),
-    defaultRelay: flag("--default-relay", "Let it do so while it is a manager."),
+    noPublic: flag("--no-public", "Remove the node's public addresses."),
+    relay: flag("--relay", "Relay traffic between hosts that have no direct path."),
+    noRelay: flag("--no-relay", "Never relay traffic, even if the node is a manager."),
+    defaultRelay: flag("--default-relay", "Relay traffic only while the node is a manager."),
   },
   run: async (ports, { runDir, format, node, labels, removed, ...place }) => {
     const { site, newSite, publicAddresses, noPublic, relay, noRelay, defaultRelay } = place;
@@ -149,11 +152,12 @@ const update = command("update", {
 });
 
 const promote = command("promote", {
-  brief: "Make a node a manager.",
+  brief: "Promote a node to manager.",
   description:
-    "Makes a node a manager: it gets the cluster's whole state, with all keys, and has a vote as soon as it has caught up. With three managers one may fail, with five two. Four managers survive only as many failures as three.",
+    "The node receives the full cluster state, including all keys, and becomes a voter once " +
+    "it has caught up. Three or four managers tolerate one failure, and five tolerate two.",
   examples: ["agent node promote host2"],
-  parameters: { ...client, node: argument(reference("NODE"), "Id or hostname.") },
+  parameters: { ...client, node: argument(reference("NODE"), "Node hostname or ID.") },
   run: async (ports, { runDir, format, node }) => {
     const agent = await clusterClient(ports, runDir);
     const view = await agent.updateNode(node, { role: "manager" });
@@ -166,11 +170,12 @@ const promote = command("promote", {
 });
 
 const demote = command("demote", {
-  brief: "Make a manager a worker.",
+  brief: "Demote a manager to worker.",
   description:
-    "Makes a manager a worker. Its workloads and their networks continue. The root CA is replaced. This is refused if the remaining managers would not have a majority.",
+    "Also rotates the root CA. The node's workloads and networks keep running. Fails if the " +
+    "remaining managers would not have a quorum.",
   examples: ["agent node demote host2"],
-  parameters: { ...client, keepRoot, node: argument(reference("NODE"), "Id or hostname.") },
+  parameters: { ...client, keepRoot, node: argument(reference("NODE"), "Node hostname or ID.") },
   run: async (ports, { runDir, format, keepRoot, node }) => {
     const agent = await clusterClient(ports, runDir);
     const wasManager = (await readIfAllowed(agent, node))?.role === "manager";
@@ -183,7 +188,7 @@ const demote = command("demote", {
 
 /** `agent node …` */
 export const node = group("node", {
-  brief: "Show, label, promote, demote and remove nodes.",
+  brief: "Manage the cluster's nodes.",
   examples: ["agent node ls"],
   commands: [ls, inspect, rm, update, promote, demote],
 });

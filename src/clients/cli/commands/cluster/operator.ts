@@ -1,5 +1,7 @@
+import { DEFAULT_LIFETIMES_MS } from "../../../../protocol/mod.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import { argument, command, group, option, severalArguments } from "../../command.ts";
+import { formatDurationMs } from "../../duration.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { choice, client, duration, reference, text } from "../../options.ts";
 import { note, print } from "../../print.ts";
@@ -7,20 +9,25 @@ import { removeEach } from "../../remove.ts";
 import { formatTable } from "../../table.ts";
 
 const add = command("add", {
-  brief: "Add an operator, and print the command with which it logs in.",
+  brief: "Add an operator and print their login command.",
   examples: [
     "agent operator add alice --role operator",
     "agent operator add prometheus --expires 365d",
   ],
   parameters: {
     ...client,
-    name: argument(text("NAME"), "Name of the person or program; events show it."),
+    name: argument(text("NAME"), "Name of the person or program, as it will appear in events."),
     role: option(
       "--role",
       choice("ROLE", ["viewer", "operator"]),
-      "A viewer reads; an operator also changes networks, workers and settings. viewer by default.",
+      "Access level. A viewer has read-only access; an operator can also change networks, " +
+        "workers and settings (default: viewer).",
     ),
-    lifetimeMs: option("--expires", duration, "How long its rights last; 90d by default."),
+    lifetimeMs: option(
+      "--expires",
+      duration,
+      `Time until access expires (default: ${formatDurationMs(DEFAULT_LIFETIMES_MS.operator)}).`,
+    ),
   },
   run: async (ports, { runDir, format, ...request }) => {
     const agent = await clusterClient(ports, runDir);
@@ -38,7 +45,7 @@ const add = command("add", {
 });
 
 const ls = command("ls", {
-  brief: "List the operators.",
+  brief: "List operators.",
   examples: ["agent operator ls"],
   parameters: client,
   run: async (ports, { runDir, format }) => {
@@ -56,9 +63,12 @@ const ls = command("ls", {
 });
 
 const rm = command("rm", {
-  brief: "Remove operators at once, and the join tokens that they have made.",
+  brief: "Remove operators immediately, and revoke the join tokens they created.",
   examples: ["agent operator rm alice"],
-  parameters: { ...client, names: severalArguments(reference("OPERATOR"), "Names or ids.") },
+  parameters: {
+    ...client,
+    names: severalArguments(reference("OPERATOR"), "Operator names or IDs."),
+  },
   run: async (ports, { runDir, format, names }) => {
     const agent = await clusterClient(ports, runDir);
     return await removeEach(ports, format, names, (name) => agent.deleteOperator(name));
@@ -67,7 +77,7 @@ const rm = command("rm", {
 
 /** `agent operator …` */
 export const operator = group("operator", {
-  brief: "Let people and programs use the cluster without root on a host.",
+  brief: "Give people and programs cluster access without root on a host.",
   examples: ["agent operator add alice"],
   commands: [add, ls, rm],
 });

@@ -62,7 +62,7 @@ const assignment: Value<Partial<Settings>> = {
 };
 
 const ls = command("ls", {
-  brief: "List the settings, with their defaults.",
+  brief: "List settings and their defaults.",
   examples: ["agent settings ls"],
   parameters: client,
   run: async (ports, { runDir, format }) => {
@@ -73,7 +73,7 @@ const ls = command("ls", {
 });
 
 const set = command("set", {
-  brief: "Change settings, all or none.",
+  brief: "Change one or more settings atomically.",
   examples: [
     "agent settings set key-rotation-interval=1h",
     "agent settings set manager-timing=wide-area epoch-limit=default",
@@ -82,7 +82,8 @@ const set = command("set", {
     ...client,
     changes: severalArguments(
       assignment,
-      "A name as `agent settings ls` shows it, and a value or `default`.",
+      "Setting name, as shown by `agent settings ls`, and its new value. Use `default` to " +
+        "reset it.",
     ),
   },
   run: async (ports, { runDir, format, changes }) => {
@@ -95,7 +96,7 @@ const set = command("set", {
 
 /** `agent settings …` */
 export const settings = group("settings", {
-  brief: "Show and change the settings of the cluster.",
+  brief: "Show and change cluster settings.",
   examples: ["agent settings ls"],
   commands: [ls, set],
 });

@@ -10,18 +10,19 @@ import { removeEach } from "../../remove.ts";
 import { noteOpenTokens, tokensAdmitting } from "./admitting_tokens.ts";
 import { formatSite, formatSites, formatWaitingHosts } from "./site_text.ts";
 
-const named = argument(siteName, "The site, as agent site ls shows it.");
+const named = argument(siteName, "Site name, as shown by `agent site ls`.");
 
 const create = command("create", {
-  brief: "Make a site that has no hosts yet.",
+  brief: "Create an empty site.",
   description:
-    "Makes a spoke, or a confirmed hub. Both stay until agent site rm, also without hosts.",
+    "Creates a spoke or a confirmed hub. The site exists until you run `agent site rm`, " +
+    "even if it has no hosts.",
   examples: ["agent site create shop7 --spoke", "agent site create office --hub"],
   parameters: {
     ...client,
-    name: argument(siteName, "Its name."),
-    spoke: flag("--spoke", "It knows only itself and the hubs."),
-    hub: flag("--hub", "It knows all sites."),
+    name: argument(siteName, "Site name."),
+    spoke: flag("--spoke", "Create a spoke, which sees only itself and the hubs."),
+    hub: flag("--hub", "Create a hub, which sees all sites."),
   },
   run: async (ports, { runDir, format, name, ...kind }) => {
     const isSpoke = isSpokeAsked(kind);
@@ -32,9 +33,9 @@ const create = command("create", {
 });
 
 const ls = command("ls", {
-  brief: "List the sites, or the hosts that wait for an approval.",
+  brief: "List sites, or hosts awaiting approval.",
   examples: ["agent site ls", "agent site ls --new"],
-  parameters: { ...client, isNew: flag("--new", "List the hosts that wait for an approval.") },
+  parameters: { ...client, isNew: flag("--new", "List hosts awaiting approval.") },
   run: async (ports, { runDir, format, isNew }) => {
     const agent = await clusterClient(ports, runDir);
     const waiting = isNew || format === "text" ? await agent.waitingHosts() : [];
@@ -52,7 +53,7 @@ const ls = command("ls", {
 });
 
 const inspect = command("inspect", {
-  brief: "Show a site, with its hosts, tokens, routes and rules.",
+  brief: "Show a site and its hosts, tokens, routes and rules.",
   examples: ["agent site inspect shop7"],
   parameters: { ...client, name: named },
   run: async (ports, { runDir, format, name }) => {
@@ -63,9 +64,11 @@ const inspect = command("inspect", {
 });
 
 const approve = command("approve", {
-  brief: "Let a waiting host join, in a new spoke or in one that exists.",
+  brief: "Approve a host's request to join a new or existing spoke.",
   description:
-    "Makes a waiting host a member, and spends one use of its token. Compare its fingerprint with the one that the box shows: anybody who has the image can wait. A spoke that has hosts takes it only if one of them reaches it.",
+    "Admits the host, and consumes one use of its token. First compare the fingerprint with " +
+    "the one shown on the host, because anyone with the image can ask to join. If the spoke " +
+    "already has hosts, one of them must be able to reach the new host.",
   examples: [
     "agent site approve box-4f2a7c --name shop7 --label role=shop",
     "agent site approve 4f2a-7cbq-kz3m-w6hd --site shop7",
@@ -74,18 +77,18 @@ const approve = command("approve", {
     ...client,
     host: argument(
       text("HOST"),
-      "Its fingerprint or its site, as agent site ls --new shows them.",
+      "Fingerprint or site of the host, as shown by `agent site ls --new`.",
     ),
-    name: option("--name", siteName, "The name of its new spoke; by default as listed."),
-    site: option("--site", siteName, "A spoke that exists."),
+    name: option("--name", siteName, "Name of the new spoke (default: the listed name)."),
+    site: option("--site", siteName, "Add the host to this existing spoke."),
     hostname: option(
       "--hostname",
       text("NAME"),
-      "The name of its node; by default its hostname, or the spoke's name if that is taken.",
+      "Node name (default: the hostname, or the spoke's name if the hostname is taken).",
     ),
     labels: labelOptions(
       "--label",
-      "A label for its node, which rules and --allow-label trust; can be given several times.",
+      "Set a label on the node. Rules and --allow-label trust this label.",
     ),
   },
   run: async (ports, { runDir, format, host, name, site, hostname, labels }) => {
@@ -103,11 +106,12 @@ const approve = command("approve", {
 });
 
 const rename = command("rename", {
-  brief: "Give a site a different name.",
+  brief: "Rename a site.",
   description:
-    "Renames a site, also in its tokens and in the rules that name it. Its workloads keep their addresses and connections.",
+    "Also updates the tokens and rules that refer to the site. Its workloads keep their " +
+    "addresses and connections.",
   examples: ["agent site rename box-4f2a7c shop7"],
-  parameters: { ...client, site: named, name: argument(siteName, "Its new name.") },
+  parameters: { ...client, site: named, name: argument(siteName, "New name of the site.") },
   run: async (ports, { runDir, format, site, name }) => {
     const view = await (await clusterClient(ports, runDir)).renameSite(site, name);
     print(ports, format, view, () => formatKind(view));
@@ -124,12 +128,12 @@ const rename = command("rename", {
 const rm = command("rm", {
   brief: "Remove sites.",
   description:
-    "Removes sites. It refuses one that has hosts, routes, tokens or rules, and names them.",
+    "If a site still has hosts, routes, tokens or rules, the command lists them and fails.",
   examples: ["agent site rm shop7", "agent site rm shop7 --force"],
   parameters: {
     ...client,
-    names: severalArguments(siteName, "The sites."),
-    force: flag("--force", "Remove its workers, routes, tokens and rules, too."),
+    names: severalArguments(siteName, "Site names."),
+    force: flag("--force", "Also remove the site's workers, routes, tokens and rules."),
   },
   run: async (ports, { runDir, format, names, force }) => {
     const agent = await clusterClient(ports, runDir);
@@ -148,16 +152,22 @@ const rm = command("rm", {
 });
 
 const update = command("update", {
-  brief: "Make a site a spoke or a hub, or confirm a hub.",
+  brief: "Convert a site to a spoke or a hub, or confirm a hub.",
   description:
-    "A spoke knows only itself and the hubs, which are all other sites. Its workloads keep running, but no packet passes to other spokes any more. The hubs then know its workloads as NAME.SITE.NETWORK, and rules as spoke:NAME.",
+    "A spoke sees only itself and the hubs. Every site that is not a spoke is a hub.\n\n" +
+    "When a site becomes a spoke, its workloads keep running, but can no longer reach other " +
+    "spokes. Hubs then resolve them as NAME.SITE.NETWORK, and rules match them as " +
+    "spoke:NAME.",
   examples: ["agent site update shop7 --spoke", "agent site update shop7 --hub"],
   parameters: {
     ...client,
     name: named,
-    spoke: flag("--spoke", "Make it a spoke."),
-    hub: flag("--hub", "Make it a hub, which stays also without hosts."),
-    force: flag("--force", "Also if a rule then no longer covers one of its workloads."),
+    spoke: flag("--spoke", "Convert the site to a spoke."),
+    hub: flag("--hub", "Make the site a confirmed hub, which persists even without hosts."),
+    force: flag(
+      "--force",
+      "Continue even if a rule would stop matching one of the site's workloads.",
+    ),
   },
   run: async (ports, { runDir, format, name, force, ...kind }) => {
     const isSpoke = isSpokeAsked(kind);
@@ -170,7 +180,7 @@ const update = command("update", {
 
 /** `agent site …` */
 export const site = group("site", {
-  brief: "Show and change sites, and approve new hosts.",
+  brief: "Manage sites and approve new hosts.",
   examples: ["agent site ls"],
   commands: [create, ls, inspect, approve, update, rename, rm],
 });

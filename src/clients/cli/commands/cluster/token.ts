@@ -1,9 +1,10 @@
 import { messageOf, pastedSecret } from "../../../../base/mod.ts";
-import { hubWarning } from "../../../../protocol/mod.ts";
+import { DEFAULT_LIFETIMES_MS, hubWarning } from "../../../../protocol/mod.ts";
 import type { TokenView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import { command, flag, group, option, severalArguments } from "../../command.ts";
+import { formatDurationMs } from "../../duration.ts";
 import { CommandError, RefusedError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { joinCommand, noteToken } from "../../join_command.ts";
@@ -15,7 +16,7 @@ import { removeEach } from "../../remove.ts";
 import { formatLabels, formatTable } from "../../table.ts";
 
 const create = command("create", {
-  brief: "Make a token, and print the command that joins with it.",
+  brief: "Create a join token and print the join command.",
   examples: [
     "agent token create",
     "agent token create --uses 20 --lifetime 1h",
@@ -29,35 +30,44 @@ const create = command("create", {
     role: option(
       "--role",
       choice("ROLE", ["worker", "manager"]),
-      "Role of the hosts that join with it; worker by default.",
+      "Role of the hosts that join with this token (default: worker).",
     ),
     lifetimeMs: option(
       "--lifetime",
       duration,
-      "How long it can be used; 24h by default, and five years with --approve.",
+      `How long the token is valid (default: ${
+        formatDurationMs(DEFAULT_LIFETIMES_MS.token)
+      }, or five years with --approve).`,
     ),
-    uses: option("--uses", integer("N", 1), "How many hosts may join with it; 1 by default."),
+    uses: option(
+      "--uses",
+      integer("N", 1),
+      "Maximum number of hosts that can join with this token (default: 1).",
+    ),
     labels: labelOptions(
       "--label",
-      "A label for its hosts, which rules and --allow-label trust; can be given several times.",
+      "Set a label on hosts that join. Rules and --allow-label trust this label.",
     ),
     site: option(
       "--site",
       siteName,
-      "The site of the hosts that join with the token. The first host creates a new site.",
+      "Assign joining hosts to this site. If the site is new, the first host creates it.",
     ),
     isSpoke: flag(
       "--spoke",
-      "The site is a spoke: it knows only itself and the hubs. Without --site, each host becomes a spoke of its own.",
+      "Make the site a spoke, which sees only itself and the hubs. Without --site, each host " +
+        "becomes its own spoke.",
     ),
     needsApproval: flag(
       "--approve",
-      "Each host waits for agent site approve, and only that spends a use. So the token can be in an image.",
+      "Require `agent site approve` for each host, so that the token can be included in an " +
+        "image. Only approved hosts count towards --uses.",
     ),
     replacesNode: option(
       "--replace",
       reference("NODE"),
-      "A dead worker. The host that joins gets its name, site, labels, routes and rules, and the worker is removed.",
+      "Replace this dead worker. The joining host inherits its name, site, labels, routes and " +
+        "rules, and the old worker is removed.",
     ),
   },
   run: async (ports, { runDir, format, labels, isSpoke, needsApproval, ...request }) => {
@@ -82,7 +92,7 @@ const create = command("create", {
 });
 
 const ls = command("ls", {
-  brief: "List the tokens, without their secrets.",
+  brief: "List join tokens, without their secrets.",
   examples: ["agent token ls"],
   parameters: client,
   run: async (ports, { runDir, format }) => {
@@ -135,11 +145,11 @@ const ls = command("ls", {
 });
 
 const rm = command("rm", {
-  brief: "Revoke tokens: no host can join with them any longer.",
+  brief: "Revoke join tokens, so that no more hosts can use them.",
   examples: ["agent token rm 4rv3kz2mpoc5h7aq6utn2wbxye"],
   parameters: {
     ...client,
-    tokens: severalArguments(reference("TOKEN"), "Ids, or the tokens themselves."),
+    tokens: severalArguments(reference("TOKEN"), "Token IDs or full tokens."),
   },
   run: async (ports, { runDir, format, tokens }) => {
     const agent = await clusterClient(ports, runDir);
@@ -150,7 +160,7 @@ const rm = command("rm", {
 
 /** `agent token …` */
 export const token = group("token", {
-  brief: "Make, list and revoke join tokens.",
+  brief: "Manage join tokens.",
   examples: ["agent token create"],
   commands: [create, ls, rm],
 });

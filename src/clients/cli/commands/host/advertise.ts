@@ -6,17 +6,21 @@ import { note, print } from "../../print.ts";
 
 /** `agent advertise` */
 export const advertise = command("advertise", {
-  brief: "Choose the address at which other hosts reach this one.",
+  brief: "Set the address that other hosts use to reach this host.",
   description:
-    "The host keeps its identity and its workloads. It takes a new address of the same interface by itself. Use this command when it has several, when the interface is a different one, or for a different control port. Do not use it on a copy of a host that still exists.",
+    "The host keeps its identity and workloads. The agent follows an address change on the " +
+    "same interface automatically, so use this command to choose among several addresses, " +
+    "move to another interface, or change the control port.\n\n" +
+    "Do not run it on a clone of a host that still exists.",
   examples: ["agent advertise 192.0.2.22", "agent advertise 192.0.2.22:8443 --vtep 198.51.100.22"],
   parameters: {
     ...client,
-    address: argument(text("ADDRESS"), "An address of this host, with or without a port."),
+    address: argument(text("ADDRESS"), "One of this host's addresses, with an optional port."),
     vtep: option(
       "--vtep",
       text("ADDRESS"),
-      "Address for packets of the networks. By default the same, unless the host has a separate one.",
+      "Address for overlay traffic (default: the advertised address, unless the host already " +
+        "uses a separate one).",
     ),
   },
   run: async (ports, { runDir, format, address, vtep }) => {

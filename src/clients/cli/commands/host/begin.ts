@@ -13,26 +13,30 @@ export const begin = {
   advertise: option(
     "--advertise",
     text("ADDRESS"),
-    "Address at which other hosts reach this one, with or without a port; by default the source address of its route to them.",
+    "Address, with an optional port, that other hosts use to reach this host (default: the " +
+      "source address of its route to them).",
   ),
   vtep: option(
     "--vtep",
     text("ADDRESS"),
-    "Address for packets of the networks; by default the same.",
+    "Address for overlay traffic (default: the advertised address).",
   ),
   site: option(
     "--site",
     siteName,
-    "This host's site: hosts that reach each other at their own addresses, and trust the network between them. By default a host joins the leader's site, or gets its own if the leader cannot reach it.",
+    "Site of this host. A site is a group of hosts that reach each other directly over a " +
+      "trusted network. By default, a host joins the leader's site, or gets its own site if " +
+      "the leader cannot reach it.",
   ),
-  publicAddresses: publicOption("Where hosts of other sites reach this one."),
+  publicAddresses: publicOption("Public address that other sites use to reach this host."),
   foreground: flag(
     "--foreground",
     "Run the agent in the foreground, for containers and supervisors.",
   ),
   noService: flag(
     "--no-service",
-    "Start the agent as a plain process, which does not start again after a reboot.",
+    "Start the agent as a plain process instead of a service. It will not restart after a " +
+      "reboot.",
   ),
 };
 

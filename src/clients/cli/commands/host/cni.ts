@@ -8,10 +8,11 @@ import { reportFiles } from "../../print.ts";
 const load = () => import("../../../cni/mod.ts");
 
 const install = command("install", {
-  brief: "Install the plugin for CNI and netavark on this host.",
+  brief: "Install the CNI and netavark plugin on this host.",
   description:
-    "Podman does not tell the plugin about `podman run --dns`. With netavark, that option has no effect unless the container is " +
-    "on a bridge, too. With CNI, it replaces the names of the cluster.",
+    "Podman does not pass `podman run --dns` to the plugin. With netavark, that option has " +
+    "no effect unless the container is also on a bridge network. With CNI, it replaces the " +
+    "cluster's DNS.",
   examples: ["agent cni install"],
   parameters: {
     ...client,
@@ -19,7 +20,7 @@ const install = command("install", {
     directory: option(
       "--directory",
       directory,
-      "Where to install it; by default where Podman, containerd and Nomad look.",
+      "Installation directory (default: the plugin directories of Podman, containerd and Nomad).",
     ),
   },
   run: async (ports, { format, directory, ...directories }) => {
@@ -37,19 +38,24 @@ const install = command("install", {
 });
 
 const network = command("network", {
-  brief: "Write the CNI configuration of a network on this host.",
+  brief: "Write a network's CNI configuration on this host.",
   description:
-    "Podman with netavark reads no CNI configuration. There, use `podman network create --driver agent NETWORK`.",
+    "Podman with netavark ignores CNI configuration. Use `podman network create --driver " +
+    "agent NETWORK` instead.",
   examples: ["agent cni network shop", "agent cni network shop --remove"],
   parameters: {
     ...client,
     stateDir,
-    network: argument(reference("NETWORK"), "The network's name."),
-    directory: option("--directory", directory, "Where to write it; /etc/cni/net.d by default."),
+    network: argument(reference("NETWORK"), "Network name."),
+    directory: option(
+      "--directory",
+      directory,
+      "CNI configuration directory (default: /etc/cni/net.d).",
+    ),
     waitSeconds: option(
       "--wait-seconds",
       integer("N", 0),
-      "How long a starting container waits for the agent and a leader; 50 by default.",
+      "How long a starting container waits for the agent and a leader (default: 50).",
     ),
     remove: flag("--remove", "Remove the configuration. The network stays in the cluster."),
   },
@@ -69,7 +75,7 @@ const network = command("network", {
 });
 
 const uninstall = command("uninstall", {
-  brief: "Remove the plugin and all configurations that `agent cni network` has written.",
+  brief: "Remove the plugin and all files written by `agent cni network`.",
   examples: ["agent cni uninstall"],
   parameters: { ...client, stateDir },
   run: async (ports, { format, ...directories }) => {
@@ -80,7 +86,7 @@ const uninstall = command("uninstall", {
 
 /** `agent cni …` */
 export const cni = group("cni", {
-  brief: "Let Podman, containerd and other runtimes use the networks.",
+  brief: "Connect Podman, containerd and other runtimes to networks.",
   examples: ["agent cni install", "agent cni network shop"],
   commands: [install, network, uninstall],
 });

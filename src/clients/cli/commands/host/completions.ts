@@ -61,14 +61,15 @@ type Completion = readonly [word: string, brief: string];
 /** `agent completions`; `program` gives all commands. */
 export function completionsOf(program: () => Command): Command {
   return command("completions", {
-    brief: "Print a script that lets your shell complete the commands.",
-    description:
-      'For bash, add this line to ~/.bashrc: eval "$(agent completions bash)". For Nushell and PowerShell, save the script to a file, and read that with `source` or `.`.',
+    brief: "Print a shell completion script.",
+    description: "For bash, add this line to ~/.bashrc:\n\n" +
+      'eval "$(agent completions bash)"\n\n' +
+      "For Nushell and PowerShell, save the script to a file, and load it with `source` or `.`.",
     examples: ["agent completions bash", "agent completions zsh"],
     parameters: {
       shell: argument(
         choice("SHELL", ["bash", "fish", "nu", "pwsh", "zsh"]),
-        "bash, fish, nu, pwsh or zsh.",
+        "Shell to generate the script for.",
       ),
       // The script gives the words of a command line, and asks how the last one can go on.
       words: { value: text("WORD"), times: "any", read: (texts: readonly string[]) => texts },

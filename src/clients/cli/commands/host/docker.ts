@@ -6,16 +6,17 @@ import { client, text } from "../../options.ts";
 import { print } from "../../print.ts";
 
 const enable = command("enable", {
-  brief: "Make the cluster's networks appear in this host's Docker.",
-  description:
-    "Makes the cluster's networks appear in `docker network ls`, and keeps them there, also after a reboot. Each use replaces the earlier choice of networks. Ends with 5 when Docker does not have all of them yet.",
+  brief: "Make the cluster's networks available to Docker on this host.",
+  description: "The networks appear in `docker network ls`, and persist across reboots. Each run " +
+    "replaces the previous selection of networks. Exits with status 5 if some are not yet " +
+    "available in Docker.",
   examples: ["agent docker enable", "agent docker enable shop mail"],
   parameters: {
     ...client,
     networks: {
       ...severalArguments(
         text("NETWORK"),
-        "Names; by default all that this host may join, also later ones.",
+        "Network names (default: all current and future networks that this host may join).",
       ),
       times: "any",
     },
@@ -28,7 +29,7 @@ const enable = command("enable", {
 });
 
 const disable = command("disable", {
-  brief: "Take the cluster's networks out of this host's Docker.",
+  brief: "Remove the cluster's networks from Docker on this host.",
   examples: ["agent docker disable"],
   parameters: client,
   run: async (ports, { runDir, format }) => {
@@ -40,7 +41,7 @@ const disable = command("disable", {
 
 /** `agent docker …` */
 export const docker = group("docker", {
-  brief: "Let Docker's containers use the cluster's networks.",
+  brief: "Connect Docker containers to the cluster's networks.",
   examples: ["agent docker enable"],
   commands: [enable, disable],
 });

@@ -19,15 +19,17 @@ const MAX_SHOWN = 10;
 
 /** `agent doctor` */
 export const doctor = command("doctor", {
-  brief: "Say what needs a look, and what to do about it.",
+  brief: "Diagnose problems and suggest fixes.",
   description:
-    "Looks at this host, and on a manager at the whole cluster. It prints a line for each subject, and changes nothing. Ends with 5 when something does not work, and with 0 when there are only warnings.",
+    "Checks this host or, on a manager, the whole cluster. Prints one line per subject, and " +
+    "changes nothing. Exits with status 5 if something is broken, and 0 if there are only " +
+    "warnings.",
   examples: ["agent doctor", "agent doctor --json", "agent doctor --offline"],
   parameters: {
     ...client,
     offline: flag(
       "--offline",
-      "Say what would not come back on this host after a boot without the managers.",
+      "Report what would fail to start if this host rebooted while the managers were unreachable.",
     ),
   },
   run: async (ports, { runDir, format, offline }) => {

@@ -6,21 +6,26 @@ import { print } from "../../print.ts";
 
 /** `agent follow` */
 export const follow = command("follow", {
-  brief: "Tell this host where a manager of its cluster is now.",
+  brief: "Point this host to a manager's new address.",
   description:
-    "For a host that no longer reaches any manager, because the cluster was restored at a different address or a second time, or because no announcement of a moved manager arrives. The agent first checks that the address is a manager of the same cluster. In all other cases a host learns of new managers by itself.",
+    "Hosts normally discover managers automatically. Use this command if a host cannot " +
+    "reach any manager because the cluster was restored at another address or restored " +
+    "twice, or because a moved manager's announcements do not arrive. The agent first " +
+    "verifies that the address belongs to a manager of the same cluster.",
   examples: ["agent follow 192.0.2.9", "agent follow manager.example.com"],
   parameters: {
     ...client,
-    address: argument(text("ADDRESS"), "Address or name of a manager, with or without a port."),
+    address: argument(text("ADDRESS"), "Address or hostname of a manager, with an optional port."),
     force: flag(
       "--force",
-      "Also if it is of an earlier generation, because an older backup was restored there.",
+      "Follow the manager even if it was restored from an older backup and has an earlier " +
+        "cluster generation.",
     ),
     root: option(
       "--root",
       text("PIN"),
-      "Trust this root CA, which agent ca status shows there. For a backup from before a CA rotation.",
+      "Trust this root CA, as shown by `agent ca status` on the manager. Use this if the " +
+        "backup predates a CA rotation.",
     ),
   },
   run: async (ports, { runDir, format, address, force, root }) => {

@@ -1,18 +1,21 @@
-import { command, map, option } from "../../command.ts";
+import { command, option, optionWithDefault } from "../../command.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { choice, DEFAULT_DIRECTORIES, DEFAULT_PREFIX, directory, format } from "../../options.ts";
 import { note, reportFiles } from "../../print.ts";
 
-const prefix = map(
-  option("--prefix", directory, `The directory above bin and share; ${DEFAULT_PREFIX} by default.`),
-  (given) => given ?? DEFAULT_PREFIX,
+const prefix = optionWithDefault(
+  "--prefix",
+  directory,
+  "Installation prefix, containing bin and share.",
+  DEFAULT_PREFIX,
 );
 
 /** `agent install` */
 export const install = command("install", {
-  brief: "Install this program, its manual page and its completions.",
+  brief: "Install the program, its man page and shell completions.",
   description:
-    "To upgrade, run this with the new file, then `systemctl restart agent`. It also writes the unit of the service again.",
+    "To upgrade, run this command from the new binary, then run `systemctl restart agent`. " +
+    "The command also rewrites the systemd unit.",
   examples: ["agent install"],
   parameters: {
     prefix,
@@ -33,7 +36,7 @@ export const install = command("install", {
 
 /** `agent uninstall` */
 export const uninstall = command("uninstall", {
-  brief: "Remove the files of `agent install`; run `agent leave` first.",
+  brief: "Undo `agent install`. Run `agent leave` first.",
   examples: ["agent uninstall"],
   parameters: { prefix, format },
   run: async (ports, { prefix, format }) =>

@@ -45,20 +45,26 @@ export const openPorts: Value<OpenPorts> = {
 };
 
 const attach = command("attach", {
-  brief: "Put this host itself on a network.",
+  brief: "Attach this host to a network.",
   description:
-    "Gives this host an interface, an address and a name on a network, also after a reboot. Every user of the host then reaches the network. The network reaches only the opened ports of the host. Each use replaces the earlier choice of ports.",
+    "Gives this host an interface, an address and a name on the network, which persist " +
+    "across reboots. Every user on the host can then reach the network. Workloads can reach " +
+    "only the host ports listed with --open. Each run replaces the previous list of ports.",
   examples: ["agent host attach shop", "agent host attach shop --open 5432 --open 8125/udp"],
   parameters: {
     ...client,
-    network: argument(reference("NETWORK"), "Id or name."),
-    name: option("--name", text("NAME"), "The host's name on NETWORK; by default its hostname."),
-    ip: option("--ip", text("ADDRESS"), "This host's address on NETWORK; by default a free one."),
+    network: argument(reference("NETWORK"), "Network name or ID."),
+    name: option("--name", text("NAME"), "Name of this host on NETWORK (default: its hostname)."),
+    ip: option(
+      "--ip",
+      text("ADDRESS"),
+      "Address of this host on NETWORK (default: a free address).",
+    ),
     open: map(
       repeatedOption(
         "--open",
         openPorts,
-        "Ports of the host that NETWORK may use; can be given several times.",
+        "Open a host port or port range to NETWORK.",
       ),
       (all) => {
         if (all.length <= MAX_OPEN_PORT_RANGES) return all;
@@ -69,7 +75,8 @@ const attach = command("attach", {
     ),
     force: flag(
       "--force",
-      "Also if this host uses machines in the network's routes. It loses its own way there.",
+      "Continue even if the network's routes replace this host's current path to addresses " +
+        "that it uses.",
     ),
   },
   run: async (ports, { runDir, format, network, name, ip, open, force }) => {
@@ -82,9 +89,12 @@ const attach = command("attach", {
 });
 
 const detach = command("detach", {
-  brief: "Take this host itself off networks.",
+  brief: "Detach this host from networks.",
   examples: ["agent host detach shop"],
-  parameters: { ...client, networks: severalArguments(reference("NETWORK"), "Ids or names.") },
+  parameters: {
+    ...client,
+    networks: severalArguments(reference("NETWORK"), "Network names or IDs."),
+  },
   run: (ports, { runDir, format, networks }) => {
     const agent = new AgentClient(runDir);
     return removeEach(ports, format, networks, (network) => agent.detachHost(network));
@@ -92,7 +102,7 @@ const detach = command("detach", {
 });
 
 const list = command("ls", {
-  brief: "List this host's own interfaces on networks. `agent node ls` lists the hosts.",
+  brief: "List this host's network attachments. To list hosts, use `agent node ls`.",
   examples: ["agent host ls"],
   parameters: client,
   run: async (ports, { runDir, format }) => {
@@ -109,7 +119,7 @@ const list = command("ls", {
 
 /** `agent host …` */
 export const host = group("host", {
-  brief: "Let this host and the workloads of a network reach each other.",
+  brief: "Connect this host itself to networks.",
   examples: ["agent host attach shop --open 5432"],
   commands: [attach, detach, list],
 });

@@ -10,30 +10,32 @@ import { formatFacts } from "../../table.ts";
 const NO_POLICY_PROGRAM = "not enforced, as far as nftables shows: install kube-network-policies";
 
 const enable = command("enable", {
-  brief: "Give this host's pods a network.",
+  brief: "Enable the pod network on this host.",
   description:
-    "Puts this host on the network, gets a prefix for its pods, and keeps their CNI configuration right, also after a reboot. " +
-    "Refuses beside an earlier pod network. Each use replaces the earlier choice of directories. Ends with 5 when the node still lacks something.",
+    "Attaches this host to the network, allocates a prefix for its pods, and maintains " +
+    "their CNI configuration across reboots. Fails if another pod network is already " +
+    "installed. Each run replaces the previous directory settings. Exits with status 5 if " +
+    "the node's setup is still incomplete.",
   examples: [
     "agent kubernetes enable pods",
     "agent kubernetes enable pods --plugin-directory /usr/lib/cni",
   ],
   parameters: {
     ...client,
-    network: argument(text("NETWORK"), "Name of a network that was made with `--kubernetes`."),
+    network: argument(text("NETWORK"), "Name of a network created with --kubernetes."),
     configDirectory: option(
       "--config-directory",
       directory,
-      "Where the runtime reads CNI configurations; by default as in containerd's settings, or /etc/cni/net.d.",
+      "CNI configuration directory (default: containerd's setting, or /etc/cni/net.d).",
     ),
     pluginDirectory: option(
       "--plugin-directory",
       directory,
-      "Where the runtime finds CNI plugins; by default as in containerd's settings, or /opt/cni/bin.",
+      "CNI plugin directory (default: containerd's setting, or /opt/cni/bin).",
     ),
     force: flag(
       "--force",
-      "Also if this host uses machines in the network's ranges. It loses them.",
+      "Continue even if this host loses access to addresses that it uses in the network's ranges.",
     ),
   },
   run: async (ports, { runDir, format, force, ...request }) =>
@@ -45,7 +47,7 @@ const enable = command("enable", {
 });
 
 const status = command("status", {
-  brief: "Show this host's pod network, and what it lacks.",
+  brief: "Show this host's pod network and any problems with it.",
   examples: ["agent kubernetes status"],
   parameters: client,
   run: async (ports, { runDir, format }) =>
@@ -53,13 +55,16 @@ const status = command("status", {
 });
 
 const disable = command("disable", {
-  brief: "Take the pod network off this host.",
-  description:
-    "Removes the CNI configuration, the bridge cni0 and the host's interface on the network. The node keeps its prefix until `agent route rm`.",
+  brief: "Remove the pod network from this host.",
+  description: "Removes the CNI configuration, the cni0 bridge and the host's interface on the " +
+    "network. The node keeps its prefix until you run `agent route rm`.",
   examples: ["agent kubernetes disable", "agent kubernetes disable --force"],
   parameters: {
     ...client,
-    force: flag("--force", "Also if pods run. They lose their interfaces."),
+    force: flag(
+      "--force",
+      "Continue even if pods are running. They lose their network interfaces.",
+    ),
   },
   run: async (ports, { runDir, format, force }) =>
     report(ports, format, await new AgentClient(runDir).disableKubernetes({ force })),
@@ -67,7 +72,7 @@ const disable = command("disable", {
 
 /** `agent kubernetes …` */
 export const kubernetes = group("kubernetes", {
-  brief: "Be the pod network of Kubernetes on this host.",
+  brief: "Provide the Kubernetes pod network on this host.",
   examples: ["agent kubernetes enable pods"],
   commands: [enable, status, disable],
 });

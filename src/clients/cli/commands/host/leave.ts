@@ -8,7 +8,7 @@ import { note, print } from "../../print.ts";
 import { keepRoot, noteDeparture } from "../cluster/ca_text.ts";
 /** `agent leave` */
 export const leave = command("leave", {
-  brief: "Remove this host from the cluster, and everything of the agent from this host.",
+  brief: "Leave the cluster and remove all agent state from this host.",
   examples: ["agent leave", "agent leave --force"],
   parameters: {
     stateDir,
@@ -17,7 +17,8 @@ export const leave = command("leave", {
     keepRoot,
     force: flag(
       "--force",
-      "Clean up this host even if no manager can be reached, or if it is the last manager; then the cluster is lost.",
+      "Clean up this host even if no manager is reachable, or if it is the last manager. " +
+        "Removing the last manager destroys the cluster.",
     ),
   },
   run: async (ports, { stateDir, runDir, format, keepRoot, force }) => {

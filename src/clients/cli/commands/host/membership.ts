@@ -20,14 +20,22 @@ const FIRST_TOKEN = { role: "worker", uses: 100 } as const;
 const releaseKey = option(
   "--release-key",
   text("FILE"),
-  "A public key of OpenSSH. The host then runs the releases that it has signed: see agent upgrade trust.",
+  "Trust releases signed with this OpenSSH public key. See `agent upgrade trust`.",
 );
 
 /** `agent init` */
 export const init = command("init", {
-  brief: "Create a cluster with this host as its first manager, or recover one.",
+  brief: "Create or recover a cluster, with this host as its manager.",
   description:
-    "Creates a cluster with this host as its first manager, starts the agent, and prints the command that the other hosts join with. It can be repeated: then it only starts the agent if that does not run, and makes no token. With --recover, on a manager whose cluster has lost its quorum for good: keeps all that this manager's disk has, and discards the other managers with the endpoints on them, every operator, every join token without approval, and every write that only the other managers had. With --restore, on a fresh host: keeps all that the backup has, and discards all managers with the endpoints on them, every operator, every join token without approval, and every write after the backup.",
+    "Makes this host the first manager of a new cluster, starts the agent, and prints the " +
+    "join command for other hosts. Running it again only starts the agent if it is stopped, " +
+    "and creates no token.\n\n" +
+    "Use --recover on a manager whose cluster has permanently lost its quorum. It keeps the " +
+    "state on this manager's disk, and discards the other managers, their endpoints, and " +
+    "any writes that only they had.\n\n" +
+    "Use --restore on a fresh host. It keeps the state in the backup, and discards all " +
+    "previous managers, their endpoints, and any writes made after the backup.\n\n" +
+    "Both also remove all operators, and all join tokens that do not require approval.",
   examples: [
     "agent init",
     "agent init --advertise 192.0.2.1 --vtep 198.51.100.1",
@@ -42,18 +50,20 @@ export const init = command("init", {
     pool: option(
       "--pool",
       text("CIDR"),
-      "Address range for all networks; 10.64.0.0/11 by default.",
+      "Address pool for all networks (default: 10.64.0.0/11).",
     ),
     recover: flag(
       "--recover",
-      "Do not create a cluster. Recover this manager's cluster when too many managers are lost for good. This host becomes the only manager, at once. Stop the agent first.",
+      "Recover this manager's cluster after a permanent loss of quorum. This host immediately " +
+        "becomes the only manager. Stop the agent first.",
     ),
     restore: option(
       "--restore",
       text("FILE"),
-      "Do not create a cluster. Restore the one in this backup, with this host as its only manager. The recovery key is read from the variable AGENT_RECOVERY_KEY, or from standard input.",
+      "Restore a cluster from this backup, with this host as its only manager. Reads the " +
+        "recovery key from AGENT_RECOVERY_KEY or standard input.",
     ),
-    dryRun: flag("--dry-run", "With --recover: only show what would be kept and discarded."),
+    dryRun: flag("--dry-run", "With --recover, only show what would be kept and discarded."),
   },
   run: async (ports, { pool, recover, restore, dryRun, releaseKey, ...options }) => {
     if (recover || restore !== undefined) {
@@ -78,9 +88,12 @@ export const init = command("init", {
 
 /** `agent join` */
 export const join = command("join", {
-  brief: "Make this host a node of a cluster.",
+  brief: "Join this host to a cluster.",
   description:
-    "The token can also be in the variable AGENT_JOIN_TOKEN. The command can be repeated: on a node of the token's cluster, it only starts the agent if that does not run. If the token needs an approval, the command prints a fingerprint, and waits without a limit.",
+    "You can also pass the token in the AGENT_JOIN_TOKEN environment variable. If the token " +
+    "requires approval, the command prints a fingerprint and waits indefinitely.\n\n" +
+    "On a host that already belongs to the token's cluster, the command only starts the " +
+    "agent if it is stopped.",
   examples: [
     "agent join 192.0.2.1 --token AGTKN-1-...",
     "agent join manager.example.com --token AGTKN-1-... --site office",
@@ -92,31 +105,33 @@ export const join = command("join", {
     releaseKey,
     address: argument(
       text("ADDRESS"),
-      "Address or host name of a manager, with or without a port.",
+      "Address or hostname of a manager, with an optional port.",
     ),
     token: option(
       "--token",
       text("TOKEN"),
-      "The join token that agent init or agent token create printed.",
+      "Join token printed by `agent init` or `agent token create`.",
     ),
     tokenFile: option(
       "--token-file",
       text("PATH"),
-      "A file with the token, or - for standard input; unlike --token, this never shows in ps.",
+      "Read the token from a file, or - for standard input. Unlike --token, this keeps it out " +
+        "of the process list.",
     ),
     labels: labelOptions(
       "--label",
-      "A label; can be given several times. A worker's labels allow it on no network until agent node update sets them.",
+      "Set a label on this node. A worker's own labels grant no network access until you set " +
+        "them with `agent node update`.",
     ),
     newSite: option(
       "--new-site",
       siteName,
-      "Like --site, for a site that must not exist yet. It may resemble the name of one that does.",
+      "Like --site, but create a new site, even if its name resembles an existing one.",
     ),
     waitMs: option(
       "--wait",
       duration,
-      "How long to try again while no manager answers, or none leads.",
+      "How long to keep retrying while no manager is reachable or there is no leader.",
     ),
   },
   run: async (

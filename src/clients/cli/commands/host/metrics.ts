@@ -7,7 +7,8 @@ import { runDir } from "../../options.ts";
 export const metrics = command("metrics", {
   brief: "Print this host's metrics for Prometheus.",
   description:
-    "Prints this host's metrics in the text format of Prometheus, for instance for the textfile collector of node_exporter. On the leader it adds those of the cluster.",
+    "Uses the Prometheus text format, suitable for node_exporter's textfile collector. On " +
+    "the leader, the output also includes cluster metrics.",
   examples: ["agent metrics"],
   parameters: { runDir },
   run: async ({ process }, { runDir }) => {

@@ -4,9 +4,11 @@ import { choice, integer, logLevel, runDir, stateDir, text } from "../../options
 
 /** `agent run` */
 export const run = command("run", {
-  brief: "Run the agent of a host that is a member.",
+  brief: "Run the agent in the foreground.",
   description:
-    "Runs the agent of a host that is a member, until a signal stops it. Its objects in the kernel remain and keep forwarding packets. It logs JSON lines to stderr.",
+    "The host must already belong to a cluster. The agent runs until a signal stops it, and " +
+    "logs JSON lines to stderr. After it stops, its kernel configuration remains and keeps " +
+    "forwarding packets.",
   examples: ["agent run", "agent run --log-level debug"],
   parameters: {
     stateDir,
@@ -15,7 +17,8 @@ export const run = command("run", {
     metrics: option(
       "--metrics",
       text("ADDRESS"),
-      "Serve /metrics at this address by plain HTTP, to all who reach it; the port is 7444 by default.",
+      "Serve /metrics on this address over plain HTTP, without authentication (default port: " +
+        "7444).",
     ),
     // Descriptor for one line to the process that starts the agent in the background: `ready`, or the error.
     readyFd: option("--ready-fd", integer("FD", 3)),

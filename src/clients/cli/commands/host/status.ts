@@ -17,9 +17,13 @@ import { formatPaths } from "./path_text.ts";
 
 /** `agent status` */
 export const status = command("status", {
-  brief: "Show the state of this host.",
+  brief: "Show the status of this host.",
   description:
-    "Shows the state of this host. On a manager it also shows all managers, how far each is behind the leader, and how many may fail. Ends with 5 when this host has no contact to the leader, or is not ready: its kernel lacks something, or its workloads do not reach all their peers.",
+    "On a manager, also lists all managers, how far each lags behind the leader, and how " +
+    "many failures the cluster can tolerate.\n\n" +
+    "Exits with status 5 if this host cannot reach the leader or is not ready. A host is " +
+    "not ready if something is missing from its kernel, or if its workloads cannot reach " +
+    "all their peers.",
   examples: ["agent status", "agent status --json"],
   parameters: client,
   run: async (ports, { runDir, format }) => {
@@ -37,9 +41,8 @@ export const status = command("status", {
 
 /** `agent plan` */
 export const plan = command("plan", {
-  brief: "Show what the agent would change in this host's kernel now.",
-  description:
-    "Shows what the agent would change in this host's kernel now. Ends with 0 when that is nothing, with 5 otherwise.",
+  brief: "Show pending changes to this host's kernel configuration.",
+  description: "Exits with status 0 if the agent has nothing to change, and 5 otherwise.",
   examples: ["agent plan"],
   parameters: client,
   run: async (ports, { runDir, format }) => {

@@ -13,9 +13,10 @@ const PAUSE_MS = 50;
 
 /** `agent unlock` */
 export const unlock = command("unlock", {
-  brief: "Give the unlock key to this manager, which waits for it after each start.",
+  brief: "Unlock this manager after it starts with autolock enabled.",
   description:
-    "Reads the key from the variable AGENT_UNLOCK_KEY, or from standard input. It is no error if the agent is not locked.",
+    "Reads the unlock key from the AGENT_UNLOCK_KEY environment variable or standard input. " +
+    "Succeeds if the agent is already unlocked.",
   examples: ["agent unlock"],
   parameters: { runDir },
   run: async (ports, { runDir }) => {

@@ -28,9 +28,10 @@ const workload: Value<Pick<AttachmentRequest, "netns" | "pid">> = {
 };
 
 const add = command("add", {
-  brief: "Put a namespace or a process that exists on a network.",
+  brief: "Attach an existing namespace or process to a network.",
   description:
-    "Puts an existing network namespace on a network, or the one of a process. It does not change the workload's resolv.conf, but prints what belongs there.",
+    "For a process, attaches its network namespace. Prints the resolv.conf settings that " +
+    "the workload needs, but does not change the file.",
   examples: [
     "agent attachment add web shop --name web",
     "agent attachment add 1234 shop --publish 8080:80",
@@ -39,7 +40,7 @@ const add = command("add", {
     ...client,
     target: argument(
       workload,
-      "The pid of a process, or a namespace by its path or by its name in /run/netns.",
+      "Process ID, namespace path, or namespace name in /run/netns.",
     ),
     ...workloadOptions,
   },
@@ -72,11 +73,14 @@ export function listOfAttachments(
 }
 
 const rm = command("rm", {
-  brief: "Take workloads off their networks; their namespaces stay.",
+  brief: "Detach workloads from their networks, keeping their namespaces.",
   examples: ["agent attachment rm web"],
   parameters: {
     ...client,
-    names: severalArguments(text("ATTACHMENT"), "Ids or names, or workloads as `add` takes them."),
+    names: severalArguments(
+      text("ATTACHMENT"),
+      "Attachment names or IDs, or workloads in any form that `agent attachment add` accepts.",
+    ),
   },
   run: async (ports, { runDir, format, names }) => {
     const agent = new AgentClient(runDir);
@@ -87,11 +91,11 @@ const rm = command("rm", {
 
 /** `agent attachment …` */
 export const attachment = group("attachment", {
-  brief: "List the workloads of this host; attach and detach existing namespaces and processes.",
+  brief: "List, attach and detach workloads on this host.",
   examples: ["agent attachment ls"],
   commands: [
     add,
-    listOfAttachments("attachment", "List the workloads of this host.", () => true),
+    listOfAttachments("attachment", "List the workloads on this host.", () => true),
     rm,
   ],
 });

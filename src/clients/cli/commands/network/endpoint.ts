@@ -23,21 +23,21 @@ import { formatTable } from "../../table.ts";
 import { ENDPOINT_HEADINGS, endpointRow, formatAddresses, namesOf } from "./endpoint_rows.ts";
 
 const add = command("add", {
-  brief: "Reserve an endpoint for a later workload.",
+  brief: "Reserve an endpoint for a future workload.",
   examples: ["agent endpoint add shop --name web --ip 10.64.0.10"],
   parameters: {
     ...client,
-    network: argument(reference("NETWORK"), "Id or name."),
-    name: option("--name", text("NAME"), "The endpoint's name, unique in the network."),
+    network: argument(reference("NETWORK"), "Network name or ID."),
+    name: option("--name", text("NAME"), "Endpoint name, unique within the network."),
     aliases,
     publish,
-    ip: option("--ip", text("ADDRESS"), "The endpoint's address; by default the next free one."),
+    ip: option("--ip", text("ADDRESS"), "IP address (default: the next free address)."),
     mac: option(
       "--mac",
       text("MAC"),
-      "The endpoint's MAC address; by default it follows from the IP.",
+      "MAC address (default: derived from the IP address).",
     ),
-    node: option("--node", text("NODE"), "Id or hostname; by default this host."),
+    node: option("--node", text("NODE"), "Node hostname or ID (default: this host)."),
   },
   run: async (ports, { runDir, format, network, ...chosen }) => {
     const agent = await clusterClient(ports, runDir);
@@ -52,8 +52,8 @@ const ls = command("ls", {
   examples: ["agent endpoint ls", "agent endpoint ls shop --json"],
   parameters: {
     ...client,
-    network: optionalArgument(reference("NETWORK"), "Id or name; by default all networks."),
-    kept: flag("--kept", "List the kept endpoints of stopped workloads instead."),
+    network: optionalArgument(reference("NETWORK"), "Network name or ID (default: all networks)."),
+    kept: flag("--kept", "List the endpoints kept for stopped workloads instead."),
   },
   run: async (ports, { runDir, format, network, kept }) => {
     const agent = await clusterClient(ports, runDir);
@@ -77,27 +77,27 @@ const ls = command("ls", {
   },
 });
 
-const BY = "an id, an address, NAME or NAME.NETWORK";
+const BY = "ID, address, NAME or NAME.NETWORK";
 
 const update = command("update", {
-  brief: "Rename an endpoint, or change its aliases.",
+  brief: "Rename an endpoint or change its aliases.",
   examples: [
     "agent endpoint update web.shop --name www",
     "agent endpoint update web --network-alias front --rm-alias old",
   ],
   parameters: {
     ...client,
-    endpoint: argument(reference("ENDPOINT"), `The endpoint: ${BY}.`),
+    endpoint: argument(reference("ENDPOINT"), `Endpoint ${BY}.`),
     name: option(
       "--name",
       text("NAME"),
-      "The endpoint's new name; an empty one takes the name away.",
+      "New name of the endpoint. An empty value removes the name.",
     ),
-    added: { ...aliases, brief: "An alias to add; can be given several times." },
+    added: { ...aliases, brief: "Add an alias." },
     removed: repeatedOption(
       "--rm-alias",
       text("NAME"),
-      "An alias to remove; can be given several times.",
+      "Remove an alias.",
     ),
   },
   run: async (ports, { runDir, format, endpoint, name, added, removed }) => {
@@ -123,14 +123,15 @@ const update = command("update", {
 });
 
 const rm = command("rm", {
-  brief: "Delete endpoints, also kept ones; a workload that is attached loses its interface.",
+  brief: "Remove endpoints, even kept ones. Attached workloads lose their interface.",
   examples: ["agent endpoint rm web.shop", "agent endpoint rm 4rv3kz2mpoc5h7aq6utn2wbxye"],
   parameters: {
     ...client,
-    endpoints: severalArguments(reference("ENDPOINT"), `Each is ${BY}.`),
+    endpoints: severalArguments(reference("ENDPOINT"), `Endpoints, each given by ${BY}.`),
     force: flag(
       "--force",
-      "Also a spare, or a node of Kubernetes, whose pods lose their interfaces.",
+      "Allow removing a spare endpoint, or that of a Kubernetes node. The node's pods lose " +
+        "their interfaces.",
     ),
   },
   run: async (ports, { runDir, format, endpoints, force }) => {
@@ -147,7 +148,7 @@ const rm = command("rm", {
 
 /** `agent endpoint …` */
 export const endpoint = group("endpoint", {
-  brief: "Reserve, list, rename and delete endpoints.",
+  brief: "Reserve, list, rename and remove endpoints.",
   examples: ["agent endpoint ls shop"],
   commands: [add, ls, update, rm],
 });

@@ -6,8 +6,10 @@ import { requestOf, workloadOptions } from "../../workload_options.ts";
 /** `agent exec` */
 export const exec = command("exec", {
   brief: "Run a command on a network.",
-  description:
-    "Runs a command in a network namespace of its own that is attached to the networks. This process becomes the command. So the command has the terminal, gets all signals and gives the exit code. The endpoint is deleted when the command's last process ends.",
+  description: "Runs the command in a new network namespace attached to the given networks. The " +
+    "command replaces this process, so it keeps the terminal, receives all signals and " +
+    "determines the exit status. The endpoint is removed when the command's last process " +
+    "exits.",
   examples: [
     "agent exec shop --name web -- python3 -m http.server 80",
     "agent exec shop --name web1 --network-alias web --publish 8080:80 -- nginx -g 'daemon off;'",
@@ -18,11 +20,12 @@ export const exec = command("exec", {
     ...workloadOptions,
     noDns: flag(
       "--no-dns",
-      "Keep the host's /etc/resolv.conf. The command then does not find workloads by their names.",
+      "Keep the host's /etc/resolv.conf. The command will not be able to resolve workload names.",
     ),
     argv: severalArguments(
       text("CMD"),
-      "What to run, with its arguments. The options of exec come before it; -- may stand between them.",
+      "Command to run, and its arguments. Put the options for exec first, optionally followed " +
+        "by --.",
       "Say what to run: agent exec NETWORK -- CMD",
     ),
   },

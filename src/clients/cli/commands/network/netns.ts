@@ -22,21 +22,23 @@ const namespaceName: Value<string> = {
   },
 };
 
-const namespace = argument(namespaceName, "The namespace's name in /run/netns.");
+const namespace = argument(namespaceName, "Name of the namespace in /run/netns.");
 
 const add = command("add", {
-  brief: "Make a named network namespace that is on a network.",
+  brief: "Create a named network namespace attached to a network.",
   description:
-    "Makes /run/netns/NAMESPACE and /etc/netns/NAMESPACE/resolv.conf, for `ip netns exec` or for NetworkNamespacePath= of a systemd unit. Others find it by name only if you give --name. After a reboot, run it again.",
+    "Creates /run/netns/NAMESPACE and /etc/netns/NAMESPACE/resolv.conf, for use with `ip " +
+    "netns exec` or NetworkNamespacePath= in a systemd unit. Pass --name to give the " +
+    "namespace a DNS name. Run the command again after a reboot.",
   examples: ["agent netns add web shop --name web --publish 8080:80"],
   parameters: {
     ...client,
     namespace,
     ...workloadOptions,
-    wait: flag("--wait", "Wait for the agent and a leader, however long that takes."),
+    wait: flag("--wait", "Wait indefinitely for the agent and a leader."),
     ifNotExists: flag(
       "--if-not-exists",
-      "It is no error if the namespace exists, unless it contradicts the other options.",
+      "Succeed if the namespace already exists and matches the other options.",
     ),
   },
   run: async (ports, { runDir, format, namespace, wait, ifNotExists, ...workload }) => {
@@ -51,12 +53,12 @@ const add = command("add", {
 
 const ls = listOfAttachments(
   "netns",
-  "List the named namespaces that are on networks.",
+  "List named namespaces that are attached to networks.",
   ({ netns, container }) => netns !== null && container === null,
 );
 
 const remove = command("rm", {
-  brief: "Remove a namespace that `agent netns add` has made.",
+  brief: "Remove a namespace created by `agent netns add`.",
   examples: ["agent netns rm web"],
   parameters: { runDir, namespace },
   run: async (ports, { runDir, namespace }) => {
@@ -72,7 +74,7 @@ const remove = command("rm", {
 
 /** `agent netns …` */
 export const netns = group("netns", {
-  brief: "Put named network namespaces on networks, for instance for systemd units.",
+  brief: "Manage named network namespaces, for example for systemd units.",
   examples: ["agent netns add web shop --name web"],
   commands: [add, ls, remove],
 });

@@ -28,9 +28,10 @@ import { allowUnguarded, idsOf, update } from "./network_update.ts";
 import { formatRoutes } from "./route_text.ts";
 
 const create = command("create", {
-  brief: "Make a network.",
+  brief: "Create a network.",
   description:
-    "Makes a network. Workloads on it reach each other across hosts, and no workloads of other networks.",
+    "Workloads on the network can reach each other across hosts, and are isolated from " +
+    "workloads on other networks.",
   examples: [
     "agent network create shop",
     "agent network create vault --encrypted --internal --rotation-interval 1h",
@@ -40,60 +41,65 @@ const create = command("create", {
   ],
   parameters: {
     ...client,
-    name: argument(text("NAME"), "1 to 63 of a-z, 0-9, hyphens and underscores."),
+    name: argument(
+      text("NAME"),
+      "Network name: 1 to 63 lowercase letters, digits, hyphens or underscores.",
+    ),
     subnet: option(
       "--subnet",
       text("CIDR"),
-      "The network's address range; by default the next free /24.",
+      "Subnet of the network (default: the next free /24).",
     ),
     mtuBytes: option(
       "--mtu",
       integer("BYTES", 1),
-      "Largest packet; by default what the hosts' network carries.",
+      "MTU of the network (default: the largest that the underlying network allows).",
     ),
-    labels: labelOptions("--label", "A label; can be given several times."),
+    labels: labelOptions("--label", "Set a label."),
     allowedNodes: repeatedOption(
       "--allow-node",
       reference("NODE"),
-      "A node that may attach, if not all may; can be given several times.",
+      "Restrict the network to the given nodes.",
     ),
     allowedLabels: labelOptions(
       "--allow-label",
-      "A label that nodes must have to attach, unless --allow-node names them.",
+      "Require this label on nodes that attach, except those listed with --allow-node.",
     ),
     unguardedNodes: allowUnguarded,
     internal: flag(
       "--internal",
-      "Block all egress of the network's workloads: they reach only each other, and what is behind its routes.",
+      "Block all egress. Workloads can reach only each other and the network's routed prefixes.",
     ),
-    encrypted: flag("--encrypted", "Encrypt all its packets between hosts."),
+    encrypted: flag("--encrypted", "Encrypt all traffic between hosts."),
     rotationIntervalMs: option(
       "--rotation-interval",
       duration,
-      "How often an encrypted network gets a new key, 5s to 30d; by default as the cluster's setting says.",
+      "Key rotation interval of an encrypted network, from 5s to 30d (default: the cluster " +
+        "setting).",
     ),
     ...extensionOptions,
     kubernetes: flag(
       "--kubernetes",
-      "Make it a pod network: each node that may attach can get a prefix for its pods.",
+      "Create a Kubernetes pod network. Each allowed node can get a prefix for its pods.",
     ),
     podRange: option(
       "--pod-range",
       text("CIDR"),
-      `The addresses of all pods; ${DEFAULT_KUBERNETES_RANGES.podRange} by default.`,
+      `Address range for all pods (default: ${DEFAULT_KUBERNETES_RANGES.podRange}).`,
     ),
     serviceRange: option(
       "--service-range",
       text("CIDR"),
-      `The addresses of Services, as the API server has them; ${DEFAULT_KUBERNETES_RANGES.serviceRange} by default.`,
+      `Service address range, as configured on the Kubernetes API server (default: ${DEFAULT_KUBERNETES_RANGES.serviceRange}).`,
     ),
     force: flag(
       "--force",
-      "Also if hosts use machines in its subnet or its ranges. They lose them.",
+      "Continue even if hosts lose access to addresses that they use in the network's subnet " +
+        "or ranges.",
     ),
     ifNotExists: flag(
       "--if-not-exists",
-      "It is no error if the network exists, unless it contradicts the other options.",
+      "Succeed if the network already exists and matches the other options.",
     ),
   },
   run: async (ports, options) => {
@@ -145,7 +151,7 @@ const create = command("create", {
 });
 
 const ls = command("ls", {
-  brief: "List the networks.",
+  brief: "List networks.",
   examples: ["agent network ls", "agent network ls --json"],
   parameters: client,
   run: async (ports, { runDir, format }) => {
@@ -191,7 +197,7 @@ const ls = command("ls", {
 const inspect = command("inspect", {
   brief: "Show a network, its endpoints and its routes.",
   examples: ["agent network inspect shop"],
-  parameters: { ...client, network: argument(reference("NETWORK"), "Id or name.") },
+  parameters: { ...client, network: argument(reference("NETWORK"), "Network name or ID.") },
   run: async (ports, options) => {
     const agent = await clusterClient(ports, options.runDir);
     const network = await agent.network(options.network);
@@ -216,9 +222,12 @@ const inspect = command("inspect", {
 });
 
 const rm = command("rm", {
-  brief: "Delete networks that have no endpoints, with their routes.",
+  brief: "Remove networks that have no endpoints, along with their routes.",
   examples: ["agent network rm shop"],
-  parameters: { ...client, networks: severalArguments(reference("NETWORK"), "Ids or names.") },
+  parameters: {
+    ...client,
+    networks: severalArguments(reference("NETWORK"), "Network names or IDs."),
+  },
   run: async (ports, { runDir, format, networks }) => {
     const agent = await clusterClient(ports, runDir);
     return removeEach(ports, format, networks, (network) => agent.deleteNetwork(network));
@@ -227,7 +236,7 @@ const rm = command("rm", {
 
 /** `agent network …` */
 export const network = group("network", {
-  brief: "Make, show, change, re-key, check and delete networks.",
+  brief: "Manage networks.",
   examples: ["agent network create shop", "agent network ls"],
   commands: [create, ls, inspect, update, rotate, check, rm],
 });

@@ -19,11 +19,18 @@ const PATIENCE_MS = 60_000;
 
 /** `agent network check NETWORK` */
 export const check = command("check", {
-  brief: "Test whether the hosts of a network reach each other.",
+  brief: "Test connectivity between the hosts of a network.",
   description:
-    "Makes every host of a network send frames to every other one, on the same path as packets of workloads: small frames, and frames as large as the network's MTU allows. Shows which do not arrive, and whether the cause is a route, a firewall, the MTU, or on an encrypted network ESP or the key. It counts a partial loss, too, and sends a GSO burst, as bulk TCP does. For hosts of different sites it shows the path, direct or by which relay, and its round trip. On a network with default deny it names the connections that rules have lately refused. It changes nothing. Ends with 5 when a frame does not arrive.",
+    "Every host sends test frames to every other host, along the same path as workload " +
+    "traffic: small frames, MTU-sized frames, and a GSO burst like that of bulk TCP. The " +
+    "command reports total or partial loss, and its cause: a route, a firewall, the MTU or, " +
+    "on an encrypted network, ESP or the key.\n\n" +
+    "For hosts in different sites, it shows the path (direct, or through which relay) and " +
+    "the round-trip time. On a network with default deny, it lists recently refused " +
+    "connections.\n\n" +
+    "The command changes nothing. Exits with status 5 if a frame is lost.",
   examples: ["agent network check shop", "agent network check shop --json"],
-  parameters: { ...client, network: argument(reference("NETWORK"), "Id or name.") },
+  parameters: { ...client, network: argument(reference("NETWORK"), "Network name or ID.") },
   run: async (ports, { runDir, format, network }) => {
     const agent = await clusterClient(ports, runDir);
     const finished = await finish(agent, await agent.checkNetwork(network));

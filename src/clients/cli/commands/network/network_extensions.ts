@@ -9,42 +9,45 @@ import { choice, integer, text } from "../../options.ts";
 
 /** The options for IPv6, multicast, rules, spares and the range, for creating and updating networks. */
 export const extensionOptions = {
-  ipv6: flag("--ipv6", "Give the network's workloads IPv6 addresses, too. That cannot be undone."),
+  ipv6: flag("--ipv6", "Also give workloads IPv6 addresses. This cannot be undone."),
   subnet6: option(
     "--ipv6-subnet",
     text("PREFIX"),
-    "Like --ipv6, with this /64; by default the next free one of the cluster's unique local prefix.",
+    "Enable IPv6 with this /64 (default for --ipv6: the next free /64 in the cluster's " +
+      "unique local prefix).",
   ),
-  multicast: flag("--multicast", "Let the network carry multicast and broadcast."),
+  multicast: flag("--multicast", "Enable multicast and broadcast."),
   packetsPerSecond: option(
     "--multicast-rate",
     integer("N", MULTICAST_PACKETS_PER_SECOND.least, MULTICAST_PACKETS_PER_SECOND.most),
-    `Like --multicast, with at most N packets a second from each workload; ${MULTICAST_PACKETS_PER_SECOND.usual} by default.`,
+    `Enable multicast, limited to N packets per second per workload (default: ${MULTICAST_PACKETS_PER_SECOND.usual}).`,
   ),
   defaultAction: option(
     "--default",
     choice("ACTION", ["allow", "count", "deny"]),
-    "What happens to a connection that no rule allows: allow (as at first), count or deny.",
+    "Action for connections that no rule allows (default for a new network: allow).",
   ),
   egress: option(
     "--egress",
     choice("ACTION", ["allow", "count", "deny"]),
-    "Like --default, for a connection from a workload to the outside.",
+    "Like --default, for outbound connections from workloads.",
   ),
   ingress: option(
     "--ingress",
     choice("ACTION", ["allow", "count", "deny"]),
-    "Like --default, for a connection from the outside to a published port.",
+    "Like --default, for inbound connections to published ports.",
   ),
   spare: option(
     "--spare",
     integer("N", 0, MAX_SPARES),
-    "Have each of its hosts keep N endpoints, so that new workloads start without a leader; 0 at first.",
+    "Reserve N spare endpoints on each of the network's hosts, so that new workloads can " +
+      "start without a leader (default for a new network: 0).",
   ),
   ipRange: option(
     "--ip-range",
     text("CIDR"),
-    "Choose addresses only from this part of the subnet, and leave the rest to --ip; `default`: from all of it.",
+    "Allocate addresses only from this part of the subnet, leaving the rest for --ip. Use " +
+      "`default` for the whole subnet.",
   ),
 };
 

@@ -13,17 +13,18 @@ import { AWAY_MEANS, formatNames, formatNetwork } from "./network_text.ts";
 
 /** `agent network rotate NETWORK` */
 export const rotate = command("rotate", {
-  brief: "Give an encrypted network a new key now.",
+  brief: "Rotate the key of an encrypted network now.",
   description:
-    "Begins a new key of an encrypted network. Hosts move to it one by one, and no packet is lost. It does not wait for hosts that are away: they get the key when they report again.",
+    "Hosts switch to the new key one by one, without packet loss. The rotation does not " +
+    "wait for unreachable hosts, which get the key when they reconnect.",
   examples: ["agent network rotate shop", "agent network rotate shop --wait"],
   parameters: {
     ...client,
-    network: argument(reference("NETWORK"), "Id or name."),
+    network: argument(reference("NETWORK"), "Network name or ID."),
     wait: map(
       flag(
         "--wait",
-        "Wait until all hosts that report use the new key, and show which are missing.",
+        "Wait until all reachable hosts use the new key, and list the hosts that do not.",
       ),
       (given): "wait" | "no" => given ? "wait" : "no",
     ),

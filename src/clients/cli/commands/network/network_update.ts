@@ -27,7 +27,7 @@ import { warnOfRules } from "./rule.ts";
 export const allowUnguarded = repeatedOption(
   "--allow-unguarded",
   reference("NODE"),
-  "A host that may have the network even if its kernel cannot guard it; can be given several times.",
+  "Let the given host use the network even if its kernel cannot protect it with nftables.",
 );
 
 /** A value, or `default` for null. */
@@ -37,79 +37,84 @@ function orDefault<T>(value: Value<T>): Value<T | null> {
 
 const parameters = {
   ...client,
-  network: argument(reference("NETWORK"), "Id or name."),
-  labels: labelOptions("--label", "A label to set; can be given several times."),
+  network: argument(reference("NETWORK"), "Network name or ID."),
+  labels: labelOptions("--label", "Add or update a label."),
   removedLabels: repeatedOption(
     "--rm-label",
     text("KEY"),
-    "A label to remove; can be given several times.",
+    "Remove a label.",
   ),
   mtuBytes: option(
     "--mtu",
     orDefault(integer("BYTES", 1)),
-    "Largest packet; `default`: what the hosts' network carries.",
+    "MTU of the network. Use `default` for the largest that the underlying network allows.",
   ),
   rotationIntervalMs: option(
     "--rotation-interval",
     orDefault(duration),
-    "How often an encrypted network gets a new key; `default`: as the cluster's setting says.",
+    "Key rotation interval of an encrypted network. Use `default` for the cluster setting.",
   ),
-  encrypted: flag("--encrypted", "Encrypt it while it runs. There is no way back."),
-  wait: flag("--wait", "Return only when it is encrypted."),
+  encrypted: flag("--encrypted", "Encrypt the running network. This cannot be undone."),
+  wait: flag("--wait", "Wait until the network is encrypted."),
   giveUp: repeatedOption(
     "--give-up",
     reference("NODE"),
-    "Encrypt it without this host, which may send cleartext until it hears the leader.",
+    "Encrypt the network without waiting for the given host. The host may send cleartext " +
+      "until it reconnects to the leader.",
   ),
   grow: flag(
     "--grow",
-    "Add a subnet from the pool, at least as large as all that the network has.",
+    "Add a subnet from the pool that at least doubles the network's size.",
   ),
   addedSubnets: repeatedOption(
     "--add-subnet",
     text("CIDR"),
-    "Add this subnet; can be given several times.",
+    "Add this subnet to the network.",
   ),
   ...extensionOptions,
-  noMulticast: flag("--no-multicast", "Have it carry no more multicast and broadcast."),
+  noMulticast: flag("--no-multicast", "Disable multicast and broadcast."),
   bridges: option(
     "--bridges",
     choice("WAY", ["guard", "ignore"]),
-    "Whether --egress and --ingress also hold for a container's ports on Docker's own bridges: guard (as with a new border) or ignore.",
+    "Whether --egress and --ingress also apply to a container's interfaces on Docker's own " +
+      "bridges (default for a new policy: guard).",
   ),
   addedNodes: repeatedOption(
     "--allow-node",
     reference("NODE"),
-    "One more node that may attach. A network that was open to all is then limited.",
+    "Add a node to the allowlist. This restricts a network that was open to all nodes.",
   ),
   removedNodes: repeatedOption(
     "--rm-allow-node",
     reference("NODE"),
-    "A node to take off that list.",
+    "Remove a node from the allowlist.",
   ),
   allowedLabels: labelOptions(
     "--allow-label",
-    "A label that nodes must have to attach, unless they are on that list.",
+    "Require this label on nodes that attach, except those on the allowlist.",
   ),
   droppedLabels: repeatedOption(
     "--rm-allow-label",
     text("KEY"),
-    "A label that they need no longer.",
+    "Stop requiring this label.",
   ),
-  allowAny: flag("--allow-any", "Let all nodes attach."),
+  allowAny: flag("--allow-any", "Allow all nodes to attach."),
   allowed: allowUnguarded,
   refused: repeatedOption(
     "--refuse-unguarded",
     reference("NODE"),
-    "A host that may no longer have it unguarded; can be given several times.",
+    "Undo --allow-unguarded for the given host.",
   ),
 };
 
 /** `agent network update NETWORK` */
 export const update = command("update", {
-  brief: "Change the settings of a network, encrypt it, or let it grow.",
+  brief: "Reconfigure, encrypt or grow a network.",
   description:
-    "Changes what the options name, and keeps the rest. The name, the first subnet and --internal stay as the network was made. A host whose kernel lacks nf_tables refuses a network unless --allow-unguarded names it, and agent status there explains the risk.",
+    "Changes only the settings that you specify. The name, the first subnet and --internal " +
+    "cannot be changed.\n\n" +
+    "A host whose kernel lacks nf_tables refuses a network unless it is listed with " +
+    "--allow-unguarded. `agent status` on that host explains the risk.",
   examples: [
     "agent network update bank --allow-node host3 --label tier=db",
     "agent network update vault --rotation-interval 1h --mtu default",

@@ -28,14 +28,17 @@ const prefix: Value<string> = {
   },
 };
 
-const network = argument(reference("NETWORK"), "Id or name.");
+const network = argument(reference("NETWORK"), "Network name or ID.");
 
 const add = command("add", {
   brief: "Route a prefix to a workload or a host.",
   description:
-    "Allows an endpoint to route a prefix, and gives all others on the network that route. The route is bound " +
-    "to the endpoint's name and host, and is down while there is no such endpoint. A host that is itself on the network reaches " +
-    "the prefix only by it, except where it has a route of its own. So the command is refused while such a host would lose a name server or a connection. Repeating the command is no error.",
+    "Makes an endpoint the router for a prefix, and adds the route to all other endpoints " +
+    "on the network. The route is bound to the endpoint's name and host, and is down while " +
+    "that endpoint does not exist. Adding the same route again is not an error.\n\n" +
+    "Hosts attached to the network reach the prefix only through this route, unless they " +
+    "have their own route to it. The command fails if that would cut a host off from a name " +
+    "server or break one of its connections.",
   examples: [
     "agent route add shop 192.168.7.0/24 --via host2",
     "agent route add shop 192.168.7.0/24 --via host3 --standby",
@@ -46,31 +49,37 @@ const add = command("add", {
   parameters: {
     ...client,
     network,
-    prefix: argument(prefix, "The addresses behind the endpoint, or one address."),
+    prefix: argument(prefix, "Prefix or single address behind the router."),
     via: option(
       "--via",
       text("NAME"),
-      "A workload's name, or a host that has run `agent host attach`.",
+      "Router to use: a workload name, or a host attached with `agent host attach`.",
     ),
     node: option(
       "--node",
       reference("NODE"),
-      "The workload's host; then the workload need not run yet. Without --via: that host itself.",
+      "Host of the --via workload, so that you can add the route before it starts. Without " +
+        "--via, the node itself is the router.",
     ),
     to: option(
       "--to",
       prefix,
-      "The real prefix of the host's LAN. The host maps the route's prefix to it one to one, so several LANs can have the same addresses.",
+      "Actual prefix of the host's LAN. The host maps the route's prefix to it one-to-one, so " +
+        "that several LANs can use the same addresses.",
     ),
     keepsSource: flag(
       "--keep-source",
-      "Connections into a host's LAN keep their source address. Its machines then need a route back.",
+      "Preserve source addresses on connections into the host's LAN. Machines on the LAN then " +
+        "need a return route.",
     ),
     standby: flag(
       "--standby",
-      "Add a further router to the route. It takes over when the active one fails.",
+      "Add a standby router, which takes over when the active router fails.",
     ),
-    force: flag("--force", "Also if hosts use machines in the prefix, and would lose them."),
+    force: flag(
+      "--force",
+      "Continue even if hosts lose access to addresses that they use in this prefix.",
+    ),
   },
   run: async (ports, { runDir, format, network, force, standby, ...request }) => {
     if (request.via === undefined && request.node === undefined) {
@@ -103,11 +112,11 @@ const add = command("add", {
 });
 
 const ls = command("ls", {
-  brief: "List routes, also the prefixes of Kubernetes' nodes.",
+  brief: "List routes, including the prefixes of Kubernetes nodes.",
   examples: ["agent route ls", "agent route ls shop --json"],
   parameters: {
     ...client,
-    network: optionalArgument(reference("NETWORK"), "Id or name; by default all networks."),
+    network: optionalArgument(reference("NETWORK"), "Network name or ID (default: all networks)."),
   },
   run: async (ports, { runDir, format, network }) => {
     const agent = await clusterClient(ports, runDir);
@@ -121,9 +130,9 @@ const ls = command("ls", {
 });
 
 const rm = command("rm", {
-  brief: "Delete routes.",
+  brief: "Remove routes.",
   description:
-    "Deletes routes. Their prefixes are then ordinary addresses again: packets for them leave as egress traffic, unencrypted.",
+    "After removal, packets to these prefixes leave as ordinary, unencrypted egress traffic.",
   examples: [
     "agent route rm shop 192.168.7.0/24",
     "agent route rm shop 192.168.7.0/24 --node host3",
@@ -131,11 +140,11 @@ const rm = command("rm", {
   parameters: {
     ...client,
     network,
-    prefixes: severalArguments(prefix, "Prefixes, as `agent route ls` shows them."),
+    prefixes: severalArguments(prefix, "Prefixes, as shown by `agent route ls`."),
     node: option(
       "--node",
       reference("NODE"),
-      "Remove only the router on this host. The others move up.",
+      "Remove only the router on the given node. The remaining routers move up in priority.",
     ),
   },
   run: async (ports, { runDir, format, network, prefixes, node }) => {
@@ -151,7 +160,7 @@ const rm = command("rm", {
 
 /** `agent route …` */
 export const route = group("route", {
-  brief: "Route prefixes to a LAN behind a host, or to a workload such as a VPN.",
+  brief: "Route prefixes to a host's LAN, or to a workload such as a VPN.",
   examples: ["agent route add shop 192.168.7.0/24 --via host2", "agent route ls"],
   commands: [add, ls, rm],
 });

@@ -28,7 +28,7 @@ import { formatChange, formatCountedSince, formatListing, formatRules } from "./
 const MAX_WARNINGS = 10;
 
 const network = {
-  ...argument(reference("NETWORK"), "Id or name."),
+  ...argument(reference("NETWORK"), "Network name or ID."),
   missing: "`NETWORK` is missing. Each network has its own rules: `agent network ls` lists them",
 };
 
@@ -36,32 +36,45 @@ const terms = {
   from: option(
     "--from",
     ruleEnd,
-    "Who begins the connection: a workload's name or alias, host:HOSTNAME, a subnet, or any. Beyond the border: outside:PREFIX or outside:any.",
+    "Source: a workload name or alias, host:HOSTNAME, a subnet, or any. For external " +
+      "clients, use outside:PREFIX or outside:any.",
   ),
   to: option(
     "--to",
     ruleEnd,
-    "To whom, in the same way, or outside:NAME, outside:*.DOMAIN, or outside:public for the internet without any LAN.",
+    "Destination: same forms as --from, plus outside:NAME, outside:*.DOMAIN and " +
+      "outside:public (the internet, excluding LANs).",
   ),
-  ports: repeatedOption("--port", rulePorts, "5432, 8000-8100 or 53/udp. By default all."),
+  ports: repeatedOption(
+    "--port",
+    rulePorts,
+    "Port or range, such as 5432, 8000-8100 or 53/udp (default: all ports).",
+  ),
   protocol: option(
     "--protocol",
     ruleProtocol,
-    "tcp, udp, icmp or any. By default tcp with a port, and any without.",
+    "Protocol: tcp, udp, icmp or any (default: tcp if a port is given, otherwise any).",
   ),
-  nodes: repeatedOption("--node", ruleNodes, "The rule's names count only on these hosts."),
+  nodes: repeatedOption(
+    "--node",
+    ruleNodes,
+    "Match the rule's workload names only on the given hosts.",
+  ),
   nodeLabels: repeatedOption(
     "--node-label",
     label,
-    "The rule's names count only on hosts that have all these labels, and on those of --node.",
+    "Match the rule's workload names only on hosts that have all the given labels, or are " +
+      "listed with --node.",
   ),
 };
 
 const add = command("add", {
-  brief: "Allow connections within a network, or across its border.",
+  brief: "Allow connections within, into or out of a network.",
   description:
-    "Allows connections, and their answers. A rule follows names as workloads come, go and move. It takes effect " +
-    "when the network's default is deny, or with an outside end its egress or ingress. Repeating the command is no error.",
+    "Allows connections and their replies. Rules follow names as workloads start, stop and " +
+    "move. Adding the same rule again is not an error.\n\n" +
+    "A rule takes effect when the network has --default deny or, for external traffic, " +
+    "--egress deny or --ingress deny.",
   examples: [
     "agent rule add shop --from web --to db --port 5432",
     "agent rule add shop --from any --to dns --port 53/udp --port 53/tcp",
@@ -81,9 +94,10 @@ const add = command("add", {
 });
 
 const rm = command("rm", {
-  brief: "Delete rules, and end their connections.",
+  brief: "Remove rules and terminate their connections.",
   description:
-    "Deletes rules by their ids, or by the options that have added them. Connections that no other rule allows end.",
+    "Select rules by ID, or with the options used to add them. Connections are terminated " +
+    "unless another rule allows them.",
   examples: [
     "agent rule rm shop k3j2mzq7a5xd",
     "agent rule rm shop --from web --to db --port 5432",
@@ -91,7 +105,10 @@ const rm = command("rm", {
   parameters: {
     ...client,
     network,
-    ids: { ...severalArguments(text("RULE"), "Ids, as `agent rule ls` shows them."), times: "any" },
+    ids: {
+      ...severalArguments(text("RULE"), "Rule IDs, as shown by `agent rule ls`."),
+      times: "any",
+    },
     ...terms,
   },
   run: async (ports, { runDir, format, network, ids, ...given }) => {
@@ -117,10 +134,10 @@ const rm = command("rm", {
 });
 
 const ls = command("ls", {
-  brief: "List a network's rules, what each has let through, and what was refused.",
+  brief: "List a network's rules, their counters, and refused connections.",
   description:
-    "Asks the network's hosts what they have counted. For each kind of connection that no rule allows, it prints " +
-    "the command that would allow it.",
+    "Collects counters from the network's hosts. For each kind of connection that no rule " +
+    "allows, prints the command that would allow it.",
   examples: ["agent rule ls shop", "agent rule ls shop --json"],
   parameters: { ...client, network },
   run: async (ports, { runDir, format, network }) => {
@@ -152,9 +169,9 @@ const ls = command("ls", {
 });
 
 const exportRules = command("export", {
-  brief: "Print a network's rules as a file.",
-  description:
-    "Prints the default and one line for each rule, always in the same order. `agent rule apply` reads it.",
+  brief: "Export a network's rules.",
+  description: "Prints the default action and one line per rule, in a stable order, for use with " +
+    "`agent rule apply`.",
   examples: ["agent rule export shop"],
   parameters: { runDir, network },
   run: async (ports, { runDir, network }) => {
@@ -165,19 +182,18 @@ const exportRules = command("export", {
 });
 
 const apply = command("apply", {
-  brief: "Replace a network's rules by those of a file.",
-  description:
-    "Replaces all rules, and the default if the file has one, in one step. Prints what has changed. If a line is " +
-    "wrong, nothing changes.",
+  brief: "Replace a network's rules with those in a file.",
+  description: "Atomically replaces all rules, and the default action if the file sets one, then " +
+    "prints the changes. If any line is invalid, nothing changes.",
   examples: ["agent rule apply shop shop.rules --dry-run", "agent rule apply shop shop.rules"],
   parameters: {
     ...client,
     network,
     path: argument(
       text("FILE"),
-      "A file of rules, as `agent rule export` writes it; - for standard input.",
+      "Rules file in the format of `agent rule export`, or - for standard input.",
     ),
-    isDryRun: flag("--dry-run", "Only check the file, and print what would change."),
+    isDryRun: flag("--dry-run", "Only validate the file and show what would change."),
   },
   run: async (ports, { runDir, format, network, path, isDryRun }) => {
     const { lines, ...wanted } = readRuleFile(ports, path);
@@ -198,7 +214,7 @@ const apply = command("apply", {
 
 /** `agent rule …` */
 export const rule = group("rule", {
-  brief: "Say who may reach whom, in a network and across its border.",
+  brief: "Manage policy rules for internal, egress and ingress traffic.",
   examples: ["agent rule add shop --from web --to db --port 5432", "agent rule ls shop"],
   commands: [add, ls, rm, exportRules, apply, ban, unban],
 });

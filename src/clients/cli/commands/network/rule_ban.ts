@@ -15,15 +15,16 @@ const prefix: Value<string> = {
 
 const parameters = {
   ...client,
-  network: argument(reference("NETWORK"), "Id or name."),
-  clients: severalArguments(prefix, "Addresses or prefixes, of either family."),
+  network: argument(reference("NETWORK"), "Network name or ID."),
+  clients: severalArguments(prefix, "IPv4 or IPv6 addresses or prefixes."),
 };
 
 /** `agent rule ban` */
 export const ban = command("ban", {
-  brief: "Keep outside clients from all published ports of a network.",
+  brief: "Block external clients from all of a network's published ports.",
   description:
-    "A ban holds on every host, whatever the rules say, and stops open connections. Repeating the command is no error.",
+    "A ban applies on every host, overrides all rules, and cuts off existing connections. " +
+    "Banning a client again is not an error.",
   examples: [
     "agent rule ban shop 203.0.113.9",
     "agent rule ban shop 198.51.100.0/24 2001:db8:7::/48",
@@ -43,8 +44,9 @@ export const ban = command("ban", {
 
 /** `agent rule unban` */
 export const unban = command("unban", {
-  brief: "End bans.",
-  description: "The network's rules judge these clients again. Repeating the command is no error.",
+  brief: "Remove bans.",
+  description:
+    "The network's rules apply to these clients again. Unbanning a client again is not an error.",
   examples: ["agent rule unban shop 203.0.113.9"],
   parameters,
   run: async (ports, given) => {

@@ -34,9 +34,16 @@ const service: Value<Pick<TraceRequest, "port" | "protocol">> = {
 
 /** `agent trace FROM TO [PORT]` */
 export const trace = command("trace", {
-  brief: "Say why one workload does not reach another.",
+  brief: "Explain why one workload cannot reach another.",
   description:
-    "Does from inside FROM what a client does: it resolves the name, sends probes to each address, and makes a connection without data, which the server can see. It says how far the packets came: rules, route, firewalls, the path between the hosts, the listener, the size that passes, and the loss. It ends with the cause, and what to type. A worker traces from its own workloads, also without a leader, and does not see other hosts. It opens no firewall. Ends with 5 unless the probe reaches its target.",
+    "Acts as a client inside FROM: resolves the name, probes each address, and opens a " +
+    "connection without sending data. The server can see this connection. No firewall is " +
+    "opened for the trace.\n\n" +
+    "The output shows how far the packets got, covering rules, routing, firewalls, the path " +
+    "between the hosts, the listener, packet size and loss. It ends with the cause and a " +
+    "suggested fix.\n\n" +
+    "A worker can trace from its own workloads, even without a leader, but cannot see what " +
+    "happens on other hosts. Exits with status 5 if the probe does not reach its target.",
   examples: [
     "agent trace web db 5432",
     "agent trace web.shop host:host2 8125/udp",
@@ -44,20 +51,26 @@ export const trace = command("trace", {
   ],
   parameters: {
     ...client,
-    ipv6: flag("--ipv6", "Use only the IPv6 addresses of names."),
+    ipv6: flag("--ipv6", "Resolve names to IPv6 addresses only."),
     probeOnly: flag(
       "--probe-only",
-      "Make no connection, ask no name server, and do not count loss.",
+      "Only send probes: skip the connection, the DNS lookup and the loss measurement.",
     ),
     from: argument(
       end("FROM"),
-      "A workload's name or address, a pod's address, or host:HOSTNAME. web.shop is web on shop. For an outside address, only the ingress rules are checked.",
+      "Source: a workload's name or address, a pod's address, or host:HOSTNAME. web.shop " +
+        "means the workload web on the network shop. For an external address, only ingress " +
+        "rules are checked.",
     ),
     to: argument(
       end("TO"),
-      "The target: given like FROM, or the address of a routed machine, or an outside address. For an outside name, only the egress rules are checked.",
+      "Target: same forms as FROM, a routed machine's address, or an external address. For an " +
+        "external name, only egress rules are checked.",
     ),
-    port: optionalArgument(service, "5432 for TCP, or 53/udp. Without it, the probe is a ping."),
+    port: optionalArgument(
+      service,
+      "Target port, such as 5432 for TCP or 53/udp. If omitted, the probe is a ping.",
+    ),
   },
   run: async (ports, { runDir, format, from, to, port, ipv6, probeOnly }) => {
     const agent = await clusterClient(ports, runDir);

@@ -4,7 +4,7 @@ import type { DrainView, ServiceView } from "../../../../protocol/schema/mod.ts"
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import { isAway, pause, poll } from "../../api/poll.ts";
-import { argument, command, flag, option } from "../../command.ts";
+import { argument, command, flag, optionWithDefault } from "../../command.ts";
 import { formatDurationMs } from "../../duration.ts";
 import { CommandError, RefusedError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
@@ -13,8 +13,6 @@ import { note, print } from "../../print.ts";
 import type { Names } from "../network/endpoint_rows.ts";
 import { findReplica, readReplicas, type ReplicaEndpoint } from "./replicas.ts";
 
-/** How long a drain waits by default. */
-const TIMEOUT_MS = 30_000;
 /** How long to wait before the next look, beside the pause of `poll`. Each look has every host read its connections. */
 const LOOK_MS = 500;
 
@@ -23,10 +21,12 @@ const RESET_MS = 5_000;
 
 /** `agent service drain` */
 export const drain = command("drain", {
-  brief: "Take a replica out, and wait until its connections have ended.",
+  brief: "Take a replica out of service and wait for its connections to close.",
   description:
-    "Returns when no host sends the replica new connections, and its open ones have ended. At the deadline the command fails, " +
-    "and names what is left. The replica stays drained until it stops, is renamed, or gets --undo. A worker can drain its own replicas.",
+    "Waits until no host sends new connections to the replica, and its existing connections " +
+    "have closed. On timeout, the command fails and lists what remains.\n\n" +
+    "The replica stays drained until it stops, is renamed, or is restored with --undo. A " +
+    "worker can drain its own replicas.",
   examples: [
     "agent service drain web-1.shop",
     "agent service drain web-1.shop --timeout 5m --reset",
@@ -36,13 +36,14 @@ export const drain = command("drain", {
     ...client,
     replica: argument(
       text("REPLICA"),
-      "A name of DNS that only this replica has, its address, or the id of its endpoint. A container is drained on all its networks.",
+      "Unique DNS name, address or endpoint ID of the replica. A container is drained on all " +
+        "its networks.",
     ),
-    timeoutMs: option("--timeout", duration, "How long to wait; by default 30s."),
-    resets: flag("--reset", "At the deadline, reset the connections that are left."),
-    undo: flag("--undo", "Give it connections again."),
+    timeoutMs: optionWithDefault("--timeout", duration, "How long to wait.", "30s"),
+    resets: flag("--reset", "Reset any connections that remain after the timeout."),
+    undo: flag("--undo", "Put the replica back into service."),
   },
-  run: async (ports, { runDir, format, replica, timeoutMs = TIMEOUT_MS, undo, resets }) => {
+  run: async (ports, { runDir, format, replica, timeoutMs, undo, resets }) => {
     if (undo && resets) {
       throw new CommandError(EXIT_CODES.usage, "--reset contradicts --undo: give only one");
     }

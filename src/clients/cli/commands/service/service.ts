@@ -1,3 +1,4 @@
+import { CHECK_MS } from "../../../../protocol/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import {
@@ -10,6 +11,7 @@ import {
   repeatedOption,
   severalArguments,
 } from "../../command.ts";
+import { formatDurationMs } from "../../duration.ts";
 import { CommandError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { choice, client, duration, type Format, reference, text } from "../../options.ts";
@@ -20,14 +22,15 @@ import { drain } from "./drain.ts";
 import { formatServices } from "./service_text.ts";
 import { ingressPort, serviceCheck, servicePorts } from "./service_values.ts";
 
-const network = argument(reference("NETWORK"), "Id or name.");
+const network = argument(reference("NETWORK"), "Network name or ID.");
 
 const add = command("add", {
-  brief: "Give an alias a virtual IP.",
+  brief: "Create a service with a virtual IP for an alias.",
   description:
-    "The name then resolves to one address, which outlasts all replicas. Each connection to it goes to a replica that is ready. " +
-    "The command starts no workloads: start them with Docker, Podman, systemd or `agent exec`, and give them the alias. " +
-    "Repeating the command replaces all options, and keeps the address.",
+    "The name resolves to a stable virtual IP, and each connection goes to a ready replica. " +
+    "This command does not start replicas: start them with Docker, Podman, systemd or " +
+    "`agent exec`, and give them the alias.\n\n" +
+    "Running the command again replaces all options, but keeps the virtual IP.",
   examples: [
     "agent service add shop web --port 80 --check http:/healthz --publish 8080:80",
     "agent service add shop db --port 5432 --check http:8008/primary --fail-closed",
@@ -37,57 +40,64 @@ const add = command("add", {
   parameters: {
     ...client,
     network,
-    name: argument(text("NAME"), "The alias that its replicas have."),
+    name: argument(text("NAME"), "Alias shared by the replicas."),
     ports: repeatedOption(
       "--port",
       servicePorts,
-      "A port of the service. 80:8080 leads to a different one of the replicas, 10000-10100/udp is a range, and all is every port. Give at least one.",
+      "Service port; at least one is required. 80:8080 forwards port 80 to port 8080 on the " +
+        "replicas, 10000-10100/udp is a range, and `all` means every port.",
     ),
     check: option(
       "--check",
       serviceCheck,
-      "What each replica's host tries: tcp, tcp:PORT, http:/PATH or http:PORT/PATH, or the same with https.",
+      "Health check, run by each replica's host: tcp, tcp:PORT, http:/PATH or http:PORT/PATH. " +
+        "Use https in place of http for TLS.",
     ),
     host: option(
       "--check-host",
       text("NAME"),
-      "The host name in the check's request; by default the replica's address.",
+      "Hostname to send in health check requests (default: the replica's address).",
     ),
-    intervalMs: option("--check-interval", duration, "How often the check runs; by default 2s."),
+    intervalMs: option(
+      "--check-interval",
+      duration,
+      `Time between health checks (default: ${formatDurationMs(CHECK_MS.usual)}).`,
+    ),
     timeoutMs: option(
       "--check-timeout",
       duration,
-      "How long the check waits for its answer; by default 2s.",
+      `Health check timeout (default: ${formatDurationMs(CHECK_MS.usual)}).`,
     ),
     published: repeatedOption(
       "--publish",
       ingressPort,
-      "Publish the service at an ingress port, which every host serves.",
+      "Publish the service on an ingress port, which every host serves.",
     ),
     keepsSource: flag(
       "--keep-source",
-      "Let replicas see the client's address at a published TCP port.",
+      "Preserve the client's source address on published TCP ports.",
     ),
     prefer: option(
       "--prefer",
       choice("PLACE", ["host", "site"]),
-      "Use the replicas of the client's own host or site while one is ready.",
+      "Prefer ready replicas on the client's own host or site.",
     ),
     failsClosed: flag(
       "--fail-closed",
-      "Use only replicas that have passed the check, and reset the connections of one that fails it.",
+      "Use only replicas that have passed the health check, and reset a replica's connections " +
+        "when it fails.",
     ),
     affinity: option(
       "--affinity",
       choice("KEY", ["client-ip"]),
-      "Send all connections of one address to the same replica.",
+      "Send all connections from one client address to the same replica.",
     ),
     addresses: repeatedOption(
       "--address",
       text("IP"),
-      "A machine behind a route, which serves in place of replicas.",
+      "Use a machine behind a route as a backend, instead of replicas.",
     ),
-    ip: option("--ip", text("IP"), "The virtual IP; by default the highest free address."),
+    ip: option("--ip", text("IP"), "Virtual IP (default: the highest free address)."),
   },
   run: async (
     ports,
@@ -124,11 +134,11 @@ const add = command("add", {
 });
 
 const ls = command("ls", {
-  brief: "List services, their replicas, and why one gets no connections.",
+  brief: "List services and replicas, and explain why any replica gets no traffic.",
   examples: ["agent service ls", "agent service ls shop --json"],
   parameters: {
     ...client,
-    network: optionalArgument(reference("NETWORK"), "Id or name; by default all networks."),
+    network: optionalArgument(reference("NETWORK"), "Network name or ID (default: all networks)."),
   },
   run: async (ports, { runDir, format, network }) => {
     const agent = await clusterClient(ports, runDir);
@@ -140,14 +150,15 @@ const ls = command("ls", {
 });
 
 const rm = command("rm", {
-  brief: "Delete services.",
+  brief: "Remove services.",
   description:
-    "Connections to their virtual IPs end. The replicas go on, and the names resolve to the replicas' own addresses again.",
+    "Connections to the virtual IPs are terminated. The replicas keep running, and the " +
+    "names resolve to the replicas' own addresses again.",
   examples: ["agent service rm shop web"],
   parameters: {
     ...client,
     network,
-    names: severalArguments(text("NAME"), "Names of services, as `agent service ls` shows them."),
+    names: severalArguments(text("NAME"), "Service names, as shown by `agent service ls`."),
   },
   run: async (ports, { runDir, format, network, names }) => {
     const agent = await clusterClient(ports, runDir);
@@ -157,7 +168,7 @@ const rm = command("rm", {
 
 /** `agent service …` */
 export const service = group("service", {
-  brief: "Give replicas one virtual IP, which balances over those that are ready.",
+  brief: "Balance connections across replicas behind a virtual IP.",
   examples: ["agent service add shop web --port 80", "agent service ls"],
   commands: [add, ls, drain, rm],
 });

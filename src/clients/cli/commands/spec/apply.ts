@@ -47,10 +47,12 @@ interface Job {
 
 /** `agent apply` */
 export const apply = command("apply", {
-  brief: "Make and change networks and sites as a file says.",
+  brief: "Create or update networks and sites from a file.",
   description:
-    "Checks the whole file, and then changes each network in one step, with its rules, routes and services. A field that " +
-    "the file leaves out stays as it is. Repeating the command changes nothing. For a file of Compose, it makes the networks, and prints the edits that the file needs.",
+    "Validates the whole file, then updates each network atomically, including its rules, " +
+    "routes and services. Omitted fields keep their current values. Applying the same file " +
+    "again changes nothing.\n\n" +
+    "Given a Compose file, creates its networks and prints the edits that the file needs.",
   examples: [
     "agent apply networks.yaml --dry-run",
     "agent apply networks.yaml --prune",
@@ -61,27 +63,32 @@ export const apply = command("apply", {
     ...client,
     path: argument(
       text("FILE"),
-      "YAML or JSON, as `agent export` writes it, or a file of Compose; - for standard input.",
+      "YAML or JSON file in the format of `agent export`, a Compose file, or - for standard input.",
     ),
-    dryRun: flag("--dry-run", "Only check the file, and print the difference."),
-    check: flag("--check", "Like --dry-run, but end with 5 if there is a difference."),
+    dryRun: flag("--dry-run", "Only validate the file and show what would change."),
+    check: flag("--check", "Like --dry-run, but exit with status 5 if anything would change."),
     prune: flag(
       "--prune",
-      "Delete the networks that the file's set has made, and that it no longer has.",
+      "Remove networks that were created under this file's `set` name, but are no longer in " +
+        "the file.",
     ),
-    force: flag("--force", "Also if hosts use machines in a new subnet or route. They lose them."),
+    force: flag(
+      "--force",
+      "Continue even if hosts lose access to addresses that they use in a new subnet or route.",
+    ),
     hasServices: flag(
       "--services",
-      "For a file of Compose: give replicas a virtual IP, and publish ports on all hosts, as Swarm does.",
+      "With a Compose file, give replicas a virtual IP and publish ports on all hosts, as " +
+        "Swarm does.",
     ),
     writesOverride: flag(
       "--write-override",
-      "For a file of Compose: write the edits into an override file beside it.",
+      "With a Compose file, write the required edits to an override file next to it.",
     ),
     project: option(
       "--project",
       text("NAME"),
-      "For a file of Compose: the name of its project or stack; by default as Compose chooses it.",
+      "Compose project or stack name (default: the name that Compose would use).",
     ),
   },
   run: async (

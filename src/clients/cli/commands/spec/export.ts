@@ -10,22 +10,26 @@ import { print } from "../../print.ts";
 
 /** `agent export` */
 export const exportNetworks = command("export", {
-  brief: "Print networks as a file, for `agent apply`.",
+  brief: "Export networks in the format that `agent apply` reads.",
   description:
-    "Prints networks with their options, rules, routes and services, in YAML or JSON and always in the same order. " +
-    "With all networks, it also prints the spokes and the confirmed hubs. " +
-    "The file has no secret and no id, so it makes the same networks in a different cluster.",
+    "Prints networks with their options, rules, routes and services, as YAML or JSON in a " +
+    "stable order. An export of all networks also includes spokes and confirmed hubs. The " +
+    "output contains no secrets or IDs, so you can apply it to another cluster.",
   examples: ["agent export", "agent export shop --json", "agent export --schema"],
   parameters: {
     ...client,
     named: {
-      ...severalArguments(reference("NETWORK"), "Ids or names. By default all."),
+      ...severalArguments(reference("NETWORK"), "Network names or IDs (default: all networks)."),
       times: "any",
     },
-    set: option("--set", text("NAME"), "Only the networks that this set has made."),
+    set: option(
+      "--set",
+      text("NAME"),
+      "Export only the networks created by files with this `set` name.",
+    ),
     schema: flag(
       "--schema",
-      "Print the JSON Schema of such files instead, for an editor. It needs no cluster.",
+      "Print the file format's JSON Schema instead, for use in an editor. Works without a cluster.",
     ),
   },
   run: async (ports, { runDir, format, named, set, schema }) => {

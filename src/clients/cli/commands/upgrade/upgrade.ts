@@ -1,4 +1,5 @@
 import { isRolloutBusy, listed, progressOf } from "../../../../health/mod.ts";
+import { DEFAULT_ROLLOUT } from "../../../../protocol/mod.ts";
 import type { RolloutPatch, RolloutView, UpgradeView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
@@ -12,6 +13,7 @@ import {
   option,
   optionalArgument,
 } from "../../command.ts";
+import { formatDurationMs } from "../../duration.ts";
 import { CommandError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import {
@@ -35,35 +37,40 @@ const COPY_MS = 120_000;
 
 const wait = flag(
   "--wait",
-  "Show the progress until no host that answers is left. It fails if a host goes back, refuses, or must wait for one that is off.",
+  "Show progress until all reachable hosts are done. Fails if a host rolls back, refuses " +
+    "the release, or has to wait for a host that is down.",
 );
 
 const start = command("start", {
-  brief: "Roll out a signed release, in waves.",
+  brief: "Roll out a signed release in waves.",
   description:
-    "Uploads the programs of a directory, and replaces the rollout before. The directory has SHA256SUMS, its signature SHA256SUMS.sig, and files such as agent-0.7.0-linux-x86_64. The command first names the hosts that cannot take part.",
+    "Lists the hosts that cannot take part, uploads the binaries in DIR, and replaces any " +
+    "previous rollout. DIR must contain SHA256SUMS, its signature SHA256SUMS.sig, and " +
+    "binaries such as agent-0.7.0-linux-x86_64.",
   examples: [
     "agent upgrade start packages --dry-run",
     "agent upgrade start packages --label ring=first --wait",
   ],
   parameters: {
     ...client,
-    path: argument(directory, "The files of the release."),
-    labels: labelOptions("--label", "Only the hosts with this label; can be given several times."),
+    path: argument(directory, "Directory containing the release."),
+    labels: labelOptions("--label", "Upgrade only hosts with this label."),
     trialMs: option(
       "--trial",
       duration,
-      "How long the program must work on a host; 5m by default.",
+      `How long the new version must stay healthy before a host keeps it (default: ${
+        formatDurationMs(DEFAULT_ROLLOUT.trialMs)
+      }).`,
     ),
     maxWave: option(
       "--max-wave",
       integer("HOSTS", 1, 1000),
-      "Maximum size of a wave; 64 by default.",
+      `Maximum number of hosts per wave (default: ${DEFAULT_ROLLOUT.maxWave}).`,
     ),
     maxFailures: option(
       "--max-failures",
       integer("HOSTS", 0),
-      "How many hosts may go back before the rollout stops; 0 by default.",
+      `Number of hosts that may roll back without stopping the rollout (default: ${DEFAULT_ROLLOUT.maxFailures}).`,
     ),
     dryRun: flag("--dry-run", "Only show what each host would do."),
     wait,
@@ -117,7 +124,7 @@ const start = command("start", {
 });
 
 const status = command("status", {
-  brief: "Show the rollout, the hosts that are not upgraded yet, and the release keys.",
+  brief: "Show the rollout's progress, the remaining hosts and the release keys.",
   examples: ["agent upgrade status", "agent upgrade status --wait"],
   parameters: { ...client, wait },
   run: async (ports, { runDir, format, wait }) => {
@@ -128,16 +135,18 @@ const status = command("status", {
 });
 
 const trust = command("trust", {
-  brief: "Pin the release keys of this host, or show them.",
+  brief: "Set or show the release keys that this host trusts.",
   description:
-    "Replaces the keys of this host. A person with the private key and a manager's rights can run any program here as root. Without a key, the host takes part in no rollout.",
+    "Replaces this host's release keys. Anyone who has both a matching private key and " +
+    "manager access can run any program on this host as root. A host without a key is " +
+    "excluded from rollouts.",
   examples: ["agent upgrade trust release_key.pub", "agent upgrade trust --none"],
   parameters: {
     ...client,
     stateDir,
     path: optionalArgument(
       text("FILE"),
-      "Public keys of OpenSSH, one on each line; - is standard input.",
+      "File with one OpenSSH public key per line, or - for standard input.",
     ),
     none: flag("--none", "Remove all keys."),
   },
@@ -159,11 +168,13 @@ const trust = command("trust", {
 });
 
 const rekey = command("rekey", {
-  brief: "Replace the release keys of all hosts by a signed statement.",
+  brief: "Replace the release keys on all hosts, using a signed statement.",
   description:
-    "The file has the line `agent-release-keys NUMBER`, and then the new public keys. A present key has signed it, in FILE.sig. A host takes only a higher number than it has.",
+    "FILE contains the line `agent-release-keys NUMBER`, followed by the new public keys. " +
+    "FILE.sig must contain a signature from a currently trusted key. A host accepts the " +
+    "statement only if NUMBER is higher than the last one that it accepted.",
   examples: ["agent upgrade rekey KEYS"],
-  parameters: { ...client, path: argument(text("FILE"), "The statement.") },
+  parameters: { ...client, path: argument(text("FILE"), "Statement file.") },
   run: async (ports, { runDir, format, path }) => {
     const statement = (await import("./release_files.ts")).readSigned(path);
     const view = await (await clusterClient(ports, runDir)).replaceReleaseKeys(statement);
@@ -183,21 +194,21 @@ const rekey = command("rekey", {
 
 /** `agent upgrade …` */
 export const upgrade = group("upgrade", {
-  brief: "Upgrade the hosts from here, with a signed release.",
+  brief: "Upgrade the cluster's hosts to a signed release.",
   examples: ["agent upgrade start packages", "agent upgrade status"],
   commands: [
     start,
     status,
-    switchTo("paused", "pause", "Begin no further trial or download."),
+    switchTo("paused", "pause", "Pause the rollout, so that no new trials or downloads start."),
     switchTo(
       "running",
       "resume",
-      "Go on after a pause, or without the hosts that have stopped the rollout.",
+      "Resume a paused or stopped rollout, skipping failed hosts.",
     ),
     switchTo(
       "cancelled",
       "cancel",
-      "End the rollout. Hosts in a trial go back, and upgraded ones stay.",
+      "Cancel the rollout. Hosts in a trial roll back; upgraded hosts do not.",
     ),
     trust,
     rekey,
