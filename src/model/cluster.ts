@@ -309,6 +309,8 @@ export interface Switchover {
   readonly givenUp: readonly Id[];
   /** The hosts that had a peer in their site at the beginning of any step. Ordered, and empty after the last step. */
   readonly near: readonly Id[];
+  /** The network's `mtuBytes` before the switchover. Absent: it began below level 13. */
+  readonly formerMtuBytes?: number | null;
 }
 
 /** An isolated overlay network. */

@@ -246,6 +246,8 @@ export interface ProjectedNetwork extends ProjectedOptions {
   readonly encryption: ProjectedEncryption | null;
   /** Present while it is becoming encrypted. Its other fields are then those of the encrypted network. */
   readonly switchover?: Pick<Switchover, "step" | "vni">;
+  /** The larger MTU from before the switchover, while some hosts may still send packets of that size. Absent: `mtuBytes`. */
+  readonly acceptedMtuBytes?: number;
   /** All endpoints of the network, ordered by id. */
   readonly endpoints: Table<ProjectedEndpoint>;
   /** The prefixes behind its endpoints, ascending. Absent: none. */

@@ -105,6 +105,8 @@ export const Level = {
   fleets: 12,
   /**
    * Release 0.7.0. Each change of a format until that release belongs to this level.
+   *
+   * - A switchover records the MTU from before it, and hosts accept that size until all of them send the new one.
    */
   unattended: 13,
 } as const;

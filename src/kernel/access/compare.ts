@@ -135,3 +135,8 @@ export function isRoute(observed: Route, wanted: NewRoute): boolean {
     `${hop?.gateway ?? ""}` === `${gateway ?? ""}` &&
     (preferredSource === undefined || `${observed.preferredSource}` === `${preferredSource}`);
 }
+
+/** Like {@linkcode isRoute}, but the MTU must match, too. */
+export function isRouteWithMtu(observed: Route, wanted: NewRoute): boolean {
+  return isRoute(observed, wanted) && observed.mtuBytes === (wanted.mtuBytes ?? null);
+}

@@ -73,6 +73,7 @@ export {
   ipv6Setting,
   ipv6SwitchOf,
   isRoute,
+  isRouteWithMtu,
   planAddress,
   planLink,
   planPresentSettings,

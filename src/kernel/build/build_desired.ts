@@ -13,12 +13,13 @@ import { buildGateway } from "./build_gateway.ts";
 import { buildIpsec } from "./build_ipsec.ts";
 import { buildNetworks, type BuiltNetwork } from "./build_networks.ts";
 import { buildSubnets } from "./build_subnets.ts";
-import type {
-  Desired,
-  DesiredEndpoint,
-  DesiredNetwork,
-  DesiredRoute,
-  DesiredSubnets,
+import {
+  type Desired,
+  type DesiredEndpoint,
+  type DesiredNetwork,
+  type DesiredRoute,
+  type DesiredSubnets,
+  mtusOf,
 } from "../round/mod.ts";
 import { mergePrefixes } from "../filters/mod.ts";
 import { buildHostInterfaces } from "../host_interfaces/mod.ts";
@@ -108,7 +109,7 @@ function buildEndpoint(
     ip: endpoint.ip,
     prefixLength: Number(subnetAt(network, endpoint.ip).split("/")[1]),
     mac: endpoint.mac,
-    mtuBytes: network.mtuBytes,
+    ...mtusOf(network),
     nameServer,
     ...(ip6 !== undefined && { ip6 }),
     ...(declines && { declinesIpv6: true }),

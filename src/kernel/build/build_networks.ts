@@ -11,6 +11,7 @@ import {
 import {
   type DesiredNetwork,
   type DesiredRoute,
+  mtusOf,
   type NameServerAddress,
   realPrefixesOf,
   routesOf,
@@ -67,7 +68,7 @@ function buildNetwork(
   reachOf: ReachOf,
 ): BuiltNetwork["desired"] {
   const { node, plainVxlanPort } = surroundings;
-  const { id, name, vni, port, mtuBytes, unguardedNodes, subnet6, rules } = network;
+  const { id, name, vni, port, unguardedNodes, subnet6, rules } = network;
   const { subnet, endpoints } = network;
   const routed = routesOf(network);
   const realPrefixes = realPrefixesOf(surroundings, id);
@@ -76,7 +77,7 @@ function buildNetwork(
     name,
     vni,
     port,
-    mtuBytes,
+    mtuBytes: mtusOf(network).mtuBytes,
     mayBeUnguarded: unguardedNodes.includes(node.id),
     vtepAddress: node.vtepAddress,
     nameServer: nameServerOf(network),

@@ -1,6 +1,7 @@
 import type { ProjectedNetwork, Projection } from "../../model/mod.ts";
 import { subnetsOf } from "../../protocol/mod.ts";
 import { POD_BRIDGE } from "../access/mod.ts";
+import { endpointRoutes } from "../networks/mod.ts";
 import {
   type DesiredEndpoint,
   type DesiredInterface,
@@ -25,7 +26,7 @@ export function buildHostInterfaces(
   endpoints: readonly DesiredEndpoint[],
 ): readonly DesiredInterface[] {
   return endpoints.flatMap((endpoint): DesiredInterface[] => {
-    const { id, networkId, target, interfaceName, ip, ip6, routes = [], behind = [] } = endpoint;
+    const { id, networkId, target, interfaceName, ip, ip6, behind = [] } = endpoint;
     if (target.kind !== "host" || interfaceName === null) return [];
     const network = projection.networks.find((one) => one.id === networkId);
     if (network === undefined) return [];
@@ -44,7 +45,7 @@ export function buildHostInterfaces(
       ...(ip6 && network.subnet6 && { ipv6: { ip: ip6, subnet: network.subnet6 } }),
       openPorts: target.openPorts,
       prefixes: [...subnetsOf(network), ...reachedBy(network)],
-      routes: [...routes, ...toServices],
+      routes: [...endpointRoutes(endpoint), ...toServices],
       lans: behind.filter(({ isPods }) => !isPods)
         .map(({ prefix, to, keepsSource = false }) =>
           to === undefined ? { prefix, keepsSource } : { prefix: to, mapped: prefix, keepsSource }

@@ -256,15 +256,15 @@ export class HostInterfacePart implements KernelPart {
     const index = this.#readLinks().find(({ up, name }) => up && name === link.name)?.index;
     if (index === undefined || guard === null) return [];
     const routes = connection.dump(dumpRoutes({ family: 4, index }));
+    const routes6 = link.ipv6 ? connection.dump(dumpRoutes({ family: 6, index })) : [];
     const changes = planRouteChanges(
       planLinkRoutes(link, guard),
-      routes.filter(isEndpointRoute),
+      [...routes, ...routes6].filter(isEndpointRoute),
       index,
     );
     const toSubnets = [
       planSubnetRoute(link, routes, index),
-      link.ipv6 &&
-      planSubnetRoute(link.ipv6, connection.dump(dumpRoutes({ family: 6, index })), index),
+      link.ipv6 && planSubnetRoute(link.ipv6, routes6, index),
     ].flatMap((route) => route ?? []);
     const wanted = planLinkSettings(link);
     const settings = this.#kept.readSettings(wanted.map(([name]) => name));

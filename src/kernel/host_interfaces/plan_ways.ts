@@ -48,7 +48,7 @@ export function planLinkRoutes(
   const mapped = new Set(planLanWays(link, own).flatMap((way) => way.mapped?.toString() ?? []));
   return [...link.routes, ...[...mapped].map((prefix) => ({ prefix, via }))].flatMap((route) => {
     const prefix = Cidr.parse(route.prefix);
-    if (!isOpen(prefix)) return [route];
+    if (prefix.family === 6 || !isOpen(prefix)) return [route];
     return subtractPrefixes([prefix], open).map((part) => ({ ...route, prefix: `${part}` }));
   });
 }

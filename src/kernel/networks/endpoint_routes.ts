@@ -7,6 +7,7 @@
  * 224.0.0.0/4 dev eth0 metric 4278095                  # these three on a network with multicast
  * 255.255.255.255 dev eth0 metric 4278095
  * ff00::/8 dev eth0 table local metric 255
+ * 10.64.0.0/25 dev eth0 metric 4278095 mtu 1416        # each half of its own subnet, while the MTU shrinks
  * ```
  *
  * The metric marks them as ours. Every other route stays as it is, and goes first if it is for the same prefix.
@@ -23,7 +24,7 @@ import {
 } from "../../lib/netlink/mod.ts";
 import type { ProjectedNetwork } from "../../model/mod.ts";
 import { IPV4_GROUPS } from "../../protocol/mod.ts";
-import type { DesiredRoute } from "../round/mod.ts";
+import { type DesiredEndpoint, type DesiredRoute, type Mtus, routeMtuOn } from "../round/mod.ts";
 
 /** Above the metrics that people and network managers choose, and below that of a host's `unreachable` routes. */
 export const ROUTE_METRIC = 0x41474f;
@@ -36,6 +37,33 @@ export function multicastRoutes({ subnet6 }: ProjectedNetwork): readonly Desired
     .map((prefix) => ({ prefix }));
 }
 
+/** Whether a route is one of {@linkcode multicastRoutes}. */
+export function isMulticastRoute({ prefix }: DesiredRoute): boolean {
+  return prefix === `${IPV6_GROUPS}` || IPV4_GROUPS.includes(prefix);
+}
+
+/**
+ * The routes of an endpoint on this link, with the MTU that they need. The kernel's routes to the endpoint's own subnets are not ours to change,
+ * so two halves override each. Multicast routes get no MTU: several networks share their prefixes, and an update would reorder them.
+ */
+export function endpointRoutes(
+  endpoint: DesiredEndpoint,
+  link: Pick<Mtus, "mtuBytes"> = endpoint,
+): readonly DesiredRoute[] {
+  const { ip, prefixLength, ip6, routes = [] } = endpoint;
+  const mtu = routeMtuOn(link, endpoint);
+  if (mtu.mtuBytes === undefined) return routes;
+  return [...routes, ...halvesOf(ip, prefixLength), ...ip6 === undefined ? [] : halvesOf(ip6, 64)]
+    .map((route) => isMulticastRoute(route) ? route : { ...route, ...mtu });
+}
+
+function halvesOf(ip: string, prefixLength: number): readonly DesiredRoute[] {
+  const subnet = Cidr.containing(IpAddress.parse(ip), prefixLength);
+  return [0n, subnet.size / 2n].map((offset) => ({
+    prefix: `${new Cidr(subnet.at(offset), prefixLength + 1)}`,
+  }));
+}
+
 /** The kernel gives each interface a route to IPv6's groups, in the local table with the metric 256. Ours has to go first. */
 function placeOf(destination: Cidr): { readonly table: number; readonly metric: number } {
   return destination.equals(IPV6_GROUPS)
@@ -45,8 +73,8 @@ function placeOf(destination: Cidr): { readonly table: number; readonly metric: 
 
 /** What is due on one interface. */
 export interface RouteChanges {
-  /** A route that has a different router is replaced in one step, so no packet takes the default route meanwhile. */
-  readonly replaced: readonly DesiredRoute[];
+  /** A route that has a different router or MTU is replaced in one step, so no packet takes the default route meanwhile. */
+  readonly replaced: readonly (DesiredRoute & { readonly hasNewMtu?: true })[];
   /** Prefixes. */
   readonly deleted: readonly string[];
 }
@@ -69,15 +97,17 @@ export function planRouteChanges(
   found: readonly Route[],
   index: number,
 ): RouteChanges | null {
-  const routers = new Map(
+  const existing = new Map(
     found.filter(({ nextHops }) => nextHops[0]?.index === index)
-      .map(({ destination, nextHops }) => [`${destination}`, nextHops[0]?.gateway?.toString()]),
+      .map((route) => [`${route.destination}`, route]),
   );
-  const replaced = wanted.filter(({ prefix, via }) =>
-    !routers.has(prefix) || routers.get(prefix) !== via
-  );
-  for (const { prefix } of wanted) routers.delete(prefix);
-  const deleted = [...routers.keys()];
+  const replaced = wanted.flatMap((route): RouteChanges["replaced"] => {
+    const old = existing.get(route.prefix);
+    if (old === undefined || old.nextHops[0]?.gateway?.toString() !== route.via) return [route];
+    return (old.mtuBytes ?? undefined) === route.mtuBytes ? [] : [{ ...route, hasNewMtu: true }];
+  });
+  for (const { prefix } of wanted) existing.delete(prefix);
+  const deleted = [...existing.keys()];
   return replaced.length + deleted.length === 0 ? null : { replaced, deleted };
 }
 
@@ -88,13 +118,13 @@ export function routeRequests({ replaced, deleted }: RouteChanges, index: number
     return { destination, index, ...placeOf(destination) };
   };
   return [
-    ...replaced.map(({ prefix, via }) =>
-      via === undefined
-        // A workload can be on several networks with multicast. The first keeps it.
-        ? appendRoute(key(prefix))
-        // With `onlink`, the route does not depend on the one to the subnet, which is the workload's to change.
-        : replaceRoute({ ...key(prefix), gateway: IpAddress.parse(via), onLink: true })
-    ),
+    ...replaced.map(({ prefix, via, mtuBytes, hasNewMtu }) => {
+      const route = { ...key(prefix), ...(mtuBytes !== undefined && { mtuBytes }) };
+      // A workload can be on several networks with multicast. The first keeps it.
+      if (via === undefined) return hasNewMtu ? replaceRoute(route) : appendRoute(route);
+      // With `onlink`, the route does not depend on the one to the subnet, which is the workload's to change.
+      return replaceRoute({ ...route, gateway: IpAddress.parse(via), onLink: true });
+    }),
     ...deleted.map((prefix) => deleteRoute(key(prefix))),
   ];
 }
@@ -102,8 +132,9 @@ export function routeRequests({ replaced, deleted }: RouteChanges, index: number
 /** As commands of iproute2. */
 export function formatRouteChanges({ replaced, deleted }: RouteChanges): string {
   return [
-    ...replaced.map(({ prefix, via }) =>
-      via === undefined ? `route append ${prefix}` : `route replace ${prefix} via ${via}`
+    ...replaced.map(({ prefix, via, mtuBytes, hasNewMtu }) =>
+      `route ${via || hasNewMtu ? "replace" : "append"} ${prefix}` + (via ? ` via ${via}` : "") +
+      (mtuBytes ? ` mtu ${mtuBytes}` : "")
     ),
     ...deleted.map((prefix) => `route delete ${prefix}`),
   ].join(", ");

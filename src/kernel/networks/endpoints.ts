@@ -129,7 +129,7 @@ export class Endpoints {
   ): Promise<EndpointReport> {
     const before = this.#states.get(endpoint.id) ?? UNKNOWN;
     const wasAttached = before.kind === "attached";
-    if (endpoint.routes !== undefined) live.watchRoutes();
+    if ((endpoint.routes ?? endpoint.routeMtuBytes) !== undefined) live.watchRoutes();
     if (endpoint.ip6 !== undefined) live.watchIpv6();
     const plan = this.#plan(endpoint, live, bridge);
     const planned = linkNamed(live.sandbox.links, portName(endpoint.id));

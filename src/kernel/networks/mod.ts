@@ -15,8 +15,10 @@
  * @module
  */
 export {
+  endpointRoutes,
   formatRouteChanges,
   isEndpointRoute,
+  isMulticastRoute,
   multicastRoutes,
   planRouteChanges,
   routeRequests,

@@ -1,7 +1,7 @@
 import type { Link } from "../../lib/netlink/mod.ts";
 import { senderOf } from "../filters/mod.ts";
 import { type DesiredEndpoint, endpointAlias, endpointOfAlias, portName } from "../round/mod.ts";
-import { planRouteChanges } from "./endpoint_routes.ts";
+import { endpointRoutes, planRouteChanges } from "./endpoint_routes.ts";
 import { formerIpv6Addresses, ipv6AddressesOf } from "./ipv6.ts";
 import {
   freeIndex,
@@ -138,7 +138,8 @@ function planAttach(
   bridge: Device,
   interfaceName: string,
 ): Operation {
-  const { id: endpointId, prefixLength, mtuBytes, nameServer, routes } = endpoint;
+  const { id: endpointId, prefixLength, mtuBytes, nameServer } = endpoint;
+  const routes = endpointRoutes(endpoint);
   return {
     kind: "attach",
     endpointId,
@@ -151,7 +152,7 @@ function planAttach(
     prefixLength,
     mtuBytes,
     nameServer,
-    ...(routes && endpoint.target.kind !== "host" && { routes }),
+    ...(routes.length > 0 && endpoint.target.kind !== "host" && { routes }),
     ...(endpoint.isContainer && { isContainer: true }),
   };
 }
@@ -275,12 +276,14 @@ function hasIpv6Address({ addresses }: WorkloadNamespace, link: Link): boolean {
 }
 
 function planRoutes(
-  { target, routes = [] }: DesiredEndpoint,
+  endpoint: DesiredEndpoint,
   workload: WorkloadNamespace,
   inside: Link,
 ): Operation[] {
+  const { target } = endpoint;
   // The host's depend on its other routes: see `host_interfaces`.
   if (target.kind === "host") return [];
+  const routes = endpointRoutes(endpoint, inside);
   const changes = planRouteChanges(routes, workload.routes ?? [], inside.index);
   return changes === null
     ? []

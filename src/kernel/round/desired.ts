@@ -14,6 +14,7 @@ import type { DesiredBorder } from "./desired_border.ts";
 import type { DesiredGateway } from "../gateway/mod.ts";
 import type { DesiredIpsec, IpsecNetwork } from "../ipsec/mod.ts";
 import type { DesiredBalancer } from "./desired_balancer.ts";
+import type { Mtus } from "./mtus.ts";
 
 /** An endpoint on another host. */
 export interface RemoteEndpoint {
@@ -176,7 +177,7 @@ export interface NameServerAddress {
 }
 
 /** An endpoint of this host with what it is attached to. */
-export interface DesiredEndpoint {
+export interface DesiredEndpoint extends Mtus {
   /** Its id in the cluster's state. */
   readonly id: Id;
   /** What people call the workload: its name, or else its first alias. */
@@ -197,8 +198,6 @@ export interface DesiredEndpoint {
   readonly multicast?: Multicast;
   /** Its Ethernet address. */
   readonly mac: MacText;
-  /** The network's. */
-  readonly mtuBytes: number;
   /** The network's. */
   readonly nameServer: NameServerAddress;
   /** The workload. */
@@ -221,6 +220,8 @@ export interface DesiredRoute {
   readonly prefix: string;
   /** Address of the endpoint behind which it lies. Absent: it is on the link, as groups are. */
   readonly via?: string;
+  /** Absent: the MTU of the link applies. */
+  readonly mtuBytes?: number;
 }
 
 /** The host's own interface on a network. */

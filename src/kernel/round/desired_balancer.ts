@@ -1,6 +1,7 @@
 import { Cidr, type Id, IpAddress, type IpFamily, type MacText } from "../../base/mod.ts";
 import type { ProjectedNetwork, ProjectedService } from "../../model/mod.ts";
 import { ipv6AddressOf } from "../../protocol/mod.ts";
+import type { Mtus } from "./mtus.ts";
 
 /** An IPv4 address, and the MAC address to which its packets go. */
 export interface Hop {
@@ -38,8 +39,7 @@ export interface SourceKeeper {
 
 /** The balancer of one network on this host. */
 export interface DesiredBalancer
-  extends
-    Pick<ProjectedNetwork, "subnet" | "addedSubnets" | "switchover" | "subnet6" | "mtuBytes"> {
+  extends Pick<ProjectedNetwork, "subnet" | "addedSubnets" | "switchover" | "subnet6">, Mtus {
   /** The source of its route to the gateway. Unlike a virtual IP, it never goes. */
   readonly ownIp: string;
   readonly frontMac: MacText;

@@ -69,6 +69,7 @@ export {
 export { Problems } from "./problems.ts";
 export type { Problem, ReconcileResult, ReconcilerStats, RefusedFrames } from "./result.ts";
 export { REMEMBERED_MS, RisingCount } from "./rising_count.ts";
+export { type Mtus, mtusOf, routeMtuOn } from "./mtus.ts";
 export { reachedBy, realPrefixesOf, routesOf } from "./routes.ts";
 export { ALL_WORKLOADS, type AuditTurn, auditTurnOf } from "./audit.ts";
 export {

@@ -19,13 +19,13 @@ import {
   dumpRoutes,
   dumpServerRules,
   filterDump,
+  getLink,
   type NewRoute,
   replaceRoute,
   type Request,
 } from "../../lib/netlink/mod.ts";
-import { IPV4_GROUPS } from "../../protocol/mod.ts";
-import { type Host, isRoute } from "../access/mod.ts";
-import { inTarget } from "../networks/mod.ts";
+import { type Host, isRouteWithMtu } from "../access/mod.ts";
+import { inTarget, isMulticastRoute } from "../networks/mod.ts";
 import {
   type AuditTurn,
   type BalancerFamily,
@@ -33,6 +33,7 @@ import {
   familiesOf,
   type KernelPart,
   type Round,
+  routeMtuOn,
   sandboxName,
   type SourceKeeper,
 } from "../round/mod.ts";
@@ -82,7 +83,9 @@ export class AnswerRoutesPart implements KernelPart {
       if (network?.balancer === undefined || target.kind === "host") continue;
       const { balancer, name, vni } = network;
       const keeper = balancer.keepers?.find(({ endpointId }) => endpointId === id);
-      const text = JSON.stringify(keeper ? [keeper, routes, target, balancer.subnet6] : null);
+      const text = JSON.stringify(
+        keeper ? [keeper, routes, endpoint.routeMtuBytes, target, balancer.subnet6] : null,
+      );
       const known = before.get(id);
       before.delete(id);
       if (known?.text === text) {
@@ -125,10 +128,6 @@ export class AnswerRoutesPart implements KernelPart {
   }
 }
 
-function isOfGroups(prefix: string): boolean {
-  return prefix.includes(":") || IPV4_GROUPS.includes(prefix);
-}
-
 /** Null: the workload should have something, and lacks its address of this family. */
 function planFamily(
   connection: Connection,
@@ -139,18 +138,21 @@ function planFamily(
   const index = keeper &&
     connection.dump(dumpAddresses({ family })).find((one) => one.address.equals(address))?.index;
   if (keeper && index === undefined) return null;
+  const mtu = index === undefined || endpoint.routeMtuBytes === undefined
+    ? {}
+    : routeMtuOn(connection.get(getLink(index)), endpoint);
   const via = (gateway: IpAddress) => ({ gateway, onLink: true });
   const routes: readonly NewRoute[] = !keeper || index === undefined ? [] : [
     { destination: family === 4 ? Cidr.containing(address, endpoint.prefixLength) : subnet },
     ...(family === 4 ? endpoint.routes ?? [] : []).flatMap((one) =>
       one.via
         ? { destination: Cidr.parse(one.prefix), ...via(IpAddress.parse(one.via)) }
-        : isOfGroups(one.prefix)
+        : isMulticastRoute(one)
         ? []
         : { destination: Cidr.parse(one.prefix) }
     ),
     { destination: Cidr.containing(address, 0), ...via(addressOf(keeper.via.ip)) },
-  ].map((route) => ({ ...route, index, table }));
+  ].map((route) => ({ ...route, index, table, ...mtu }));
   const rules = keeper?.ports.map((port) => ({ priority: PRIORITY, address, port, table })) ?? [];
   const foundRules = connection.dump(dumpServerRules(family)).filter((one) => one.table === table);
   if (foundRules.length + rules.length === 0) return [];
@@ -162,7 +164,7 @@ function planFamily(
     ...foundRules.filter((one) => !has(rules, one)).map(deleteServerRule),
     ...found.filter((one) => !routes.some(({ destination }) => destination.equals(one.destination)))
       .map(({ destination }) => deleteRoute({ destination, table })),
-    ...routes.filter((one) => !found.some((other) => isRoute(other, one))).map(replaceRoute),
+    ...routes.filter((one) => !found.some((other) => isRouteWithMtu(other, one))).map(replaceRoute),
     ...rules.filter((one) => !has(foundRules, one)).map(addServerRule),
   ];
 }

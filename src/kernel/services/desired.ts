@@ -20,12 +20,13 @@ import {
   reasonsIn,
   replicasOf,
 } from "../../protocol/mod.ts";
-import type {
-  BackendShares,
-  BalancedService,
-  DesiredBalancer,
-  Hop,
-  SourceKeeper,
+import {
+  type BackendShares,
+  type BalancedService,
+  type DesiredBalancer,
+  type Hop,
+  mtusOf,
+  type SourceKeeper,
 } from "../round/mod.ts";
 
 /** Maximum number of replicas that one connection tries. Linux sends the third SYN after 2 or 3 s, and may wait 4 s more for the fourth. */
@@ -54,7 +55,7 @@ export function buildBalancer(
   network: ProjectedNetwork,
   routes: DesiredBalancer["routes"],
 ): DesiredBalancer {
-  const { services = [], subnet, subnet6, mtuBytes, vni, endpoints } = network;
+  const { services = [], subnet, subnet6, vni, endpoints } = network;
   const [readinessOf, reachOf] = [readinessIn(projection), reachIn(projection)];
   const reasonsOf = reasonsIn(projection);
   const macOf = (address: IpAddress): MacText => defaultMac(vni, Number(address.value));
@@ -122,7 +123,7 @@ export function buildBalancer(
     ...(network.addedSubnets && { addedSubnets: network.addedSubnets }),
     ...(network.switchover && { switchover: network.switchover }),
     ...(subnet6 !== undefined && { subnet6 }),
-    mtuBytes,
+    ...mtusOf(network),
     ownIp: `${nameServerIn(prefix)}`,
     // No endpoint can have the MAC addresses of the subnet's lowest and highest address.
     frontMac: macOf(prefix.address),

@@ -24,6 +24,7 @@ import {
   IPV6_LINK,
   ipv6Setting,
   isRoute,
+  isRouteWithMtu,
   LINK_GROUP,
   type ObservedNamespace,
   planLink,
@@ -193,7 +194,7 @@ function planNeighbours(
 
 /** The main table leads to the clients. The gateway may add a default route to it. */
 function planRoutes(
-  { routes, addedSubnets = [] }: DesiredBalancer,
+  { routes, addedSubnets = [], routeMtuBytes }: DesiredBalancer,
   { version, subnet }: BalancerFamily,
   observed: ObservedBalancer,
 ): readonly Request[] {
@@ -209,7 +210,7 @@ function planRoutes(
       gateway: IpAddress.parse(via),
       index: FRONT.index,
     })),
-  ];
+  ].map((route) => ({ ...route, ...(routeMtuBytes !== undefined && { mtuBytes: routeMtuBytes }) }));
   const found = observed.routes.filter(({ destination, nextHops }) =>
     destination.family === version && nextHops.some(isOwnLink)
   );
@@ -219,7 +220,7 @@ function planRoutes(
       one.nextHops[0]?.gateway && !wanted.some((other) => isRoute(one, other))
     )
       .map(({ destination, metric }) => deleteRoute({ destination, metric })),
-    ...wanted.filter((one) => !found.some((other) => isRoute(other, one))).map(replaceRoute),
+    ...wanted.filter((one) => !found.some((other) => isRouteWithMtu(other, one))).map(replaceRoute),
     ...(hasRule ? [] : [addMarkRule(ruleToBack(version))]),
   ];
 }

@@ -280,6 +280,7 @@ export const projection = named(
       unguardedNodes: z.array(id),
       internal: z.boolean(),
       encryption: encryption.nullable(),
+      acceptedMtuBytes: wholeNumber.exactOptional(),
       switchover: modelShape("Switchover", { step: z.enum(SWITCHOVER_STEPS), vni: wholeNumber })
         .exactOptional(),
       endpoints: z.array(modelShape("ProjectedEndpoint", {

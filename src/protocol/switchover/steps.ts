@@ -4,10 +4,10 @@
  *
  * | step      | each host                                                                          |
  * | --------- | ---------------------------------------------------------------------------------- |
- * | `receive` | lowers the MTU, installs inbound SAs, and receives by the detour, too              |
+ * | `receive` | sends smaller packets, installs inbound SAs, and receives by the detour, too       |
  * | `connect` | installs outbound SAs                                                              |
  * | `test`    | sends to other sites by the detour. The leader checks that ESP passes in each site |
- * | `send`    | sends everything by the detour                                                     |
+ * | `send`    | sends everything by the detour, and lowers the MTU of its links                    |
  * | `close`   | replaces its plain devices by encrypted ones, and so accepts no cleartext          |
  * | `return`  | sends by those                                                                     |
  * | `done`    | removes the detour. Its sandbox is that of a network that was always encrypted     |

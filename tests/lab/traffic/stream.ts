@@ -1,4 +1,7 @@
-/** One TCP connection that carries segments of full size in both directions, and compares what comes back. */
+/**
+ * One TCP connection that sends bursts and single full-size segments, and compares what comes back. Bursts alone would hide an MTU
+ * mismatch, because bridges and veths do not check the size of a GSO packet.
+ */
 import assert from "node:assert/strict";
 import { waitFor } from "../cluster/wait.ts";
 import { MARKER } from "./frames.ts";
@@ -16,8 +19,9 @@ import socket, sys, time
 c, block = socket.create_connection((sys.argv[1], int(sys.argv[2]))), b"${MARKER}" * 256
 answers = c.makefile("rb")
 for _ in range(15000):
-    c.sendall(block)
-    assert answers.read(len(block)) == block
+    for message in block, block[:c.getsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG)]:
+        c.sendall(message)
+        assert answers.read(len(message)) == message
     print(flush=True)
     time.sleep(0.1)
 `;

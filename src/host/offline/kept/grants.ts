@@ -53,6 +53,7 @@ const NETWORK: Rows<ProjectedNetwork> = {
   subnet: "lazy",
   subnet6: "lazy",
   mtuBytes: "lazy",
+  acceptedMtuBytes: "lazy",
   // A host that has missed all steps of a switchover sees only this change.
   port: "urgent",
   kubernetes: "lazy",

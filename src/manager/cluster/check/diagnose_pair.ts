@@ -9,6 +9,7 @@ import type {
   ProbeVerdict,
   ReportedRefusal,
 } from "../../../model/mod.ts";
+import type { NarrowPath } from "./lower_mtu.ts";
 
 /** One host in a check. */
 export interface CheckedEnd {
@@ -30,6 +31,8 @@ export interface CheckedNetwork {
   readonly encrypted: boolean;
   /** Which of two hosts could leave their site, so that ESP between them travels in UDP. */
   readonly proposeOwnSite?: (one: CheckedEnd, other: CheckedEnd) => OwnSite | null;
+  /** The command that makes the packets of a host fit a path. */
+  readonly proposeMtu?: (from: CheckedEnd, path: NarrowPath) => string | null;
 }
 
 /** A host, and the command that gives it a site of its own. */
@@ -88,7 +91,7 @@ function verdictOf(ends: Ends, size: ProbeSize): ProbeVerdict {
   if (size === "full" && sender !== undefined) {
     // Fragments may get through, but not a workload's packet that must not be fragmented.
     const narrow = narrowRoute(ends, sender);
-    if (narrow !== null) return blame("mtu", narrow);
+    if (narrow !== null) return blameMtu(ends, narrow, sender.routeMtuBytes);
   }
   if (arrived(size)) return OK;
   if (sender === undefined) return notChecked(from);
@@ -96,11 +99,12 @@ function verdictOf(ends: Ends, size: ProbeSize): ProbeVerdict {
   const laterMs = nearEndMs(from) - nearEndMs(to);
   if (Math.abs(laterMs) > MAX_APART_MS) return laterMs > 0 ? apart(from, to) : apart(to, from);
   if (size === "full" && arrived("small")) {
-    return blame(
-      "mtu",
+    return blameMtu(
+      ends,
       `small packets from ${from.hostname} reach ${to.hostname}, large ones do not: something between ` +
         "the two has a smaller MTU than the route, or drops fragments: find it, or give the network a smaller " +
-        "MTU (agent network create --mtu)",
+        "MTU (agent network update --mtu). agent trace between two of their workloads measures the path",
+      null,
     );
   }
   const pair = { ...ends, sender, receiver };
@@ -109,6 +113,16 @@ function verdictOf(ends: Ends, size: ProbeSize): ProbeVerdict {
   if (sender.answered.small === "some" || receiver.heard.small === "some") return whySome(pair);
   if (sender.esp === null || receiver.esp === null) return whyNothing(pair);
   return whyNoEsp(pair, sender.esp, receiver.esp);
+}
+
+function blameMtu(
+  { from, network }: Ends,
+  reason: string,
+  routeBytes: number | null,
+): ProbeVerdict {
+  const neededBytes = from.report?.neededMtuBytes ?? 0;
+  const command = network.proposeMtu?.(from, { neededBytes, routeBytes });
+  return { ...blame("mtu", reason), ...(command && { command }) };
 }
 
 /** When the host ended its check of the peers in its own site. */

@@ -22,6 +22,7 @@ import { CheckScope, type FarScope, NO_FAR_PAIRS } from "./check_scope.ts";
 import { diagnoseFar, farSurroundings } from "./diagnose_far.ts";
 import { type CheckedEnd, type CheckedNetwork, diagnose } from "./diagnose_pair.ts";
 import { Faults } from "./faults.ts";
+import { lowerMtuCommand } from "./lower_mtu.ts";
 import { ownSiteProposer } from "./own_site.ts";
 import { countingFor, withBurst, withLoss } from "./partial_loss.ts";
 
@@ -284,10 +285,15 @@ function hasLostOrder({ participants, reports, reconnected }: Running): boolean 
 }
 
 function checkedNetwork(state: ClusterState, networkId: Id): CheckedNetwork {
-  const keys = state.networks.get(networkId)?.keys ?? null;
+  const network = state.networks.get(networkId);
+  const keys = network?.keys ?? null;
   const { plainVxlanPort, encryptedVxlanPortBase } = state.settings;
   return {
     encrypted: keys !== null,
     port: keys === null ? plainVxlanPort : encryptedVxlanPortBase + keys.slot,
+    proposeMtu: ({ nodeId }, path) => {
+      const node = state.nodes.get(nodeId);
+      return network && node ? lowerMtuCommand(network, node.facts.vtepAddress, path) : null;
+    },
   };
 }

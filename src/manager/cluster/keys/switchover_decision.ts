@@ -88,8 +88,9 @@ export function failedHosts(
     const bySite = Map.groupBy(sites.keys(), (id) => sites.get(id));
     return [...bySite.values()].filter(({ length }) => length > 1).flat();
   }
-  const failed = verdicts.filter(({ from, to, small }) =>
-    sites.has(from) && sites.get(from) === sites.get(to) && small.outcome !== "ok"
+  const failed = verdicts.filter(({ from, to, small, full }) =>
+    sites.has(from) && sites.get(from) === sites.get(to) &&
+    (small.outcome !== "ok" || full.outcome !== "ok")
   );
   return [...new Set(failed.flatMap(({ from, to }) => [from, to]))];
 }

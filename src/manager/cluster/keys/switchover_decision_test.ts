@@ -72,6 +72,7 @@ const verdict = (from, to, small, full = small) => ({
 const RESULTS = [
   ["passes when all probes arrive", [verdict("a", "b", "ok")], []],
   ["fails when ESP is dropped", [verdict("a", "b", "esp")], ["a", "b"]],
+  ["fails when only small packets arrive", [verdict("a", "b", "ok", "mtu")], ["a", "b"]],
   ["fails when a host took no part", [verdict("a", "b", "not-checked")], ["a", "b"]],
   ["fails when it was aborted", [], ["a", "b"]],
   ["ignores pairs in different sites", [verdict("a", "c", "esp")], []],

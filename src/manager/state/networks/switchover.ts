@@ -1,7 +1,7 @@
 /** A plain network becomes encrypted. The leader says when its hosts have confirmed a step. */
 import type { Id } from "../../../base/mod.ts";
 import type { CommandBodies, Network, Node } from "../../../model/mod.ts";
-import { isBefore, siteOf, SWITCHOVER_STEPS } from "../../../protocol/mod.ts";
+import { isBefore, Level, siteOf, SWITCHOVER_STEPS } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
 import { attach, firstKeys } from "../keys/holders.ts";
 import { freeSlot } from "../keys/keys.ts";
@@ -80,6 +80,7 @@ export function withSwitchover(
       vni: freeVni(tables),
       givenUp,
       near: nearHostsOf(tables, network.id),
+      ...(tables.level >= Level.unattended && { formerMtuBytes: network.mtuBytes }),
     },
   };
 }

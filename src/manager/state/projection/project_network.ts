@@ -1,5 +1,5 @@
 import { type Id, makePiece, namePieces, present } from "../../../base/mod.ts";
-import { Level, projectedOptionsOf, type Spoke } from "../../../protocol/mod.ts";
+import { isBefore, Level, projectedOptionsOf, type Spoke } from "../../../protocol/mod.ts";
 import { levelNeededFor } from "../restrictions.ts";
 import { areInSeveralSites } from "../nodes/sites.ts";
 import { networkMtuBytes } from "../nodes/underlay.ts";
@@ -39,13 +39,19 @@ function makeNetwork(
   const level = levelNeededFor(tables, network);
   const hasSpares = spare !== undefined || parts.some((part) => part.endpoints.highestRank > 0);
   const spareHosts = hasSpares ? parts.flatMap((part) => part.spareHosts.pieces) : null;
-  const { step = "done", vni: detourVni } = network.switchover ?? {};
+  const { step = "done", vni: detourVni, formerMtuBytes = network.mtuBytes } = network.switchover ??
+    {};
+  const mtuBytes = networkMtuBytes(tables, network, nodes, spoke);
+  const acceptedMtuBytes = isBefore(step, "send")
+    ? networkMtuBytes(tables, { ...network, keys: null, mtuBytes: formerMtuBytes }, nodes, spoke)
+    : mtuBytes;
   const seen = {
     id,
     name,
     vni,
     subnet,
-    mtuBytes: networkMtuBytes(tables, network, nodes, spoke),
+    mtuBytes,
+    ...(acceptedMtuBytes > mtuBytes && { acceptedMtuBytes }),
     unguardedNodes: unguardedNodes.filter((nodeId) => nodes.some((node) => node.id === nodeId)),
     port: keys === null
       ? tables.requireCluster().settings.plainVxlanPort

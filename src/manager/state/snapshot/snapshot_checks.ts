@@ -112,7 +112,7 @@ export const network: Check<Network> = object({
     vni: integer(1, 4094),
     givenUp: array(id, 0, 65535),
     near: array(id, 0, 65535),
-  }, {}),
+  }, { formerMtuBytes: nullable(mtuBytes) }),
   nextPodPrefix: integer(0, 65535),
   ...optionChecks,
 });
