@@ -10,6 +10,7 @@ export const pureFiles: readonly RegExp[] = [
   /(^|\/)src\/lib\/paths\//,
   /(^|\/)src\/lib\/netlink\//,
   /(^|\/)src\/manager\/state\//,
+  /(^|\/)src\/manager\/cluster\/rollout\/(decision|waves)\.ts$/,
   /(^|\/)src\/host\/offline\/(keys\/|statement\/|names\/|merge\/|signed_datagram|kept\/after_boot)/,
   /(^|\/)src\/host\/workloads\/spares\/(?!host_spares|spare_keeper|spares)/,
   /(^|\/)src\/host\/names\/server\//,

@@ -26,15 +26,21 @@ export function isOverdue(
   return result === "open" && nowMs - sinceMs > 4 * trialMs + SLACK_MS;
 }
 
+/** Whether so many turns are overdue that no further host may begin its trial. */
+export function isHeld(rollout: Rollout, { open }: RolloutFacts, nowMs: number): boolean {
+  const overdue = [...open.values()].filter((turn) => isOverdue(rollout, turn, nowMs));
+  return overdue.length > MAX_OVERDUE + rollout.maxFailures;
+}
+
 /** The wave in which one more host may begin its trial now. `held`: none, until hosts that are overdue come back. */
 export function openWave(
   rollout: Rollout,
   facts: RolloutFacts,
   nowMs: number,
 ): number | "full" | "held" {
-  const { wave, maxWave, maxFailures } = rollout;
+  const { wave, maxWave } = rollout;
   const isLate = (turn: RolloutTurn): boolean => isOverdue(rollout, turn, nowMs);
-  if ([...facts.open.values()].filter(isLate).length > MAX_OVERDUE + maxFailures) return "held";
+  if (isHeld(rollout, facts, nowMs)) return "held";
   // A different host takes the place of one that has failed or is overdue.
   const turns = facts.ofWave(wave).filter((turn) => turn.result !== "failed" && !isLate(turn));
   if (turns.length < Math.min(GROWTH ** (wave - 1), maxWave)) return wave;
