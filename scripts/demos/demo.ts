@@ -18,24 +18,24 @@ const encrypted = (await missingFeatures(["esp"])).length === 0;
 
 async function segment({ demo, narrator, hosts: [one, two, three] }: Stage): Promise<string> {
   narrator.chapter("Two networks");
-  narrator.say(`Networks are made over HTTP.${encrypted ? " The first one is encrypted." : ""}`);
+  narrator.say(`Create two networks over HTTP.${encrypted ? " The first one is encrypted." : ""}`);
   await demo.createNetwork(one, "shop", encrypted ? { encrypted } : {});
   await demo.createNetwork(one, "bank");
   narrator.say(
-    "A workload on host2: `agent exec` gives it a namespace, attaches it, and becomes it.",
+    "Start a workload on host2. `agent exec` runs it in its own namespace on the network.",
   );
   demo.start(two, "agent", "exec", "shop", "--name", "web", "--", "sleep", "600");
   const address = await demo.addressOf(one, "shop", "web");
-  narrator.say("A workload on host3, on the same network, gets a reply across the hosts.");
+  narrator.say("Ping it from a workload on host3, on the same network.");
   // With a deadline, ping goes on until it has its replies: host2 may still be installing the keys for host3.
   const same = await demo.type(
     three,
     ..."agent exec shop -- ping -c 3 -i 0.2 -w 30".split(" "),
     address,
   );
-  narrator.check(`a reply from ${address}, across hosts, on one network`, same.status === 0);
+  narrator.check(`${address} replies to another host on the same network`, same.status === 0);
   narrator.say(
-    "One on the other network gets none, not even when it takes an address of the first.",
+    "A workload on bank gets no reply, even if it takes an address from shop's subnet.",
   );
   const intrude = `ip address add 10.64.0.99/24 dev eth0; ping -c 3 -i 0.2 -W 1 ${address}`;
   const other = await demo.type(three, "agent", "exec", "bank", "--", "sh", "-c", intrude);
@@ -60,19 +60,19 @@ async function reach({ demo, narrator, lab, hosts: [one, two, three] }: Stage): 
   narrator.chapter("Names, a published port, and egress");
   const visitor = await lab.addHost("visitor", { address: `${OUTSIDE}/24`, nameServer: OUTSIDE });
   const serve = ["python3", "-m", "http.server", "--directory", "docs"];
-  narrator.say("A machine that is not in the cluster has a web server.");
+  narrator.say("Start a web server on a machine outside the cluster.");
   demo.start(visitor, ...serve, "80");
-  narrator.say("So has a workload on host2, with a name and a port of its host.");
+  narrator.say("Start another in a workload on host2, with a name and a published port.");
   const options = ["--name", "docs", "--publish", "8080:80"];
   demo.start(two, "agent", "exec", "shop", ...options, "--", ...serve, "80");
   await demo.addressOf(one, "shop", "docs");
   const fetch = ["curl", "--silent", "--fail", "--retry", "9", "--retry-connrefused", "--head"];
   const byName = await demo.type(three, "agent", "exec", "shop", "--", ...fetch, "http://docs/");
-  narrator.check("a workload on host3 reaches it by its name", byName.status === 0);
-  narrator.say("The other machine reaches it by the port of host2.");
+  narrator.check("a workload on host3 reaches the web server by name", byName.status === 0);
+  narrator.say("The outside machine connects through the published port on host2.");
   const published = await demo.type(visitor, ...fetch, "http://192.0.2.2:8080/");
   narrator.check("the published port answers from outside", published.status === 0);
-  narrator.say("The other way round, a workload reaches the server outside.");
+  narrator.say("In the other direction, a workload connects to the outside server.");
   const outside = `http://${OUTSIDE}/`;
   const wayOut = await demo.type(three, "agent", "exec", "shop", "--", ...fetch, outside);
   narrator.check("a workload reaches the outside", wayOut.status === 0);
@@ -81,13 +81,13 @@ async function reach({ demo, narrator, lab, hosts: [one, two, three] }: Stage): 
 async function survive(stage: Stage, address: string): Promise<void> {
   const { demo, narrator, hosts: [, two, three] } = stage;
   narrator.chapter("An agent is killed");
-  narrator.say("While a ping runs, the agent on host2 is killed and started again.");
+  narrator.say("While a ping runs, the agent on host2 is killed and restarted.");
   const lost = await underPing(stage, three, address, async () => {
     await demo.must(two, "pkill", "-KILL", "-f", "agent.* run");
     demo.start(two, "agent", "run");
     await new ClusterHost(two).ready();
     const plan = await demo.type(two, "agent", "plan");
-    narrator.check("the new agent finds everything as it should be", plan.status === 0);
+    narrator.check("the restarted agent has nothing to repair", plan.status === 0);
   });
   narrator.check("no packet was lost", lost === 0);
 }
@@ -95,22 +95,22 @@ async function survive(stage: Stage, address: string): Promise<void> {
 /** Kills the leader: the other managers go on, and no packet is lost. */
 async function failOver(stage: Stage, address: string): Promise<void> {
   const { demo, narrator, hosts } = stage;
-  narrator.chapter("The manager that leads is killed");
+  narrator.chapter("The leader is killed");
   const leader = await leaderAmong(demo, hosts);
   const others = hosts.filter((host) => host !== leader);
   const [other, last] = others;
   if (other === undefined || last === undefined) throw new TypeError("there are three hosts");
-  narrator.say(`${leader.name} leads. It is killed while a ping runs.`);
+  narrator.say(`${leader.name} is the leader. It is killed while a ping runs.`);
   const lost = await underPing(stage, last, address, async () => {
     await demo.must(leader, "pkill", "-KILL", "-f", "agent.* run");
     const beganMs = performance.now();
     narrator.say(
-      `A network is made on ${other.name} meanwhile: its request waits for the next leader.`,
+      `Meanwhile, ${other.name} creates a network. The request waits for a new leader.`,
     );
     const made = await demo.type(other, "agent", "network", "create", "meanwhile");
     const seconds = ((performance.now() - beganMs) / 1000).toFixed(1);
     narrator.check(
-      `a different manager leads and has made it after ${seconds} s`,
+      `a new leader created the network after ${seconds} s`,
       made.status === 0,
     );
   });
@@ -123,7 +123,10 @@ async function failOver(stage: Stage, address: string): Promise<void> {
   }
   await demo.type(leader, "agent", "status");
   const list = await demo.type(leader, "agent", "network", "ls");
-  narrator.check(`${leader.name} is back, and knows of it`, /meanwhile/.test(list.stdout));
+  narrator.check(
+    `${leader.name} is back, and lists the new network`,
+    /meanwhile/.test(list.stdout),
+  );
 }
 
 async function leaderAmong(demo: Demo, hosts: Stage["hosts"]): Promise<Stage["hosts"][number]> {

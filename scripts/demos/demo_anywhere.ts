@@ -41,14 +41,14 @@ async function join(stage: Stage): Promise<void> {
     narrator.output(`${site.publicAddressOf().padEnd(12)} ${site.nat.padEnd(11)} ${hosts}`);
   }
   await world.internet.setName(MANAGER_NAME, world.site("cloud").publicAddressOf());
-  narrator.say("The host in the cloud makes the cluster. Its public address is on no interface.");
+  narrator.say("The cloud host creates the cluster. It is behind one-to-one NAT.");
   const said = await demo.must(cloud, "agent", "init", "--public", MANAGER_NAME);
   const [, token] = /--token (\S+)/.exec(said) ?? [];
   if (token === undefined) throw new Error("agent init did not print a join command");
   const command = ["agent", "join", MANAGER_NAME, "--token", token];
-  narrator.say("Nothing is opened on the router at home.");
+  narrator.say("The home router needs no port forwarding.");
   await demo.must(on(stage, "home1"), ...command);
-  narrator.say("The hosts of the office trust their network, so they are one site.");
+  narrator.say("The office hosts trust their LAN, so they form one site.");
   for (const { lab } of world.site("office").hosts) {
     await demo.must(lab, ...command, "--site", "office");
   }
@@ -62,7 +62,7 @@ async function join(stage: Stage): Promise<void> {
 async function fetchPage(stage: Stage): Promise<void> {
   const { narrator, demo, wire } = stage;
   const [cloud, office] = [on(stage, "cloud1"), on(stage, "office1")];
-  narrator.chapter("A page from the office, fetched at home by its name");
+  narrator.chapter("A page from the office, fetched by name from home");
   await demo.must(cloud, "agent", "network", "create", "vault", "--encrypted");
   await Deno.mkdir(office.path("/run/www"));
   await Deno.writeTextFile(office.path("/run/www/index.html"), `${PAGE}\n`);
@@ -70,9 +70,9 @@ async function fetchPage(stage: Stage): Promise<void> {
   demo.start(office, "agent", "exec", "vault", "--name", "web", "--", ...serve);
   await demo.addressOf(cloud, "vault", "web");
   const page = await demo.must(on(stage, "home1"), "agent", "exec", "vault", "--", ...FETCH);
-  narrator.check("the page has arrived", page.trim() === PAGE);
+  narrator.check("the page arrived", page.trim() === PAGE);
 
-  narrator.chapter("What the internet has seen");
+  narrator.chapter("What the internet saw");
   const packets = await wire.packets();
   const carried = packets.filter(({ kind }) => kind === "carried");
   const shown = carried.findLast(({ bytes }) => bytes > PAGE.length + 150 && bytes < SHOWN_BYTES);
@@ -105,8 +105,9 @@ async function expectWay({ narrator, demo, world, wire }: Stage, way: Way): Prom
     return ways.flat().every((found) => found === way);
   });
   const seconds = ((performance.now() - beganMs) / 1000).toFixed(1);
-  narrator.say(`After ${seconds} s the capture shows them going ${way}.`);
-  narrator.check(`packets go ${way}`, true);
+  const route = way === "direct" ? "directly" : "through the cloud relay";
+  narrator.say(`After ${seconds} s the capture shows packets going ${route}.`);
+  narrator.check(`packets go ${route}`, true);
   await demo.type(world.manager.lab, "agent", "network", "check", "vault");
 }
 
@@ -114,7 +115,7 @@ async function cutPath(stage: Stage): Promise<void> {
   const { narrator, demo, world, wire } = stage;
   const home = on(stage, "home1");
   narrator.chapter("The direct path is cut");
-  narrator.say("A workload at home pings the one in the office all the time.");
+  narrator.say("A workload at home continuously pings the one in the office.");
   demo.start(home, "agent", "exec", "vault", "--", "ping", "-i", "0.05", "-w", "300", "web");
   await demo.attached(world.manager.lab, "vault", 2);
   await expectWay(stage, "direct");
@@ -122,8 +123,8 @@ async function cutPath(stage: Stage): Promise<void> {
   const mend = await world.internet.cut(world.site("home"), world.site("office"));
   await expectWay(stage, "by cloud");
   const page = await demo.must(home, "agent", "exec", "vault", "--", ...FETCH);
-  narrator.check("the page arrives by the relay", page.trim() === PAGE);
-  narrator.say("The internet is repaired.");
+  narrator.check("the page arrives through the relay", page.trim() === PAGE);
+  narrator.say("The direct path is restored.");
   await mend();
   await expectWay(stage, "direct");
   narrator.check("nothing was readable at any time", leaksIn(await wire.packets()).length === 0);

@@ -55,7 +55,7 @@ async function fetchPages({ demo, narrator, lab, hosts: [one, two] }: Stage): Pr
     const get = ["run", "--rm", "--network", "shop", "busybox", "wget", "-qO-", `http://${name}/`];
     const byName = await demo.must(client.host, client.program, ...get);
     narrator.check(
-      `a container of ${client.title} fetches ${name} by name, across hosts`,
+      `a ${client.title} container fetches ${name} by name, across hosts`,
       byName.includes(page),
     );
     const byPort = await demo.must(
@@ -91,7 +91,7 @@ async function removeContainers(
   narrator.chapter("The containers are removed");
   await demo.must(one, "docker", "rm", "-f", "web", "store_stock_1");
   await demo.must(two, "podman", "rm", "-f", "-t", "0", "blog");
-  narrator.say("Docker has made a bridge of its own for ports and egress.");
+  narrator.say("Remove the bridge that Docker created for published ports and egress.");
   for (const host of [one, three]) {
     await demo.must(host, "docker", "network", "rm", "docker_gwbridge");
   }

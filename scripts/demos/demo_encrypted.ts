@@ -22,9 +22,9 @@ interface Web {
 
 async function network({ demo, narrator, hosts: [one, two] }: Stage): Promise<Web> {
   narrator.chapter("An encrypted network");
-  narrator.say("A network is encrypted from its creation. The cluster makes the keys.");
+  narrator.say("Create an encrypted network. The cluster generates the keys.");
   await demo.createNetwork(one, "shop", { encrypted: true });
-  narrator.say("A workload on host2:");
+  narrator.say("Start a workload on host2:");
   const web = demo.start(two, "agent", "exec", "shop", "--name", "web", "--", "sleep", "600");
   const ip = await demo.addressOf(one, "shop", "web");
   const netns = `/proc/${await web.pid()}/ns/net`;
@@ -37,11 +37,11 @@ async function network({ demo, narrator, hosts: [one, two] }: Stage): Promise<We
 
 async function rotate(stage: Stage, web: Web): Promise<void> {
   const { demo, narrator, hosts: [one, , three] } = stage;
-  narrator.chapter("New keys while packets flow");
+  narrator.chapter("Key rotation under traffic");
   const lost = await underPing(stage, three, web.ip, async () => {
     await demo.must(one, "agent", "network", "rotate", "shop", "--wait");
   });
-  narrator.check("no packet was lost while the keys changed", lost === 0);
+  narrator.check("no packet was lost during the key rotation", lost === 0);
 }
 
 async function deleteKey(stage: Stage, watch: UnderlayWatch, web: Web): Promise<void> {
@@ -54,9 +54,9 @@ async function deleteKey(stage: Stage, watch: UnderlayWatch, web: Web): Promise<
   });
   const { counts, leaks } = await watch.look(from);
   narrator.say(
-    `On the wire meanwhile: ${counts.esp} packets of ESP, ${counts.cleartext} in the clear.`,
+    `On the wire meanwhile: ${counts.esp} ESP packets, ${counts.cleartext} in the clear.`,
   );
-  narrator.check("not one packet left in the clear", leaks.length === 0);
+  narrator.check("no packet was sent in the clear", leaks.length === 0);
   const again = await demo.type(
     three,
     ...["agent", "exec", "shop", "--", "ping", "-c", "3", "-i", "0.2", web.ip],
@@ -69,7 +69,7 @@ async function forge(stage: Stage, web: Web): Promise<void> {
   narrator.chapter("Forged packets");
   const view = await read<NetworkView>(stage, one, "/v1/networks/shop");
   const port = view.encryption?.port ?? 0;
-  narrator.say(`VXLAN packets in the clear for the workload on host2, to UDP port ${port}:`);
+  narrator.say(`Send cleartext VXLAN packets to the workload on host2, on UDP port ${port}:`);
   using forger = new Forger({
     ...{ host: two, netns: web.netns, ip: web.ip, mac: web.mac, vni: view.vni, port },
     friend: { host: three, ip: "10.64.0.77", mac: "02:00:00:00:00:77" },
@@ -78,7 +78,7 @@ async function forge(stage: Stage, web: Web): Promise<void> {
   for (const [way, attempt] of Object.entries(forger.attempts)) {
     narrator.check(`not delivered: ${way}`, await attempt() === 0);
   }
-  narrator.say("What host2 has refused:");
+  narrator.say("The drop counters on host2:");
   await demo.type(two, "grep", "-E", "XfrmIn(TmplMismatch|PolBlock|NoPols)", "/proc/net/xfrm_stat");
 }
 

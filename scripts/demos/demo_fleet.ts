@@ -86,19 +86,22 @@ async function sameNames(stage: Stage): Promise<void> {
       await fetchAs(stage, box, "till", "stock"),
       await fetchAs(stage, box, "till", "api"),
     ];
-    narrator.check(`a till of ${site} gets its own stock`, stock === `stock of ${site}`);
-    narrator.check("and the cloud's API", api === "the cloud's API");
+    narrator.check(
+      `a till in ${site} reaches its own shop's stock server`,
+      stock === `stock of ${site}`,
+    );
+    narrator.check("it also reaches the cloud's API", api === "the cloud's API");
   }
-  narrator.say("The cloud knows each by its site.");
+  narrator.say("From the cloud, each stock server's name includes its site.");
   for (const site of Object.keys(boxes)) {
     const page = await fetchAs(stage, cloud, "office", `stock.${site}.pos`);
-    narrator.check(`stock.${site}.pos is that of ${site}`, page === `stock of ${site}`);
+    narrator.check(`stock.${site}.pos is the server in ${site}`, page === `stock of ${site}`);
   }
 }
 
 async function stolenBox(stage: Stage): Promise<void> {
   const { narrator, demo, cloud, boxes: { north, south } } = stage;
-  narrator.chapter("The box of north is stolen");
+  narrator.chapter("The north shop's box is stolen");
   const southern = await demo.quietly(
     south,
     "agent",
@@ -116,18 +119,20 @@ async function stolenBox(stage: Stage): Promise<void> {
     return /api.*north/.test((await demo.quietly(cloud, "agent", "endpoint", "ls")).stdout);
   });
   narrator.check(
-    "that fools no till of south",
+    "a till in south still reaches the real API",
     await fetchAs(stage, south, "till", "api") === "the cloud's API",
   );
-  narrator.say("The thief tries the address of the other shop's stock, and the cloud's port 443.");
+  narrator.say(
+    "The thief tries to reach south's stock server, and to take over the cloud's port 443.",
+  );
   const asTill = ["agent", "exec", "pos", "--network-alias", "till"];
   const tried = await demo.type(north, ...asTill, "--", ...FETCH, `http://${address}/`);
   narrator.check("no packet passes between two shops", address !== "" && tried.status !== 0);
   const port = await demo.type(north, ...asTill, "--publish", "443:443,mode=ingress", "--", "true");
-  narrator.check("a shop gets no port of other hosts", port.status !== 0);
+  narrator.check("a shop cannot publish a port on other hosts", port.status !== 0);
   const stored = await north.exec("sh", "-c", "cat /run/agent/*projection*");
   narrator.check(
-    "the box has stored nothing of south",
+    "the box stores nothing about south",
     stored.includes(cloud.name) && !stored.includes("south") && !stored.includes(`"${address}"`),
   );
 }

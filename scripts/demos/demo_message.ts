@@ -17,15 +17,15 @@ export async function sendMessage(stage: Stage, watch: UnderlayWatch, ip: string
   const frames = (await watch.frames()).slice(from);
   const last = frames.filter((frame) => espOf(frame) !== null).at(-1);
   narrator.say(
-    "One of the packets that tcpdump has captured between the hosts (the right column is text):",
+    "One of the packets that tcpdump captured between the hosts (the right column is text):",
   );
   if (last !== undefined) narrator.output(hexDump(last));
   const { counts, leaks } = await watch.look(from);
   narrator.say(
-    `All packets between the hosts in this time: ${counts.esp} of ESP, ` +
-      `${counts.control} of the control plane (TLS), ${counts.neighbours} of ARP and the like, ` +
-      `${counts.cleartext} others.`,
+    `Packets captured between the hosts: ${counts.esp} ESP, ` +
+      `${counts.control} control plane (TLS), ${counts.neighbours} ARP or similar, ` +
+      `${counts.cleartext} other.`,
   );
   narrator.check("the message left as ESP", counts.esp >= 10);
-  narrator.check("no other packet had anything of the network", leaks.length === 0);
+  narrator.check("no other packet carried the network's traffic", leaks.length === 0);
 }

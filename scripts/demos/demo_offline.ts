@@ -66,17 +66,17 @@ async function show(stage: Stage): Promise<void> {
   const shop = [world.host("shop1"), world.host("shop2")] as const;
   const [back, front] = shop;
   await join(stage);
-  const address = await open(stage, "the till reaches the stock by its name");
+  const address = await open(stage, "the till reaches the stock server by name");
   await waitFor("the disks to have both workloads", () =>
     shop.every(({ lab }) => {
       const kept = Deno.readTextFileSync(lab.path(`${STATE_DIR}/projection.json`));
       return kept.includes('"stock"') && kept.includes('"till"');
     }));
 
-  narrator.chapter("The line is cut, and then the power fails");
+  narrator.chapter("The uplink is cut, and then the power fails");
   const mend = await world.internet.isolate(world.site("shop"));
   for (const host of shop) await powerCycle(world.lab, host);
-  narrator.say("Both hosts boot. Their kernels have no keys, and no manager is in reach.");
+  narrator.say("Both hosts boot. Their kernels have no keys, and no manager is reachable.");
   const wire = await Capture.start({ host: front.lab, device: "eth0" });
   for (const host of shop) demo.start(host.lab, "agent", "run");
   for (const { lab } of shop) {
@@ -85,18 +85,18 @@ async function show(stage: Stage): Promise<void> {
       async () => /offline since/.test((await demo.quietly(lab, "agent", "status")).stdout),
     );
   }
-  const again = await open(stage, "the till reaches the stock without a manager");
+  const again = await open(stage, "the till reaches the stock server without a manager");
   narrator.check("it has the same address as before", again === address);
   await demo.type(front.lab, "agent", "doctor");
 
-  narrator.chapter("What the shop's network has seen");
+  narrator.chapter("What the shop's LAN saw");
   const between = `ip and host ${back.address} and host ${front.address}`;
   const [signed, esp] = [
     await wire.packets(`${between} and udp port 7443`),
     await wire.packets("esp"),
   ];
   narrator.say(
-    `The hosts have told each other their new keys in ${signed.length} signed datagrams. Then:`,
+    `The hosts exchanged new public keys in ${signed.length} signed datagrams. Then:`,
   );
   narrator.output(esp.slice(0, 4).map((line) => line.replace(/^.*?: /, "")).join("\n"));
   // A host looks for its manager by TCP. One that is still starting answers a datagram with an ICMP error.
@@ -111,8 +111,8 @@ async function show(stage: Stage): Promise<void> {
   narrator.check("the page is not readable", !await wire.contains(MARKER));
   await wire.end();
 
-  narrator.chapter("The line returns");
-  narrator.say("The till pings the stock all the time.");
+  narrator.chapter("The uplink is restored");
+  narrator.say("The till continuously pings the stock server.");
   const till = {
     spawn: (script: string) => front.lab.spawn([...IN_TILL, "sh", "-c", `exec ${script}`]),
   };

@@ -18,8 +18,8 @@ const SHOW = ["openssl", "x509", "-in", IDENTITY, "-noout", "-serial", "-issuer"
 const VERIFY = ["openssl", "verify", "-x509_strict", "-CAfile", ROOTS];
 
 async function renew({ demo, narrator, hosts: [one, two] }: Stage): Promise<void> {
-  narrator.chapter("A renewal");
-  narrator.say("Hosts renew their certificates by themselves. A person can ask for it now.");
+  narrator.chapter("Certificate renewal");
+  narrator.say("Hosts renew their certificates automatically. You can also force a renewal.");
   const before = await demo.must(two, ...SHOW);
   await demo.must(one, "agent", "ca", "renew", "host2");
   narrator.check("host2 has a new certificate", await demo.must(two, ...SHOW) !== before);
@@ -36,7 +36,7 @@ async function rotate({ demo, narrator, hosts: [one, two] }: Stage): Promise<voi
     (await demo.type(two, ...VERIFY, IDENTITY)).status === 0,
   );
   narrator.check(
-    "and no longer its old one",
+    "openssl rejects its old certificate",
     (await demo.type(two, ...VERIFY, "/run/old.pem")).status !== 0,
   );
 }
@@ -54,15 +54,18 @@ async function remove(stage: Stage): Promise<void> {
     await waitFor("a copy of the disk", () => stateOnDisk({ lab: three })),
   );
   for (const host of [two, three]) Deno.writeTextFileSync(host.path("/run/forged.pem"), forged);
-  narrator.say("With that key, the owner signs a certificate in the name of host1.");
+  narrator.say("With that key, the owner signs a certificate that impersonates host1.");
   const isTrusted = async () => (await demo.type(two, ...VERIFY, "/run/forged.pem")).status === 0;
-  narrator.check("the stolen key is real: host2's root CA covers the forgery", await isTrusted());
+  narrator.check(
+    "the stolen key is real: host2's root CA validates the forgery",
+    await isTrusted(),
+  );
   await demo.must(one, "agent", "node", "rm", "host3");
   await demo.watch(one, "agent", "ca", "status", "--wait");
   await oneRootOn(two);
 
   narrator.chapter("What the removed manager can still do");
-  narrator.check("host2's root CA no longer covers the forgery", !await isTrusted());
+  narrator.check("host2's root CA no longer validates the forgery", !await isTrusted());
   for (const whose of ["own", "forged"]) await knock(stage, whose);
   await demo.must(three, "agent", "leave", "--force");
   narrator.check(
@@ -112,7 +115,7 @@ async function knock(
     );
   }
   narrator.check(
-    `its ${whose} certificate gets no API, no projection, no renewal and no Raft stream`,
+    `its ${whose} certificate is refused for the API, desired state, renewal and Raft`,
     statuses.every((status) => status === "403"),
   );
 }

@@ -12,7 +12,7 @@ Deno.exit(
     const hosts = machines.map((machine) => new ClusterHost(machine));
     const agent = (line: string) => demo.must(machines[0], "agent", ...line.split(" "));
     const noneFail = (when: string, { sent, failed }: Tally) =>
-      narrator.check(`${when}, ${failed} of ${sent} requests fail`, sent > 0 && failed === 0);
+      narrator.check(`${when}, ${failed} of ${sent} requests failed`, sent > 0 && failed === 0);
 
     narrator.chapter("A service");
     await agent("network create shop");
@@ -21,31 +21,31 @@ Deno.exit(
     const service = await ServiceUnderLoad.start(hosts);
     await agent("service ls shop");
     narrator.say(
-      "A client on host2 resolves web once. It sends 10 requests a second, and repeats none.",
+      "A client on host2 resolves web once. It sends 10 requests a second, without retries.",
     );
 
     narrator.chapter("A rolling update");
     narrator.say("On each host a new replica starts. Then the old one is drained and removed.");
     noneFail(
-      "in a rolling update",
+      "during a rolling update",
       await service.rollOut((name) => agent(`service drain ${name}.shop`)),
     );
 
     narrator.chapter("A replica hangs");
     const { all, after, noticedMs } = await service.hang(() => agent("service ls shop"));
     narrator.say(
-      `Its check took ${
+      `Its health check took ${
         (noticedMs / 1000).toFixed(1)
-      } s to fail twice. That cost ${all.failed} requests.`,
+      } s to fail twice. Meanwhile, ${all.failed} requests failed.`,
     );
-    noneFail("from 1 s after a hung replica has failed its check", after);
+    noneFail("starting 1 s after the hung replica failed its health check", after);
 
-    narrator.chapter("host3 loses its cable");
+    narrator.chapter("host3 is unplugged");
     const pulled = await service.pullCable(lab, hosts[2]);
     narrator.say(
-      `A connection that meets it moves to a different replica. The slowest took ${pulled.longestMs} ms.`,
+      `Connections to host3 fail over to another replica. The slowest took ${pulled.longestMs} ms.`,
     );
-    noneFail("after a cable is pulled", pulled);
+    noneFail("after host3 was unplugged", pulled);
     await service.end();
   }),
 );

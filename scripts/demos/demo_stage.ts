@@ -84,7 +84,9 @@ export class Demo {
   /** As {@linkcode Demo.type}, but ends the demonstration if the command fails. */
   async must(host: TestHost, ...argv: string[]): Promise<string> {
     const output = await this.type(host, ...argv);
-    if (output.status !== 0) throw new Error(`${argv.join(" ")} ended with ${output.status}`);
+    if (output.status !== 0) {
+      throw new Error(`${argv.join(" ")} exited with status ${output.status}`);
+    }
     return output.stdout;
   }
 
@@ -169,7 +171,7 @@ export class Demo {
       if (found !== null) return found;
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
-    throw new Error(`After ${PATIENCE_MS / 1000} s there is not: ${what}`);
+    throw new Error(`Timed out after ${PATIENCE_MS / 1000} s waiting for ${what}`);
   }
 }
 
@@ -199,21 +201,21 @@ async function found(
   const [first, ...others] = hosts;
   if (first === undefined) throw new TypeError("there are hosts");
   narrator.chapter("A cluster of three hosts");
-  narrator.say("The first host makes the cluster, with a certificate authority of its own.");
+  narrator.say("The first host creates the cluster and its certificate authority.");
   const said = await demo.must(first, "agent", "init");
   const join = /agent join (\S+) --token (\S+)/.exec(said);
   if (join === null) throw new Error("agent init did not print a join command");
   const [, address = "", token = ""] = join;
   if (managers === 1) {
-    narrator.say("The others join with the command that it has printed.");
+    narrator.say("The others join with the command that it printed.");
     for (const host of others) await demo.must(host, "agent", "join", address, "--token", token);
   } else {
-    narrator.say("The others join as managers: of three, one may fail.");
+    narrator.say("The others join as managers. Three managers tolerate one failure.");
     await joinAsManagers(demo, narrator, first, others);
   }
   const list = await demo.must(first, "agent", "node", "ls");
   narrator.check(
-    "three members, all of them alive",
+    "all three hosts are members",
     hosts.every(({ name }) => list.includes(name)),
   );
 }
@@ -243,7 +245,10 @@ async function joinAsManagers(
     said = (await demo.quietly(first, "agent", "status")).stdout;
   }
   await demo.must(first, "agent", "status");
-  narrator.check("three managers, of which one may fail", / 1 of the managers may fail/.test(said));
+  narrator.check(
+    "the three managers tolerate one failure",
+    / 1 of the managers may fail/.test(said),
+  );
 }
 
 async function leave(
