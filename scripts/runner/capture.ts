@@ -4,6 +4,7 @@
  * @module
  */
 import { Buffer } from "node:buffer";
+import { getPriority } from "node:os";
 import { Child, type ChildOptions } from "./child.ts";
 
 export interface Captured {
@@ -13,6 +14,15 @@ export interface Captured {
   readonly seconds: number;
 }
 
+export interface Limits {
+  readonly signal: AbortSignal;
+  readonly timeoutSeconds: number;
+  /** Until this is aborted, the command has the lowest priority and its timeout does not start. */
+  readonly backgroundUntil?: AbortSignal | undefined;
+}
+
+/** The nice value of a command in the background. */
+const LOWEST_PRIORITY = 19;
 /** How long a command may take to exit after SIGTERM. */
 export const GRACE_MS = 3000;
 
@@ -20,7 +30,7 @@ export const GRACE_MS = 3000;
 export async function capture(
   command: readonly string[],
   options: Omit<ChildOptions, "stdio">,
-  { signal, timeoutSeconds }: { readonly signal: AbortSignal; readonly timeoutSeconds: number },
+  { signal, timeoutSeconds, backgroundUntil }: Limits,
 ): Promise<Captured> {
   if (signal.aborted) return { status: 143, output: "", seconds: 0 };
   const began = performance.now();
@@ -34,13 +44,24 @@ export async function capture(
     stream?.on("data", (part: Uint8Array) => parts.push(part));
   }
   const end = (): void => void child.end({ graceMs: GRACE_MS });
-  const timer = setTimeout(() => {
-    parts.push(Buffer.from(`\ntimed out after ${timeoutSeconds} s\n`));
-    end();
-  }, timeoutSeconds * 1000);
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const startTimer = (): void => {
+    timer = setTimeout(() => {
+      parts.push(Buffer.from(`\ntimed out after ${timeoutSeconds} s\n`));
+      end();
+    }, timeoutSeconds * 1000);
+  };
+  const promote = (): void => {
+    child.renice(getPriority());
+    startTimer();
+  };
+  if (backgroundUntil?.aborted === false) child.renice(LOWEST_PRIORITY);
+  else startTimer();
+  backgroundUntil?.addEventListener("abort", promote);
   signal.addEventListener("abort", end);
   const status = await child.status;
   signal.removeEventListener("abort", end);
+  backgroundUntil?.removeEventListener("abort", promote);
   clearTimeout(timer);
   const seconds = (performance.now() - began) / 1000;
   return { status, output: Buffer.concat(parts).toString(), seconds };

@@ -5,7 +5,7 @@
  *
  * @module
  */
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import process from "node:process";
 import { isPrivileged, USER_NAMESPACE } from "./privileges.ts";
 
@@ -88,6 +88,15 @@ export class Child {
     const timer = setTimeout(() => this.#signalGroup("SIGKILL"), graceMs);
     await this.status;
     clearTimeout(timer);
+  }
+
+  /** Sets the nice value of the child and all that it started, as far as this user may. */
+  renice(value: number): void {
+    const { pid } = this.process;
+    if (this.#over || pid === undefined) return;
+    // With autogroups, nice values count only within a session, and each child has its own: see sched(7).
+    const script = 'renice "$1" -g "$2"; echo "$1" >"/proc/$2/autogroup"';
+    spawnSync("sh", ["-c", script, "sh", `${value}`, `${pid}`], { stdio: "ignore" });
   }
 
   /** Kills the child and all that it started. */

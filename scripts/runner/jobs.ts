@@ -6,30 +6,28 @@
 import { existsSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 import { withoutProxies } from "../../tests/lab/namespaces.ts";
-import { capture } from "./capture.ts";
+import { capture, type Limits } from "./capture.ts";
+import type { Schedulable } from "./scheduler.ts";
 import { hasOwnNetwork, type Supply } from "./supplies.ts";
-import { casesOf, partsOf, type Place, readReport, type TestRun } from "./test_plan.ts";
+import { casesOf, partsOf, readReport, type TestRun } from "./test_plan.ts";
 import { cacheModules, runtimeTemplate } from "./warm_up.ts";
 
-export interface Job {
+export interface Job extends Schedulable {
   readonly title: string;
   /** Its name in `times.json`. */
   readonly group: string;
   /** What it runs, by the names that `--failed` knows. */
   readonly parts: readonly string[];
-  readonly place: Place;
   /** Whether it starts the lab's guest. */
   readonly needsGuest: boolean;
   run(setting: Setting): Promise<Outcome>;
 }
 
 /** Where a job runs. */
-export interface Setting {
+export interface Setting extends Limits {
   readonly cpu: number;
   /** The directory of the whole run. */
   readonly work: string;
-  readonly signal: AbortSignal;
-  readonly timeoutSeconds: number;
 }
 
 export interface Outcome {
@@ -63,6 +61,7 @@ export function checkJob(title: string, command: readonly string[]): Job {
     group: title,
     parts: [title],
     place: "host",
+    isBatch: true,
     needsGuest: false,
     run: async (setting) => {
       const { status, output, seconds } = await capture(command, { cpu: setting.cpu }, setting);
@@ -88,6 +87,7 @@ export function testJob(run: TestRun, options: TestOptions): Job {
     group,
     parts: partsOf(run),
     place,
+    isBatch: run.suite === "sim",
     needsGuest: place === "guest" && run.kernel === undefined,
     run: (setting) => runTests(run, options, setting),
   };

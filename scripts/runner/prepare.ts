@@ -11,7 +11,7 @@ import { checkJob, type Job, staticChecks, staticTitles, testJob } from "./jobs.
 import { isPrivileged } from "./privileges.ts";
 import type { Request } from "./request.ts";
 import { filesOfShard, filesOfSize, tierOf } from "./sizes.ts";
-import { setUpGuest, Supplies, type Supply } from "./supplies.ts";
+import { setUpGuest, Supplies, type Supply, type SupplyOptions } from "./supplies.ts";
 import { usesOf } from "./test_files.ts";
 import {
   needsLab,
@@ -37,7 +37,7 @@ export interface Choice {
   /** The titles of the static checks. */
   readonly checks: readonly string[];
   readonly includes: (run: TestRun) => boolean;
-  /** The parts whose jobs start before all others. */
+  /** The parts whose jobs start before all others, in this order. */
   readonly first: ReadonlySet<string>;
 }
 
@@ -49,13 +49,19 @@ export function choose(
 ): Choice {
   const whole = chooseWhole(all, request);
   if (failures === undefined) return whole;
-  const paths = new Set(failures.keys().map((part) => part.split(", ")[0]));
+  const first = new Set(failures.keys().filter((part) => failures.get(part) === "failed"));
+  return { ...narrow(whole, new Set(failures.keys())), first };
+}
+
+/** Only the jobs of a choice that have one of these parts, in the order of the parts. */
+export function narrow(whole: Choice, parts: ReadonlySet<string>): Choice {
+  const paths = new Set(parts.values().map((part) => part.split(", ")[0]));
   return {
     ...whole,
     files: whole.files.filter(({ path }) => paths.has(path)),
-    checks: whole.checks.filter((title) => failures.has(title)),
-    includes: (run) => whole.includes(run) && partsOf(run).some((part) => failures.has(part)),
-    first: new Set(failures.keys().filter((part) => failures.get(part) === "failed")),
+    checks: whole.checks.filter((title) => parts.has(title)),
+    includes: (run) => whole.includes(run) && partsOf(run).some((part) => parts.has(part)),
+    first: parts,
   };
 }
 
@@ -71,7 +77,8 @@ function chooseWhole(all: readonly TestFile[], { size, suite, filter, shard }: R
   );
   const isOfFiles = isByName || matching.length > 0;
   const files = isOfFiles ? matching : wide;
-  const hasChecks = filter === undefined && size === "all" || suite === "static";
+  const hasChecks = filter === undefined && (size === "all" || size === "rest") ||
+    suite === "static";
   return {
     files: shard === undefined ? files : filesOfShard(files, shard, secondsOf),
     testName: isOfFiles || kernel !== undefined ? undefined : filter,
@@ -96,8 +103,7 @@ export interface Prepared {
   readonly unable: ReadonlyMap<string, Supply | "root">;
 }
 
-export interface PrepareOptions {
-  readonly mayFetch: boolean;
+export interface PrepareOptions extends SupplyOptions {
   readonly form: string;
   readonly coverage: string | undefined;
 }
@@ -116,14 +122,17 @@ export async function prepare(choice: Choice, options: PrepareOptions): Promise<
       jobs.push(checkJob(title, [Deno.execPath(), ...args]));
     }
   }
+  const uses = new Map(choice.files.map((file) => [file, usesOf(file.path)]));
+  const releases = supplies.buildReleases(isPrivileged() ? [...uses.values()].flat() : []);
   const files: TestFile[] = [];
-  for (const file of choice.files) {
+  for (const [file, used] of uses) {
     const lacksRoot = needsLab(file) && !isPrivileged();
     // The guest has a root of its own, and that is enough for the main job.
     const lab: Supply[] = lacksRoot ? ["lab", "guest-tools"] : needsLab(file) ? ["lab"] : [];
     if (lacksRoot && tierOf(file) !== "main") unable.set(file.path, "root");
-    else if (await has(file.path, [...lab, ...usesOf(file.path)])) files.push(file);
+    else if (await has(file.path, [...lab, ...used])) files.push(file);
   }
+  await releases;
   const testOptions = { filter: choice.testName, coverage: options.coverage };
   const { stock = [], usual = [] } = Object.groupBy(
     files,
@@ -144,8 +153,11 @@ export async function prepare(choice: Choice, options: PrepareOptions): Promise<
   }
   const targets = stock.length > 0 ? ["--target", "all"] : [];
   const build = checkJob("build", ["scripts/build", "--form", options.form, ...targets]);
-  const rank = ({ parts, group }: Job): number =>
-    parts.some((part) => choice.first.has(part)) ? 0 : secondsOf(group) <= BRIEF_SECONDS ? 1 : 2;
+  const first = [...choice.first];
+  const rank = ({ parts, group }: Job): number => {
+    const position = first.findIndex((part) => parts.includes(part));
+    return position >= 0 ? position : first.length + (secondsOf(group) <= BRIEF_SECONDS ? 0 : 1);
+  };
   return {
     build: files.some(needsProgram) ? build : undefined,
     jobs: jobs.sort((a, b) => rank(a) - rank(b) || secondsOf(b.group) - secondsOf(a.group)),

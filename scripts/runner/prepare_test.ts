@@ -51,10 +51,10 @@ Deno.test("a filter is a part of a path, or else of a test's name", () => {
   assert.equal(choose(FILES, request("e2e leader")).testName, "leader");
 });
 
-Deno.test("only all and the suite static have the static checks", () => {
+Deno.test("only rest, all and the suite static have the static checks", () => {
   const lines = ["", "quick", "rest", "e2e", "all e2e", "all", "static"];
   const checked = lines.filter((line) => choose(FILES, request(line)).checks.length > 0);
-  assert.deepEqual(checked, ["all", "static"]);
+  assert.deepEqual(checked, ["rest", "all", "static"]);
 });
 
 Deno.test("--failed chooses the noted runs of any size, and a size or a suite narrows them", () => {
@@ -125,6 +125,11 @@ Deno.test("a wrong command line is refused with its cause", () => {
   for (const shard of ["0/2", "3/2", "2", "1/1000"]) {
     assert.throws(() => request(`all --shard ${shard}`), /is not K\/N/);
   }
+  for (const minutes of ["0", "ten", "15m", "1e9", "99999"]) {
+    assert.throws(() => request(`--stale ${minutes}`), /not a number of minutes/);
+  }
+  assert.throws(() => request("--stale 5 --failed"), /cannot be combined with --failed/);
+  assert.throws(() => request("--save-passes --list"), /takes no other option/);
   assert.throws(() => request("e3e"), /no suite "e3e"/);
   assert.throws(() => request("--failed --continue"), /give only one/);
   assert.throws(() => request("e2e a b"), /second filter/);

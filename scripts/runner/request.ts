@@ -8,11 +8,12 @@ import { stockKernels } from "../guests/stock_kernels.ts";
 import { isSize, type Shard, type Size } from "./sizes.ts";
 
 export const usage: string = `Usage: scripts/test [SIZE | SUITE [FILTER]] [OPTIONS]
+       scripts/test --save-passes [CLONE...]
 
 Sizes:
   quick   the tests that need only Deno; "deno task test" runs these
   main    the default: quick, and the main job on real hosts
-  rest    what .ci/run runs after the demo, main and the suite static
+  rest    what .ci/run runs after the demo and main, including the static checks
   all     every file, and the static checks
 
 A SUITE is static (format, lint, types, documentation, layers, imports, shell), unit (beside the code in src and
@@ -24,13 +25,16 @@ can also be one of ${
   --fail-fast       ends all jobs when one has failed
   --failed          runs only what has failed or what --fail-fast has left out, and has not passed since,
                     also after an edit; the failures come first, and a SIZE or a SUITE narrows the choice
+  --stale MINUTES   runs the jobs whose last pass is oldest, stops within MINUTES, and updates the record of
+                    passes; a SIZE or a SUITE narrows the choice, and --list shows the record and the plan
   --shard K/N       runs part K of N
   --continue        goes on with an interrupted run of the same files and arguments; its results stand
   --list            prints the files, and runs nothing
   --form FORM       self-extracting (default) or compiled
   --release NAME    the suite containers uses Docker and Podman of Debian's trixie or sid
   --coverage        reports which lines of src ran within the tests' own processes
-  --save-times      notes how long each job took, so that later runs start the longest first
+  --save-times      notes how long each job took, and reports the times that have doubled
+  --save-passes     runs nothing; adds the passes of earlier runs, here and in each CLONE, to the record
 
 The first line of a test file names its needs ("// needs: root esp netem"). If this kernel lacks one of them,
 the file runs in a User Mode Linux guest.
@@ -40,6 +44,8 @@ of generated cases, such as security, that line ends with their number.`;
 
 /** Maximum number of shards. */
 const MAX_SHARDS = 100;
+/** Maximum budget of `--stale`: a week. */
+const MAX_MINUTES = 10_080;
 
 export interface Request {
   /** Either a size or a suite. */
@@ -55,6 +61,9 @@ export interface Request {
   readonly lists: boolean;
   readonly coverage: boolean;
   readonly savesTimes: boolean;
+  readonly staleMinutes: number | undefined;
+  /** With `--save-passes`, the other clones whose passes are saved. */
+  readonly passesFrom: readonly string[] | undefined;
 }
 
 /** @throws {Error} with a message for the user */
@@ -64,6 +73,8 @@ export function parseRequest(args: readonly string[], suites: readonly string[])
     allowPositionals: true,
     options: {
       shard: { type: "string" },
+      stale: { type: "string" },
+      "save-passes": { type: "boolean", default: false },
       form: { type: "string" },
       release: { type: "string" },
       continue: { type: "boolean", default: false },
@@ -74,7 +85,16 @@ export function parseRequest(args: readonly string[], suites: readonly string[])
       "save-times": { type: "boolean", default: false },
     },
   });
-  const [what = values.failed ? "all" : "main", filter, surplus] = positionals;
+  const savesPasses = values["save-passes"];
+  if (savesPasses && Object.values(values).filter(Boolean).length > 1) {
+    throw new Error("--save-passes runs no tests, so it takes no other option");
+  }
+  const isStale = values.stale !== undefined;
+  for (const option of ["failed", "continue", "form", "release"] as const) {
+    if (isStale && values[option]) throw new Error(`--stale cannot be combined with --${option}`);
+  }
+  const words = savesPasses ? [] : positionals;
+  const [what = values.failed || isStale ? "all" : "main", filter, surplus] = words;
   if (!isSize(what) && !suites.includes(what)) {
     throw new Error(`there is no suite "${what}"; there are ${suites.join(", ")}, and all`);
   }
@@ -101,7 +121,15 @@ export function parseRequest(args: readonly string[], suites: readonly string[])
     lists: values.list,
     coverage: values.coverage,
     savesTimes: values["save-times"],
+    staleMinutes: values.stale === undefined ? undefined : parseMinutes(values.stale),
+    passesFrom: savesPasses ? positionals : undefined,
   };
+}
+
+function parseMinutes(text: string): number {
+  const minutes = /^\d+(\.\d+)?$/.test(text) ? Number(text) : 0;
+  if (minutes > 0 && minutes <= MAX_MINUTES) return minutes;
+  throw new Error(`--stale ${text} is not a number of minutes above 0 and up to ${MAX_MINUTES}`);
 }
 
 function parseShard(text: string): Shard {

@@ -86,3 +86,28 @@ for (const hasGuest of [true, false]) {
       assert.deepEqual([reported, withoutGuest], expected);
     }));
 }
+
+Deno.test("only a job that has passed with all its tests is credited", () =>
+  withRunner(async (run) => {
+    const credited = [];
+    const options = { passes: { note: (parts) => credited.push(...parts) } };
+    await run({ jobs: [job("a", fails), job("b", passes)] }, options);
+    await run({ jobs: [job("c", passes)] }, { ...options, isFiltered: true });
+    assert.deepEqual(credited, ["b"]);
+  }));
+
+Deno.test("a budget stops running jobs and starts none that cannot finish, and neither has failed", () =>
+  withRunner(async (run, noted) => {
+    const timeUp = new AbortController();
+    let seconds = 1000;
+    const long = job("long", (setting) => {
+      seconds = 1;
+      setTimeout(() => timeUp.abort());
+      return hangs(setting);
+    });
+    const late = job("late", () => assert.fail("it has started"));
+    const jobs = [long, late, job("exclusive", passes, "whole-host")];
+    const budget = { signal: timeUp.signal, remainingSeconds: () => seconds };
+    const { reported, notRun } = await run({ jobs }, { budget });
+    assert.deepEqual([reported, notRun, noted()], [["exclusive"], ["long", "late"], {}]);
+  }));

@@ -5,21 +5,24 @@
  */
 import { rmSync } from "node:fs";
 import process from "node:process";
+import { features, missingFeatures } from "../guests/kernel_probe.ts";
+import { budgetOf, setUpWithin } from "./budget.ts";
 import { availableCpus, onInterrupt } from "./child.ts";
 import { fillDenoCache } from "./deno_cache.ts";
-import { Failures } from "./failures.ts";
-import { type Outcome, staticTitles } from "./jobs.ts";
-import { choose, prepare, type Prepared } from "./prepare.ts";
+import type { Failures } from "./failures.ts";
+import type { Outcome } from "./jobs.ts";
+import { type Passes, RECORD } from "./passes.ts";
+import { type Choice, choose, narrow, prepare, type Prepared } from "./prepare.ts";
 import { isPrivileged } from "./privileges.ts";
-import { Progress, runName } from "./progress.ts";
+import { failuresOf, passesOf, progressOf, recordTimes, tolerant, variationIn } from "./records.ts";
 import { parseRequest, type Request, usage } from "./request.ts";
 import { RunDirectory } from "./run_directory.ts";
 import { type Ran, runJobs, type RunOptions } from "./run_jobs.ts";
 import { leftOutBy } from "./sizes.ts";
+import { formatPlan, leftOutOfPlan, planStale, trackedJobs } from "./stale.ts";
 import { isOnPath } from "./supplies.ts";
-import { allTestFiles, pathsIn } from "./test_files.ts";
-import { groupOf, suiteOf } from "./test_plan.ts";
-import { doublings, saveTimes } from "./times.ts";
+import { allTestFiles } from "./test_files.ts";
+import { suiteOf, type TestFile } from "./test_plan.ts";
 
 const COVERAGE = `${Deno.cwd()}/dist/coverage`;
 
@@ -27,37 +30,6 @@ function report(title: string, { passed, failed, seconds, details }: Outcome): v
   if (failed > 0) console.log(details);
   const verdict = failed > 0 ? "FAILED" : "ok";
   console.log(`${verdict} ${title}: ${passed} passed, ${failed} failed (${seconds.toFixed(1)} s)`);
-}
-
-/** The two small sizes keep no progress: they are short, and run in a tree that the user may not own. */
-function progressOf(request: Request): Progress | undefined {
-  if (request.size === "quick" || request.size === "main" || !isPrivileged()) return undefined;
-  const variables = Object.entries(Deno.env.toObject())
-    .filter(([name]) => /^(AGENT|WALK)|_SEEDS$/.test(name)).sort();
-  const name = runName([{ ...request, continues: false, failsFast: false }, variables], [
-    ...pathsIn("src", "scripts", "tests", "docs", "examples", "prometheus", ".github"),
-    ...["main.ts", "deno.json", "deno.lock", "README.md", "CONTRIBUTING.md"],
-  ]);
-  return new Progress(`dist/test-runs/${name}.json`, request);
-}
-
-/** Each form and each release of Debian has its own list, because a test may fail with only one of them. */
-function failuresOf(form: string, release = "usual"): Failures {
-  const dist = Deno.env.get("AGENT_DIST") ?? "dist";
-  return new Failures(`${dist}/test-runs/failed-${form}-${release}.json`);
-}
-
-/** `deno task test` may run in a tree that the user cannot write to. */
-function tolerant(failures: Failures): RunOptions["failures"] {
-  return {
-    note(parts, result) {
-      try {
-        failures.note(parts, result);
-      } catch (error) {
-        console.log(`--failed will not know this result: ${error}`);
-      }
-    },
-  };
 }
 
 /** The outcomes of all jobs, or the exit status of an interruption. */
@@ -101,6 +73,19 @@ function repeatLine({ form, release }: Request): string {
   return `To run only what has not passed: ./scripts/test --failed${options.join("")}`;
 }
 
+/** What all steps of one invocation share. */
+interface Invocation {
+  readonly request: Request;
+  readonly all: readonly TestFile[];
+  readonly form: string;
+  readonly failures: Failures;
+  readonly passes: Passes;
+}
+
+function savePasses(passes: Passes, clones?: readonly string[]): void {
+  console.log(`Newer passes saved in ${RECORD}: ${passes.save(clones)}.`);
+}
+
 async function main(): Promise<number> {
   if (Deno.args.includes("--help")) {
     console.log(usage);
@@ -110,9 +95,20 @@ async function main(): Promise<number> {
   const all = allTestFiles();
   const suites = ["static", ...new Set(all.map(({ path }) => suiteOf(path)))];
   const request = parseRequest(Deno.args, suites);
+  const passes = passesOf(all);
+  if (request.passesFrom !== undefined) {
+    savePasses(passes, request.passesFrom);
+    return 0;
+  }
   const form = request.form ?? Deno.env.get("AGENT_FORM") ?? "self-extracting";
+  Deno.env.set("AGENT_FORM", form);
+  if (request.release !== undefined) Deno.env.set("AGENT_LAB_RELEASE", request.release);
   const failures = failuresOf(form, request.release);
   const choice = choose(all, request, request.onlyFailed ? failures.read() : undefined);
+  const invocation = { request, all, form, failures, passes };
+  if (request.staleMinutes !== undefined) {
+    return await runStale(choice, request.staleMinutes, invocation);
+  }
   if (request.lists) {
     for (const { path } of choice.files) console.log(path);
     return 0;
@@ -120,21 +116,66 @@ async function main(): Promise<number> {
   if (request.onlyFailed && choice.files.length + choice.checks.length === 0) {
     throw new Error("--failed has nothing to run: none of these tests has failed since it passed");
   }
-  Deno.env.set("AGENT_FORM", form);
-  if (request.release !== undefined) Deno.env.set("AGENT_LAB_RELEASE", request.release);
+  const leftOut = request.onlyFailed
+    ? ["Left out: all that has passed, perhaps before an edit."]
+    : request.size !== undefined && request.filter === undefined
+    ? leftOutBy(all, request.size)
+    : [];
+  return await runChoice(choice, leftOut, invocation);
+}
+
+async function runStale(whole: Choice, minutes: number, invocation: Invocation): Promise<number> {
+  const { request, passes, passes: { commit } } = invocation;
+  if (whole.testName !== undefined) {
+    throw new Error(`--stale runs whole files, and no path contains "${whole.testName}"`);
+  }
+  const jobs = trackedJobs(whole, new Set(await missingFeatures(features)));
+  const cpuCount = availableCpus().length;
+  const plan = planStale(jobs, { passes: passes.read(), commit, minutes, cpuCount });
+  if (request.lists) {
+    console.log(formatPlan(plan).join("\n"));
+    return 0;
+  }
+  const variation = variationIn(Deno.env.toObject());
+  if (variation !== undefined) throw new Error(`--stale runs the usual tests: unset ${variation}`);
+  if (commit === undefined) {
+    console.log("This is not a clean git checkout: no pass will be recorded.");
+  }
+  const parts = plan.flatMap(({ verdict, parts }) => verdict === "run" ? parts : []);
+  const leftOut = leftOutOfPlan(plan);
+  if (parts.length > 0) return await runChoice(narrow(whole, new Set(parts)), leftOut, invocation);
+  if (leftOut.length > 0) throw new Error(`nothing to run. ${leftOut.join(" ")}`);
+  savePasses(passes);
+  console.log("Every job has passed at this commit.\n0 passed, 0 failed");
+  return 0;
+}
+
+/** Sets up, runs, and prints the summary with the lines `leftOut`. Returns the exit status. */
+async function runChoice(
+  choice: Choice,
+  leftOut: readonly string[],
+  { request, all, form, failures, passes }: Invocation,
+): Promise<number> {
+  const budget = request.staleMinutes === undefined ? undefined : budgetOf(request.staleMinutes);
   if (request.coverage) rmSync(COVERAGE, { recursive: true, force: true });
-  await fillDenoCache();
-  const prepared = await prepare(choice, {
-    mayFetch: request.size !== "quick",
-    form,
-    coverage: request.coverage ? COVERAGE : undefined,
-  });
+  await setUpWithin(budget, fillDenoCache());
+  const prepared = await setUpWithin(
+    budget,
+    prepare(choice, {
+      mayFetch: request.size !== "quick",
+      signal: budget?.signal,
+      form,
+      coverage: request.coverage ? COVERAGE : undefined,
+    }),
+  );
   const progress = progressOf(request);
   const ran = await runInterruptibly(prepared, {
     failsFast: request.failsFast,
     isFiltered: choice.testName !== undefined,
     progress,
-    failures: tolerant(failures),
+    failures: tolerant("--failed", failures),
+    passes: variationIn(Deno.env.toObject()) ? undefined : tolerant("--stale", passes),
+    budget,
   });
   if (typeof ran === "number") {
     if (progress !== undefined) console.log("Interrupted. To go on, repeat it with --continue.");
@@ -144,22 +185,21 @@ async function main(): Promise<number> {
   const unable = new Map(prepared.unable);
   for (const { title } of ran.withoutGuest) unable.set(title, "guest");
   if (request.coverage) await reportCoverage();
-  const sum = (count: "passed" | "failed" | "cases" | "seconds", jobs = [...outcomes.keys()]) =>
+  const sum = (count: "passed" | "failed" | "cases", jobs = [...outcomes.keys()]) =>
     jobs.reduce((total, job) => total + (outcomes.get(job)?.[count] ?? 0), 0);
-  if (request.savesTimes && choice.testName === undefined) {
-    const passed = prepared.jobs.filter((job) => outcomes.get(job)?.failed === 0);
-    const groups = [...Map.groupBy(passed, ({ group }) => group)];
-    const known = new Set([...all.map(groupOf), ...staticTitles]);
-    const measured = new Map(groups.map(([group, jobs]) => [group, sum("seconds", jobs)]));
-    for (const line of doublings(measured)) console.log(line);
-    saveTimes(measured, known);
+  if ((request.savesTimes || budget !== undefined) && choice.testName === undefined) {
+    for (const line of recordTimes(ran, request, all)) console.log(line);
   }
-  if (request.onlyFailed) console.log("Left out: all that has passed, perhaps before an edit.");
-  else if (request.size !== undefined && request.filter === undefined) {
-    for (const line of leftOutBy(all, request.size)) console.log(line);
+  if (budget !== undefined) savePasses(passes);
+  for (const { title } of ran.stopped.keys()) {
+    console.log(`Stopped when the time ran out: ${title}`);
   }
+  for (const line of leftOut) console.log(line);
   if (unable.size > 0) console.log(unableLine(unable));
-  if (notRun.length > 0) console.log(`Not run after that failure: ${notRun.length} jobs.`);
+  const unfinished = budget === undefined
+    ? "Not run after that failure"
+    : "Planned but not finished";
+  if (notRun.length > 0) console.log(`${unfinished}: ${notRun.length} jobs.`);
   if (sum("failed") > 0) console.log(repeatLine(request));
   // What was asked for by name has to run. So has everything on a machine where it can be installed.
   const isExcused = request.size === "quick" ||

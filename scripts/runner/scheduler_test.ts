@@ -21,3 +21,14 @@ for (const cpus of [[0], [0, 1], [2, 3, 4, 5]]) {
     assert.deepEqual(byPlace(begun), byPlace(jobs));
   });
 }
+
+Deno.test("a batch job runs in the background until its CPU has nothing else to do", async () => {
+  const batch = (name) => ({ name, place: "host", isBatch: true });
+  const jobs = [batch("lint"), batch("sim"), { name: "lab", place: "host" }];
+  const events = [];
+  await schedule(jobs, [0], async ({ name }, _cpu, backgroundUntil) => {
+    events.push(backgroundUntil ? `${name} in the background` : name);
+    if (backgroundUntil) await new Promise((resolve) => backgroundUntil.onabort = resolve);
+  });
+  assert.deepEqual(events, ["lab", "lint in the background", "sim"]);
+});

@@ -76,7 +76,7 @@ export function filesOfShard(
   return files.filter((file) => own.has(groupOf(file)));
 }
 
-/** Two lines on what a size leaves out. `rest` follows `main` and the static checks, and speaks for all three. */
+/** Two lines on what a size leaves out. `rest` follows `main`, and speaks for both. */
 export function leftOutBy(files: readonly TestFile[], size: Size): string[] {
   if (size === "all") return [];
   const chosen = new Set([

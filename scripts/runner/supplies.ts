@@ -5,6 +5,7 @@
  * @module
  */
 import { existsSync } from "node:fs";
+import { GRACE_MS } from "./capture.ts";
 import { Child } from "./child.ts";
 import { isPrivileged } from "./privileges.ts";
 
@@ -108,30 +109,45 @@ function hasIpv6(): boolean {
 export const hasOwnNetwork = (): boolean => isPrivileged() && isOnPath("ip");
 
 /** Checks that the guest has room, and builds its kernel modules if they are missing. */
-export async function setUpGuest(signal: AbortSignal): Promise<boolean> {
-  const command = ["scripts/lab", "--kernel", "guest", "--prepare"];
+export function setUpGuest(signal: AbortSignal): Promise<boolean> {
+  return succeeds(["scripts/lab", "--kernel", "guest", "--prepare"], signal);
+}
+
+async function succeeds(command: readonly string[], signal: AbortSignal): Promise<boolean> {
+  if (signal.aborted) return false;
   const child = new Child(command, { stdio: ["ignore", "ignore", "inherit"] });
-  const end = (): void => void child.end({ graceMs: 10_000 });
+  const end = (): void => void child.end({ graceMs: GRACE_MS });
   signal.addEventListener("abort", end);
   const status = await child.status;
   signal.removeEventListener("abort", end);
   return status === 0;
 }
 
+export interface SupplyOptions {
+  readonly mayFetch: boolean;
+  /** Stops the fetching. */
+  readonly signal: AbortSignal | undefined;
+}
+
 /** Gets each supply once. */
 export class Supplies {
-  readonly #known = new Map<Supply, boolean>();
-  readonly #mayFetch: boolean;
+  readonly #known = new Map<Supply, Promise<boolean>>();
+  readonly #options: SupplyOptions;
 
-  constructor({ mayFetch }: { readonly mayFetch: boolean }) {
-    this.#mayFetch = mayFetch;
+  constructor(options: SupplyOptions) {
+    this.#options = options;
+  }
+
+  /** Builds the releases among these. That needs no apt, so it can run while other supplies are fetched. */
+  async buildReleases(wanted: readonly Supply[]): Promise<void> {
+    if (isOnPath("git")) await this.firstMissing(wanted.filter(isRelease));
   }
 
   /** The first of these that cannot be had. `scripts/setup` says why. */
   async firstMissing(wanted: readonly Supply[]): Promise<Supply | undefined> {
     for (const supply of wanted) {
-      if (!this.#known.has(supply)) this.#known.set(supply, await this.#get(supply));
-      if (!this.#known.get(supply)) return supply;
+      if (!this.#known.has(supply)) this.#known.set(supply, this.#get(supply));
+      if (!await this.#known.get(supply)) return supply;
     }
     return undefined;
   }
@@ -139,7 +155,8 @@ export class Supplies {
   async #get(supply: Supply): Promise<boolean> {
     if (isCommand(supply) && isOnPath(supply)) return true;
     if (supply === "ipv6") return hasIpv6();
-    if (!this.#mayFetch) return false;
+    const { mayFetch, signal } = this.#options;
+    if (!mayFetch) return false;
     const calls = isCommand(supply)
       ? [["--for", `${supply}:${commands[supply]}`]]
       : isRelease(supply)
@@ -147,7 +164,10 @@ export class Supplies {
       : recipes[supply]();
     for (const args of calls) {
       const setup = new Deno.Command("scripts/setup", { args, stdin: "null", stdout: "null" });
-      if (!(await setup.spawn().status).success) return false;
+      const isDone = signal === undefined
+        ? (await setup.spawn().status).success
+        : await succeeds(["scripts/setup", ...args], signal);
+      if (!isDone) return false;
     }
     return true;
   }

@@ -107,10 +107,14 @@ export function planKernelRuns(
   }));
 }
 
-/** The paths of a run's files. A run on real hosts, or on one of Debian's kernels, says so after a comma. */
-export function partsOf({ files, hostKind, kernel }: TestRun): string[] {
-  const variant = kernel ?? (hostKind === "real" ? "real hosts" : undefined);
-  return files.map((path) => variant === undefined ? path : `${path}, ${variant}`);
+/** The suffix that tells a run on real hosts, or on one of Debian's kernels, from the usual run of its files. */
+export function variantOf({ hostKind, kernel }: TestRun): string {
+  return kernel !== undefined ? `, ${kernel}` : hostKind === "real" ? ", real hosts" : "";
+}
+
+/** The paths of a run's files, each with its variant. */
+export function partsOf(run: TestRun): string[] {
+  return run.files.map((path) => path + variantOf(run));
 }
 
 /** The result of a run. `problems` are failures that no test reports; each counts as one failure. */

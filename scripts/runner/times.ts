@@ -23,6 +23,10 @@ export function secondsOf(group: string): number {
   return saved[group] ?? UNKNOWN_SECONDS;
 }
 
+export function hasTime(group: string): boolean {
+  return Object.hasOwn(saved, group);
+}
+
 /** The seconds after which a job of this group counts as hung. */
 export function timeoutOf(group: string, times: Times = saved): number {
   return Math.min(MAX_TIMEOUT_SECONDS, MIN_TIMEOUT_SECONDS + SLOWDOWN * (times[group] ?? Infinity));

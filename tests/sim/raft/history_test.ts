@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { cpuUsage } from "node:process";
 import { type Call, isLinearizable, type Operation } from "./history.ts";
 
 /**
@@ -88,12 +89,12 @@ Deno.test("a long history with many lost writes is decided quickly", () => {
       ended: lost ? Infinity : at * 10 + 25,
     });
   }
-  const began = performance.now();
+  const before = cpuUsage();
   assert.equal(isLinearizable(calls), true);
   const late: Operation = { kind: "read", seen: { value: "v1", revision: 1 } };
   assert.equal(
     isLinearizable([...calls, { client: "z", operation: late, began: 9000, ended: 9001 }]),
     false,
   );
-  assert.ok(performance.now() - began < 5000);
+  assert.ok(cpuUsage(before).user < 5_000_000, "less than 5 seconds of CPU time");
 });
