@@ -1,5 +1,6 @@
 // needs: root netns vxlan
 import assert from "node:assert/strict";
+import { AGENT_VERSION } from "../../../src/agent/version.ts";
 import { newId } from "../../../src/base/mod.ts";
 import { hashOf, listOf, Signer } from "../../../src/lib/releases/testing/signer.ts";
 import { systemRandom } from "../../../src/lib/sys/mod.ts";
@@ -17,7 +18,7 @@ Deno.test("a hostile leader makes a host run no program that its key has not sig
   withCluster(2, async ({ hosts: [leader, box] }) => {
     const [owner, thief] = [new Signer(), new Signer()];
     await leader.sh(`echo null >/run/order; mkdir ${STATE_DIR}/programs`);
-    await installOn(leader, programOf("0.6.0", { prelude: HOSTILE }));
+    await installOn(leader, programOf(AGENT_VERSION, { prelude: HOSTILE }));
     await installOn(box);
     const list = listOf(PROGRAM, "9.0.0");
     const order = async (release, { served = PROGRAM, sizeBytes = served.length, keys } = {}) => {
