@@ -30,6 +30,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "lib/paths": "lib/esp",
   "lib/netlink": "",
   "lib/probe": "",
+  "lib/sqlite": "",
   "lib/ca": "",
   "lib/tls": "lib/ca lib/probe",
   "lib/autolock": "lib/esp",
@@ -45,7 +46,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "health": "protocol protocol/schema:type",
 
   "manager/state": "protocol lib/esp",
-  "manager/store": "lib/raft lib/tls",
+  "manager/store": "lib/raft lib/sqlite lib/tls",
   "manager/c7976cd": "manager/state manager/store protocol lib/raft",
   // Implements what api declares.
   "manager/cluster":
@@ -80,7 +81,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "kernel/parts":
     "kernel/access kernel/border kernel/far kernel/filters kernel/gateway kernel/host_interfaces kernel/host_namespace kernel/ipsec kernel/networks kernel/round protocol lib/netlink",
 
-  "host": "host/files protocol protocol/trust lib/ca lib/esp lib/probe lib/tls",
+  "host": "host/files protocol protocol/trust lib/ca lib/esp lib/probe lib/sqlite lib/tls",
   "host/files": "host:type lib/sys",
   "host/api": "protocol/http protocol/schema lib/sys lib/tls",
   "host/machine": "host host/files kernel kernel/far kernel/gateway lib/netlink lib/sys lib/tls",
@@ -146,6 +147,9 @@ const withoutEntry = "protocol/schema";
 
 const composition = "agent";
 
+/** Owns the signal handlers. The composition imports it directly, so that short commands do not load all of `sys`. */
+const signals = "src/lib/sys/processes/signals.ts";
+
 /** The only places for two privileges. */
 export const privileged = { dlopen: "src/lib/sys/", exit: "src/clients/cli/exit.ts" } as const;
 
@@ -197,7 +201,7 @@ function* checkImports(file: SourceFile): Generator<string> {
       const reason = refusal(file.path, own, other, kind);
       if (reason !== undefined) yield `${what}: ${reason}`;
       const isEntry = path === `src/${other}/mod.ts` || other === withoutEntry ||
-        (own === "host/files" && path === hostPorts);
+        (own === "host/files" && path === hostPorts) || (own === composition && path === signals);
       if (!isEntry && other !== composition && !isTest(path)) {
         yield `${what}: another folder is entered through its mod.ts`;
       }
@@ -266,6 +270,9 @@ function* checkPrivileges(file: SourceFile): Generator<string> {
   const code = withoutComments(file.text);
   if (/\bDeno\s*\.\s*dlopen\b/.test(code) && !file.path.startsWith(privileged.dlopen)) {
     yield `${file.path} calls Deno.dlopen: only sys opens foreign libraries`;
+  }
+  if (/\bDeno\s*\.\s*addSignalListener\b/.test(code) && file.path !== signals) {
+    yield `${file.path} calls Deno.addSignalListener, which has no effect: use onStopSignal`;
   }
   if (
     /\b(Deno|process)\s*\.\s*exit\b(?!Code)/.test(code) && file.path !== privileged.exit

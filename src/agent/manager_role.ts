@@ -6,7 +6,7 @@ import {
   type Role,
   shortageOf,
 } from "../base/mod.ts";
-import { removeIfThere } from "../host/files/mod.ts";
+import { removeStore } from "../host/files/mod.ts";
 import { requireRoom } from "../host/machine/mod.ts";
 import { IdentityStore, type OwnLeader } from "../host/mod.ts";
 import type { LockableFiles } from "../lib/autolock/mod.ts";
@@ -253,7 +253,7 @@ export class ManagerRole implements OwnLeader {
   /** Deletes the store: a worker must not keep the authority's key and the networks' secrets. */
   #forget(): void {
     this.#fault = null;
-    removeIfThere(this.#options.directory);
+    removeStore(this.#options.directory);
     this.#options.files.forgetStore();
   }
 }

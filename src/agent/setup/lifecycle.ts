@@ -11,6 +11,7 @@ import {
   pathsOf,
   removeIfEmpty,
   removeIfThere,
+  removeStore,
   RUN_ENTRIES,
   RunDirectory,
   StateFiles,
@@ -205,7 +206,10 @@ export async function managerOf(
 
 /** Deletes the files of a membership, and nothing else in its directories. The agent must not run. */
 export function forgetMembership({ stateDir, runDir }: Directories): void {
-  for (const entry of MEMBERSHIP_ENTRIES) removeIfThere(`${stateDir}/${entry}`);
+  for (const entry of MEMBERSHIP_ENTRIES) {
+    const remove = entry.startsWith("store") ? removeStore : removeIfThere;
+    remove(`${stateDir}/${entry}`);
+  }
   removeIfThere(pathsOf({ stateDir, runDir }).socket);
   const run = new RunDirectory(runDir);
   for (const entry of RUN_ENTRIES) run.remove(entry);

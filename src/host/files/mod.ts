@@ -30,6 +30,7 @@ export {
   READINESS_FILE,
   removeIfEmpty,
   removeIfThere,
+  removeStore,
   removeUnlessMounted,
   RUN_ENTRIES,
   SPARE_NAMES_FILE,

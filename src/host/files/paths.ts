@@ -67,6 +67,9 @@ export const MEMBERSHIP_ENTRIES = [
   ),
 ] as const;
 
+/** The files in a manager's store. */
+const STORE_FILES = ["data.key", "floor", "log.db", "log.db-wal", "log.db-shm"] as const;
+
 /** The file of the state directory with the key of a host that waits for an approval. It outlasts a join that has failed. */
 export const WAITING_FILE = "waiting.json";
 
@@ -143,8 +146,9 @@ export function removeIfThere(path: string): void {
   }
 }
 
-/** As {@linkcode removeIfThere}, but a mount point keeps its files: other hosts may share them. */
+/** As {@linkcode removeIfThere}, but a mount point or a symbolic link stays, with its files: other hosts may share them. */
 export function removeUnlessMounted(path: string): void {
+  if (isLink(path)) return;
   try {
     Deno.removeSync(path);
   } catch (error) {
@@ -154,12 +158,29 @@ export function removeUnlessMounted(path: string): void {
   }
 }
 
-/** Removes a directory if nothing is in it. */
+/** Removes a directory if nothing is in it. A symbolic link is the administrator's, and stays. */
 export function removeIfEmpty(directory: string): void {
   try {
-    Deno.removeSync(directory);
+    if (!isLink(directory)) Deno.removeSync(directory);
   } catch {
     // The directory has files of other programs, or does not exist: both are fine.
+  }
+}
+
+/** Removes a manager's store. Behind a symbolic link, it deletes only the store's own files, which hold the cluster's secrets. */
+export function removeStore(directory: string): void {
+  if (isLink(directory)) {
+    for (const name of STORE_FILES) removeIfThere(`${directory}/${name}`);
+  }
+  removeIfThere(directory);
+}
+
+function isLink(path: string): boolean {
+  try {
+    return Deno.lstatSync(path).isSymlink;
+  } catch (error) {
+    if (error instanceof Deno.errors.NotFound) return false;
+    throw error;
   }
 }
 

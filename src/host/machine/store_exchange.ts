@@ -1,5 +1,5 @@
 import { decodeUtf8, encodeUtf8 } from "../../base/mod.ts";
-import { isThere, pathsOf, removeIfThere, StateFiles } from "../files/mod.ts";
+import { isThere, pathsOf, removeIfThere, removeStore, StateFiles } from "../files/mod.ts";
 import { IdentityStore, type NodeRecord } from "../mod.ts";
 import { fsyncDirectory } from "../../lib/sys/mod.ts";
 import type { Directories, RecoveryReport } from "../../model/mod.ts";
@@ -71,7 +71,7 @@ export class StoreExchange {
       new IdentityStore(new StateFiles(this.#directories.stateDir)).writeRecord(record);
       files.remove(RECORD_FILE);
     }
-    removeIfThere(oldStore);
+    removeStore(oldStore);
     removeIfThere(newStore);
   }
 

@@ -1,4 +1,4 @@
-import { DatabaseSync } from "node:sqlite";
+import type { DatabaseSync } from "node:sqlite";
 import {
   FormatError,
   type Id,
@@ -7,6 +7,7 @@ import {
   requireFormat,
   shortageOf,
 } from "../../base/mod.ts";
+import { openDatabase } from "../../lib/sqlite/mod.ts";
 import type { PublishedPort } from "../../model/mod.ts";
 import { HostError } from "../host_error.ts";
 import type { LocatedWorkload, PlaceUse } from "../ports.ts";
@@ -132,7 +133,7 @@ export class AttachmentStore {
   constructor(path: string) {
     this.#path = path;
     this.#database = this.#use(() => {
-      const database = new DatabaseSync(path);
+      const database = openDatabase(path);
       // SQLite gives the write-ahead log the same mode.
       Deno.chmodSync(path, 0o600);
       return database;

@@ -1,4 +1,4 @@
-import { DatabaseSync, type StatementSync } from "node:sqlite";
+import type { DatabaseSync, StatementSync } from "node:sqlite";
 import {
   assert,
   type Bytes,
@@ -9,6 +9,7 @@ import {
   requireFormat,
 } from "../../../base/mod.ts";
 import type { Entry, EntryKind, HardState, Membership, Position } from "../../../lib/raft/mod.ts";
+import { openDatabase } from "../../../lib/sqlite/mod.ts";
 import { DataLostError } from "../errors.ts";
 import type { Sealer } from "./seal.ts";
 
@@ -27,7 +28,7 @@ export function refuseNewerDatabase(path: string): void {
   let version: unknown;
   try {
     Deno.statSync(path);
-    using database = new DatabaseSync(path);
+    using database = openDatabase(path);
     database.exec("PRAGMA locking_mode = EXCLUSIVE");
     version = database.prepare("SELECT version FROM format").get()?.version;
   } catch {
@@ -66,7 +67,7 @@ export class LogDatabase {
   readonly #statements = new Map<string, StatementSync>();
 
   constructor(path: string, sealer: Sealer, incarnation: Id) {
-    this.database = new DatabaseSync(path);
+    this.database = openDatabase(path);
     // SQLite gives the write-ahead log the same mode.
     Deno.chmodSync(path, 0o600);
     this.#path = path;
