@@ -12,9 +12,12 @@ import {
   main,
   systemProcess,
 } from "./clients/cli/mod.ts";
+import { claimSignals } from "./lib/sys/processes/signals.ts";
 
 /** Runs the command in the arguments, and ends the process with its exit code. */
 export async function runAgent(args: readonly string[]): Promise<never> {
+  claimSignals();
+  restoreHome();
   dropTrustEnvironment();
   const code = await main(args, {
     process: systemProcess,
@@ -24,6 +27,14 @@ export async function runAgent(args: readonly string[]): Promise<never> {
     execHost: loadExecHost,
   });
   return endProcess(code);
+}
+
+/** `scripts/packing/stub.sh` hides `HOME` from the runtime. Its note is `=` and the value, or empty if `HOME` was unset. */
+function restoreHome(): void {
+  const note = Deno.env.get("AGENT_CALLER_HOME");
+  Deno.env.delete("AGENT_CALLER_HOME");
+  if (note === "") Deno.env.delete("HOME");
+  else if (note !== undefined) Deno.env.set("HOME", note.slice(1));
 }
 
 async function loadExecHost(): Promise<ExecHost> {

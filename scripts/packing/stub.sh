@@ -162,6 +162,8 @@ agent_unpack() {
 {
   case $0 in /*) AGENT_EXECUTABLE=$0 ;; *) AGENT_EXECUTABLE=$PWD/$0 ;; esac
   agent_read_arguments "$@"
+  # The program ignores SIGUSR1, which must not kill it while it starts. A workload keeps the caller's disposition.
+  [ "$_agent_command" = exec ] || trap '' USR1
   agent_hide_variables
   agent_find_runtime
   [ "$_agent_command" != exec ] || agent_note_caller
@@ -171,6 +173,8 @@ agent_unpack() {
   # Where there is no Node.js, Deno would put its own `node` first on PATH, for workloads too.
   DENO_DISABLE_NODE_SHIM=1
   export AGENT_EXECUTABLE DENO_DIR DENO_NO_UPDATE_CHECK DENO_DISABLE_NODE_SHIM
+  # Deno reads ~/.npmrc despite --no-npm, and does not start if it is invalid. src/agent.ts restores HOME.
+  export "AGENT_CALLER_HOME=${HOME+=$HOME}" "HOME=$_agent_runtime"
   # Without these options, half the resident memory of a busy agent is garbage that is not collected yet.
   # The last one keeps the collector from going through a large heap after each 8 MB. It costs 2 MB.
   _agent_memory=--max-semi-space-size=1,--optimize-for-size,--heap-growing-percent=50

@@ -11,7 +11,7 @@ import {
 } from "../host/mod.ts";
 import { parseGivenAddress } from "../host/underlay/mod.ts";
 import { LockableFiles } from "../lib/autolock/mod.ts";
-import { createLogger, lockFile, systemClock, systemRandom } from "../lib/sys/mod.ts";
+import { createLogger, lockFile, onStopSignal, systemClock, systemRandom } from "../lib/sys/mod.ts";
 import type { Directories } from "../model/mod.ts";
 import { faultIf } from "../protocol/mod.ts";
 import { hostApp } from "./host_api.ts";
@@ -125,11 +125,10 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
     if (host.agent.worksAlone) options.onWaiting?.("This host is offline, and waits for a manager");
   });
 
-  const onSignal = () => stop.resolve(0);
-  for (const signal of ["SIGTERM", "SIGINT"] as const) Deno.addSignalListener(signal, onSignal);
+  const removeListener = onStopSignal(() => stop.resolve(0));
   const code = await stop.promise;
   logger.info("The agent stops; the kernel goes on forwarding", { code });
-  for (const signal of ["SIGTERM", "SIGINT"] as const) Deno.removeSignalListener(signal, onSignal);
+  removeListener();
   await host.close();
   lock.lock.release();
   return code;

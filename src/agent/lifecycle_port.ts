@@ -2,6 +2,7 @@ import { messageOf } from "../base/mod.ts";
 import type { Lifecycle, RunOptions } from "../clients/cli/mod.ts";
 import { READY_STATUS } from "../host/service/mod.ts";
 import {
+  ignoreHangups,
   needingRoot,
   notifyServiceManager,
   raiseOpenFileLimit,
@@ -55,6 +56,10 @@ async function runAndTell({ mayBegin, ...options }: RunOptions): Promise<number>
   const socket = Deno.env.get("NOTIFY_SOCKET");
   // Child processes must not notify in the name of this process.
   Deno.env.delete("NOTIFY_SOCKET");
+  // systemd counts SIGHUP as a clean exit, and would not restart the agent. Only a terminal's hangup should stop it.
+  if (socket !== undefined || !(Deno.stdin.isTerminal() || Deno.stderr.isTerminal())) {
+    ignoreHangups();
+  }
   const tell = (state: string) => {
     try {
       notifyServiceManager(socket, state);

@@ -2,10 +2,9 @@ import type { Logger } from "../base/mod.ts";
 import { createLockedApp } from "../host/api/mod.ts";
 import { serveOnSocket } from "../host/files/mod.ts";
 import type { LockableFiles } from "../lib/autolock/mod.ts";
+import { onStopSignal } from "../lib/sys/mod.ts";
 import type { Directories } from "../model/mod.ts";
 import { AGENT_VERSION } from "./version.ts";
-
-const SIGNALS = ["SIGTERM", "SIGINT"] as const;
 
 /**
  * Waits for `agent unlock` if the disk is locked. Until then nothing else of the agent can run, because the host's
@@ -26,8 +25,7 @@ export async function untilUnlocked(
     options.onWaiting?.("Unlocked, and waits for a leader");
     end.resolve("unlocked");
   };
-  const stop = () => end.resolve("stopped");
-  for (const signal of SIGNALS) Deno.addSignalListener(signal, stop);
+  const removeListener = onStopSignal(() => end.resolve("stopped"));
   const server = serveOnSocket(
     options,
     createLockedApp({ reason, unlock }, { logger, agentVersion: AGENT_VERSION }),
@@ -35,7 +33,7 @@ export async function untilUnlocked(
   logger.warn(reason);
   options.onWaiting?.(reason);
   await end.promise;
-  for (const signal of SIGNALS) Deno.removeSignalListener(signal, stop);
+  removeListener();
   await server.shutdown();
   return end.promise;
 }

@@ -6,6 +6,7 @@ import {
   fsyncDirectory,
   identifyProcess,
   isRunning,
+  onStopSignal,
   systemClock,
 } from "../../lib/sys/mod.ts";
 import { isThere, StateFiles } from "../files/mod.ts";
@@ -49,9 +50,7 @@ export async function judge(options: JudgeOptions): Promise<number | null> {
   logger.info("The trial of a new program begins", { version: trial.version });
   options.onBegin(trial.version);
   let isStopped = false;
-  for (const signal of ["SIGTERM", "SIGINT"] as const) {
-    Deno.addSignalListener(signal, () => isStopped = true);
-  }
+  onStopSignal(() => isStopped = true);
   const end = await conduct(options, trial, log, () => isStopped).catch((error): TrialOutcome => (
     { kind: "interrupted", reason: `The trial broke off: ${messageOf(error)}` }
   ));

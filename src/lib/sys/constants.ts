@@ -116,7 +116,11 @@ export const BPF_RET_K = 0x06;
 export const POLLIN = 1;
 export const EFD_CLOEXEC = O_CLOEXEC;
 export const EFD_NONBLOCK = 0o4000;
+export const SIGHUP = 1;
+export const SIGINT = 2;
+export const SIGUSR1 = 10;
 export const SIGPIPE = 13;
+export const SIGTERM = 15;
 export const SIG_DFL = 0n;
 export const SIG_IGN = 1n;
 

@@ -24,6 +24,7 @@
  */
 export { systemClock } from "./clock.ts";
 export { becomeCommand, becomeProgram, type CommandOptions } from "./processes/command.ts";
+export { ignoreHangups, onStopSignal } from "./processes/signals.ts";
 export { type AnyErrnoName, SyscallError } from "./errors.ts";
 export {
   type FileLock,

@@ -5,6 +5,7 @@ import { addressOf, lastErrno, libc, pinnedBytes } from "../libc.ts";
 import { inNewNamespace } from "../namespaces/namespace.ts";
 import { bytesOfArguments, readInheritance } from "./inheritance.ts";
 import { setOpenFileLimit } from "./resources.ts";
+import { withInheritedSigusr1 } from "./signals.ts";
 
 /** The command to become. */
 export interface CommandOptions {
@@ -28,7 +29,7 @@ export interface CommandOptions {
 export function becomeCommand(options: CommandOptions): never {
   return inNewNamespace(() => {
     options.prepare();
-    return execute(options);
+    return withInheritedSigusr1(() => execute(options));
   });
 }
 
