@@ -3,6 +3,7 @@ import type { Say } from "../../clients/cli/mod.ts";
 import { CniFiles } from "../../clients/cni/mod.ts";
 import { disableDocker } from "../../host/docker/mod.ts";
 import {
+  forgetMembership,
   pathsOf,
   removeIfEmpty,
   removeIfThere,
@@ -17,13 +18,7 @@ import { describeCutOffPorts } from "../../kernel/mod.ts";
 import { ReleaseKeys } from "../../lib/releases/mod.ts";
 import { type FileLock, lockFile, systemClock } from "../../lib/sys/mod.ts";
 import type { Directories } from "../../model/mod.ts";
-import {
-  clearKernel,
-  forgetMembership,
-  LifecycleError,
-  removeLeftGateway,
-  withHost,
-} from "./lifecycle.ts";
+import { clearKernel, LifecycleError, removeLeftGateway, withHost } from "./lifecycle.ts";
 
 const STOP_DEADLINE_MS = 15_000;
 const LOOK_AGAIN_MS = 20;

@@ -6,16 +6,7 @@ import type {
   Membership,
   Say,
 } from "../../clients/cli/mod.ts";
-import {
-  MEMBERSHIP_ENTRIES,
-  pathsOf,
-  removeIfEmpty,
-  removeIfThere,
-  removeStore,
-  RUN_ENTRIES,
-  RunDirectory,
-  StateFiles,
-} from "../../host/files/mod.ts";
+import { forgetMembership, pathsOf, removeIfThere, StateFiles } from "../../host/files/mod.ts";
 import {
   hardwareMarks,
   hasLeftGateway,
@@ -53,12 +44,11 @@ import {
   isRoot,
   lockFile,
   privilegeProblem,
-  RESOLV_CONF_DIRECTORY,
   systemClock,
   systemRandom,
   Watcher,
 } from "../../lib/sys/mod.ts";
-import type { Directories, NodeFacts, NodePlace } from "../../model/mod.ts";
+import type { NodeFacts, NodePlace } from "../../model/mod.ts";
 import { DEFAULT_SETTINGS, sameAddresses } from "../../protocol/mod.ts";
 import { AGENT_VERSION } from "../version.ts";
 import { AgentStart } from "./start.ts";
@@ -202,19 +192,6 @@ export async function managerOf(
   const address = await resolveManager(options.address, systemClock);
   if (isNamedAddress(address)) return { address, host: null };
   return parseGivenAddress(address, DEFAULT_SETTINGS.controlPort);
-}
-
-/** Deletes the files of a membership, and nothing else in its directories. The agent must not run. */
-export function forgetMembership({ stateDir, runDir }: Directories): void {
-  for (const entry of MEMBERSHIP_ENTRIES) {
-    const remove = entry.startsWith("store") ? removeStore : removeIfThere;
-    remove(`${stateDir}/${entry}`);
-  }
-  removeIfThere(pathsOf({ stateDir, runDir }).socket);
-  const run = new RunDirectory(runDir);
-  for (const entry of RUN_ENTRIES) run.remove(entry);
-  removeIfThere(`${runDir}/${RESOLV_CONF_DIRECTORY}`);
-  removeIfEmpty(runDir);
 }
 
 /** Removes a gateway that an earlier membership has left. @returns whether there was one */

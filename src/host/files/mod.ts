@@ -13,12 +13,12 @@
 export { DamagedFileError, EditedFile } from "./edited_file.ts";
 export { StateFiles } from "./files.ts";
 export { JsonFile, jsonLine } from "./json_file.ts";
+export { forgetMembership } from "./membership.ts";
 export {
   BORDER_FILE,
   isThere,
   LAST_ADDRESSES_FILE,
   LIVENESS_FILE,
-  MEMBERSHIP_ENTRIES,
   NAMES_FILE,
   PAIRINGS_FILE,
   PATHS_FILE,
@@ -32,7 +32,6 @@ export {
   removeIfThere,
   removeStore,
   removeUnlessMounted,
-  RUN_ENTRIES,
   SPARE_NAMES_FILE,
   STATEMENTS_FILE,
   SUBNETS_FILE,

@@ -1,0 +1,24 @@
+import { RESOLV_CONF_DIRECTORY } from "../../lib/sys/mod.ts";
+import type { Directories } from "../../model/mod.ts";
+import {
+  MEMBERSHIP_ENTRIES,
+  pathsOf,
+  removeIfEmpty,
+  removeIfThere,
+  removeStore,
+  RUN_ENTRIES,
+} from "./paths.ts";
+import { RunDirectory } from "./run_files.ts";
+
+/** Deletes the files of a membership, and nothing else in its directories. The agent must not run. */
+export function forgetMembership({ stateDir, runDir }: Directories): void {
+  for (const entry of MEMBERSHIP_ENTRIES) {
+    const remove = entry.startsWith("store") ? removeStore : removeIfThere;
+    remove(`${stateDir}/${entry}`);
+  }
+  removeIfThere(pathsOf({ stateDir, runDir }).socket);
+  const run = new RunDirectory(runDir);
+  for (const entry of RUN_ENTRIES) run.remove(entry);
+  removeIfThere(`${runDir}/${RESOLV_CONF_DIRECTORY}`);
+  removeIfEmpty(runDir);
+}
