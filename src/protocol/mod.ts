@@ -241,7 +241,13 @@ export {
   spokeRuleName,
 } from "./spokes/spokes.ts";
 export { ingressPeersOf } from "./ingress.ts";
-export { clusterNameOf, DOCKER_DRIVER, DRIVER_OPTIONS } from "./docker/driver.ts";
+export {
+  clusterNameOf,
+  DOCKER_DRIVER,
+  DRIVER_OPTIONS,
+  OVERLAY_DRIVERS,
+  parseDriverOptions,
+} from "./docker/driver.ts";
 export { joinableDigest, joinableOf } from "./joinable.ts";
 export {
   CLOSING_ROLES,
@@ -284,3 +290,4 @@ export {
   usesTransit,
   type WithKeys,
 } from "./switchover/steps.ts";
+export { growthWarnings, labelWarnings } from "./warnings/network_warnings.ts";

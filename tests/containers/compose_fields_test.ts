@@ -3,6 +3,7 @@
 import "./new_runtimes.ts";
 import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
+import { protectionNamedBy } from "../../src/base/mod.ts";
 import { COMPOSE_FIELDS } from "../../src/clients/spec/compose_fields.ts";
 import { RELEASE, unpackedTree } from "../lab/cluster/programs.ts";
 
@@ -41,6 +42,7 @@ Deno.test("apply knows each field of the Compose specification that concerns net
     const known = [...Object.keys(fields), ...OTHERS[kind]?.split(/\s+/) ?? []];
     const specified = Object.keys(objects[kind].properties);
     assert.deepEqual(specified.filter((field) => !known.includes(field)), [], kind);
+    assert.deepEqual(known.filter(protectionNamedBy), kind === "network" ? ["internal"] : [], kind);
     if (RELEASE === "sid") {
       assert.deepEqual(Object.keys(fields).filter((field) => !specified.includes(field)), [], kind);
     }

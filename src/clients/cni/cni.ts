@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { isObject, messageOf } from "../../base/mod.ts";
+import { isObject, messageOf, protectiveOptions } from "../../base/mod.ts";
 import { formatAddresses } from "./addresses.ts";
 import {
   connect,
@@ -189,6 +189,12 @@ function parseWanted(call: CniCall): WantedInterface {
     // The same name can be in several namespaces.
     isNameOptional: args.has("K8S_POD_NAMESPACE"),
     publish: runtime.objects("portMappings").map(parseMapping),
+    protections: [
+      config.all,
+      ...["ipam", "args", "options", "capabilities"].map((key) => config.all[key]),
+      config.object("args").all.cni,
+      Object.fromEntries(args),
+    ].flatMap(protectiveOptions),
     waitSeconds: waitSecondsOf(config),
   };
 }

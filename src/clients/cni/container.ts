@@ -6,9 +6,13 @@
 import {
   containerNames,
   findJoinable,
+  findUnmet,
+  howToProtect,
   MAX_ALIASES,
   messageOf,
+  type ProtectiveOption,
   publishedAt,
+  quote,
 } from "../../base/mod.ts";
 import type {
   Attachment,
@@ -29,6 +33,8 @@ const DISCONNECT_WAIT_SECONDS = 3;
 /** How long to pause between two attempts. */
 const PAUSE_MS = 250;
 
+type OwnNetwork = Awaited<ReturnType<PluginAgent["projection"]>>["networks"][number];
+
 /** An interface that a runtime wants in a container. */
 export interface WantedInterface {
   /** Becomes the `container` of the attachment. */
@@ -46,6 +52,8 @@ export interface WantedInterface {
   /** Whether it starts without its name if that is taken. */
   readonly isNameOptional?: boolean;
   readonly publish: readonly PublishRequest[];
+  /** What the runtime's configuration asks of the network. */
+  readonly protections: readonly ProtectiveOption[];
   readonly waitSeconds: number;
 }
 
@@ -59,6 +67,7 @@ export function connect(
   const isHere = ({ netns, pid }: Attachment) => netns === target.netns || pid === target.pid;
   let hasAsked = false;
   return retry(host, wanted.waitSeconds, async () => {
+    await requireProtections(agent, wanted.network, wanted.protections);
     const ip = await chooseAddress(wanted.ips, () => findPrefixes(agent, wanted.network));
     const all = await agent.attachments();
     // It is left from an earlier run of the container, or from an attempt whose answer was lost.
@@ -197,10 +206,43 @@ export async function findNetwork(agent: PluginAgent, network: string): Promise<
   return findJoinable(all, network, (message) => new PluginError("refused", message));
 }
 
+/** A plugin cannot change a network, so it refuses a configuration that asks for more protection than the network has. */
+export async function requireProtections(
+  agent: PluginAgent,
+  network: string,
+  asked: readonly ProtectiveOption[],
+): Promise<void> {
+  if (asked.length === 0) return;
+  // The host's own state comes first, so that containers still start offline.
+  const own = await findOwnNetwork(agent, network);
+  const known = own && {
+    internal: own.internal,
+    encrypted: own.encryption !== null && (own.switchover?.step ?? "done") === "done",
+  };
+  if (findUnmet(asked, known) === undefined) return;
+  const found = await findNetwork(agent, network);
+  const unmet = findUnmet(asked, found);
+  if (unmet === undefined) return;
+  throw new PluginError(
+    "invalid-configuration",
+    `The option ${
+      quote(unmet.key)
+    } asks for protection that the plugin cannot add to ${found.name}. ` +
+      howToProtect(found.name, unmet.protection),
+  );
+}
+
+async function findOwnNetwork(
+  agent: PluginAgent,
+  network: string,
+): Promise<OwnNetwork | undefined> {
+  const own = await agent.projection().then(({ networks }) => networks, () => []);
+  return own.find(({ id, name }) => network === id || network === name);
+}
+
 /** The host knows the networks of its endpoints without a leader. Only the leader can say that one has no IPv6. */
 async function findPrefixes(agent: PluginAgent, network: string): Promise<NetworkPrefixes> {
-  const own = await agent.projection().then(({ networks }) => networks, () => []);
-  const found = own.find(({ id, name }) => network === id || network === name);
+  const found = await findOwnNetwork(agent, network);
   return found?.subnet6 === undefined ? await findNetwork(agent, network) : found;
 }
 

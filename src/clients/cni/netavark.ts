@@ -3,10 +3,17 @@
  *
  * @module
  */
-import { messageOf } from "../../base/mod.ts";
+import { messageOf, type ProtectiveOption, protectiveOptions } from "../../base/mod.ts";
 import type { PublishRequest } from "../../model/mod.ts";
 import { formatAddresses } from "./addresses.ts";
-import { connect, DEFAULT_WAIT_SECONDS, disconnect, findNetwork, parsePort } from "./container.ts";
+import {
+  connect,
+  DEFAULT_WAIT_SECONDS,
+  disconnect,
+  findNetwork,
+  parsePort,
+  requireProtections,
+} from "./container.ts";
 import { PluginError } from "./errors.ts";
 import { Fields } from "./fields.ts";
 import type { PluginCall, PluginHost, PluginReply } from "./ports.ts";
@@ -63,6 +70,11 @@ function parseOptions(config: Fields): { readonly network: string; readonly wait
   };
 }
 
+/** Checked at each start too: the cluster's network may have been replaced by one of the same name. */
+function protectionsOf({ all }: Fields): ProtectiveOption[] {
+  return [all, all.ipam_options].flatMap(protectiveOptions);
+}
+
 /** Completes Podman's description of a network, and refuses what the cluster's network is not. */
 async function create(config: Fields, { agent }: PluginHost): Promise<object> {
   const { name, subnet, subnet6, internal } = await findNetwork(
@@ -83,6 +95,7 @@ async function create(config: Fields, { agent }: PluginHost): Promise<object> {
   for (const [option, isGiven] of Object.entries(contradictions)) {
     if (isGiven) refuse(`${option} cannot change the cluster's network ${name}: leave it out`);
   }
+  await requireProtections(agent, name, protectionsOf(config));
   // With the driver `none`, Podman allocates no addresses from the subnet.
   return {
     ...config.all,
@@ -98,6 +111,7 @@ async function setUp(request: Fields, netns: string, host: PluginHost): Promise<
   const name = options.text("interface_name");
   const { dns, ...made } = await connect(host, {
     ...parseOptions(request.object("network")),
+    protections: protectionsOf(request.object("network")),
     key: keyOf(request),
     netns,
     interface: name,

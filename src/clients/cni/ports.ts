@@ -30,9 +30,15 @@ export interface PluginAgent {
   /** The networks that this node may join. */
   joinableNetworks(): Promise<readonly JoinableNetwork[]>;
   /** `GET /v1/self/projection` */
-  projection(): Promise<
-    { readonly networks: readonly Pick<JoinableNetwork, "id" | "name" | "subnet" | "subnet6">[] }
-  >;
+  projection(): Promise<{
+    readonly networks: readonly (
+      & Pick<JoinableNetwork, "id" | "name" | "subnet" | "subnet6" | "internal">
+      & {
+        readonly encryption: object | null;
+        readonly switchover?: { readonly step: string } | undefined;
+      }
+    )[];
+  }>;
   /** `GET /v1/attachments` */
   attachments(): Promise<readonly Attachment[]>;
   /** `POST /v1/attachments` */

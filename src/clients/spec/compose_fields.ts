@@ -2,7 +2,7 @@
  * Each field of the Compose specification that concerns networks, and what becomes of it. `tests/containers/compose_fields_test.ts` holds
  * these lists against the schema of a real Compose. Pure.
  */
-import { isObject } from "../../base/mod.ts";
+import { isObject, protectiveOptions } from "../../base/mod.ts";
 import { DRIVER_OPTIONS } from "../../protocol/mod.ts";
 import { type ComposeFile, type FileNetwork, placesOf } from "./compose_shapes.ts";
 
@@ -48,17 +48,31 @@ export const COMPOSE_FIELDS: Readonly<
   deploy: handled("mode replicas endpoint_mode placement"),
 };
 
+/** The bridge options that restrict traffic when they are false, and the flags that do the same for a cluster network. */
+const BRIDGE_RESTRICTIONS: Readonly<Record<string, string>> = {
+  "com.docker.network.bridge.enable_icc": "--default deny",
+  "com.docker.network.bridge.enable_ip_masquerade": "--egress deny",
+};
+
 /** What has no effect of a network of the cluster, each as a sentence. */
 export function notesOnNetwork(key: string, one: FileNetwork): string[] {
   const at = `networks.${key}`;
-  const isOff = /^(false|0)$/i.test(one.driver_opts?.[DRIVER_OPTIONS.encrypted] ?? "");
+  const isOff = (option: string): boolean => /^(false|0)$/i.test(one.driver_opts?.[option] ?? "");
   return [
     ...notesOn(at, one, "network"),
     ...notesOn(`${at}.ipam`, one.ipam, "ipam"),
     ...(one.ipam?.config ?? []).flatMap((pool, index) =>
       notesOn(`${at}.ipam.config[${index}]`, pool, "pool")
     ),
-    ...isOff
+    ...Object.entries(BRIDGE_RESTRICTIONS).filter(([option]) => isOff(option)).map((
+      [option, flag],
+    ) =>
+      `${at} is not restricted by ${option}, which applies only to bridges. Use \`agent network update NETWORK ${flag}\`.`
+    ),
+    ...protectiveOptions(one).filter(({ key }) => key.startsWith("x-")).map(({ key }) =>
+      `${at}.${key} is an extension field, and does not protect the network.`
+    ),
+    ...isOff(DRIVER_OPTIONS.encrypted)
       ? [
         `${at} is encrypted: that option counts whatever its value. Remove it for a plain network.`,
       ]

@@ -4,6 +4,11 @@ import { ApiProblem, checkBody } from "../../protocol/http/mod.ts";
 import { specFile } from "../../protocol/schema/spec.ts";
 import { findClash } from "./clashes.ts";
 import { type ComposeProject, composeProject } from "./compose_networks.ts";
+import {
+  asksForProtection,
+  findIgnoredProtection,
+  findUnknownNetworkField,
+} from "./compose_protection.ts";
 import { composeFile } from "./compose_shapes.ts";
 import type { ParsedSpecFile } from "./spec_file.ts";
 import { SpecFileError, YamlDocuments } from "./yaml_document.ts";
@@ -50,8 +55,6 @@ export function isComposeFile(text: string): boolean {
 
 /** @throws {SpecFileError} at the first fault */
 export function parseComposeFile(text: string, source: ComposeSource): ParsedComposeFile {
-  const read = (yaml: string): YamlDocuments =>
-    new YamlDocuments(yaml.replace(/^\ufeff+/, ""), "compose");
   const written = read(text);
   const [json = null, ...more] = (source.resolved === null ? written : read(source.resolved))
     .toJson({});
@@ -59,6 +62,14 @@ export function parseComposeFile(text: string, source: ComposeSource): ParsedCom
     throw new SpecFileError(null, `Only Compose merges several documents. ${ASK_COMPOSE}`);
   }
   if (source.resolved === null) requireResolved(json, written);
+  // Compose leaves fields that it does not use out of its output, so the original is checked too.
+  const refusal = findIgnoredProtection(json) ??
+    (source.resolved === null
+      ? findUnknownNetworkField(json)
+      : documentsOf(text)?.map(findIgnoredProtection).find(Boolean));
+  if (refusal !== undefined) {
+    throw new SpecFileError(written.lineOf(0, `/${refusal.path.join("/")}`), refusal.message);
+  }
   const parsed = composeFile.safeParse(json);
   if (!parsed.success) {
     const path = parsed.error.issues[0]?.path.map(String) ?? [];
@@ -95,6 +106,29 @@ export function parseComposeFile(text: string, source: ComposeSource): ParsedCom
       lineOf(error.field ?? ""),
       error.message.replace(/^"networks\W+\d+\W+/, '"'),
     );
+  }
+}
+
+/** Checks an override file that cannot be merged, because Compose is missing. @throws {SpecFileError} if it may protect a network */
+export function requireSkippable(name: string, text: string): void {
+  if (documentsOf(text)?.some(asksForProtection) === false) return;
+  throw new SpecFileError(
+    null,
+    `${name} may protect a network, and only Compose can merge that file. ${ASK_COMPOSE}`,
+  );
+}
+
+function read(text: string): YamlDocuments {
+  return new YamlDocuments(text.replace(/^\ufeff+/, ""), "compose");
+}
+
+/** Null if the text is unreadable. Compose accepts some YAML that this reader does not. */
+function documentsOf(text: string): Json[] | null {
+  try {
+    return read(text).toJson({});
+  } catch (error) {
+    if (error instanceof SpecFileError) return null;
+    throw error;
   }
 }
 

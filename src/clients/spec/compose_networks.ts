@@ -1,6 +1,11 @@
 /** The networks of a Compose or stack file, and what the file lacks to use them. Pure. */
-import { quote } from "../../base/mod.ts";
-import { clusterNameOf, DOCKER_DRIVER, DRIVER_OPTIONS } from "../../protocol/mod.ts";
+import { type ProtectiveOption, quote } from "../../base/mod.ts";
+import {
+  clusterNameOf,
+  DOCKER_DRIVER,
+  DRIVER_OPTIONS,
+  OVERLAY_DRIVERS,
+} from "../../protocol/mod.ts";
 import type { NetworkSpec } from "../../protocol/schema/mod.ts";
 import {
   type ComposeEdit,
@@ -9,6 +14,7 @@ import {
   serviceEdits,
 } from "./compose_edits.ts";
 import { notesOnNetwork, notesOnServices } from "./compose_fields.ts";
+import { protectionsOf } from "./compose_protection.ts";
 import { type ComposeService, composeServices, notesOnDeploy } from "./compose_services.ts";
 import { type ComposeFile, type FileNetwork, placesOf, poolOf } from "./compose_shapes.ts";
 
@@ -33,6 +39,8 @@ export interface ComposeProject {
   readonly networks: readonly ComposeNetwork[];
   /** The names of the networks that it expects to exist, by their keys. */
   readonly external: ReadonlyMap<string, string>;
+  /** The protections that the file asks of a network. */
+  protectionsOf(key: string): readonly ProtectiveOption[];
   /** What has no effect, each as a sentence. */
   readonly ignored: readonly string[];
 }
@@ -59,7 +67,7 @@ export function composeProject(file: ComposeFile, project: string): ComposeProje
       if (dropped.length > 0) {
         ignored.push(`networks.${key} is external, so Compose drops its ${dropped.join(" and ")}.`);
       }
-    } else if (driver !== "overlay" && driver !== DOCKER_DRIVER) {
+    } else if (!OVERLAY_DRIVERS.includes(driver)) {
       ignored.push(
         `networks.${key} has the driver ${
           quote(driver)
@@ -81,6 +89,7 @@ export function composeProject(file: ComposeFile, project: string): ComposeProje
     name: project,
     networks,
     external,
+    protectionsOf: (key) => protectionsOf(all[key]),
     services: composeServices(file),
     adviceOnExternal: (key, subnets) => ({
       edits: serviceEdits(file, key, subnets),

@@ -10,7 +10,12 @@
  *
  * @module
  */
-export { isComposeFile, parseComposeFile, type ParsedComposeFile } from "./compose_file.ts";
+export {
+  isComposeFile,
+  parseComposeFile,
+  type ParsedComposeFile,
+  requireSkippable,
+} from "./compose_file.ts";
 export type { ComposeProject } from "./compose_networks.ts";
 export {
   formatSpecFile,

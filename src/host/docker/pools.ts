@@ -11,9 +11,19 @@
  * No call has the name of the Docker network.
  */
 import * as z from "zod";
-import { Cidr, type Clock, type Id, IpAddress, type JsonObject, quote } from "../../base/mod.ts";
+import {
+  Cidr,
+  type Clock,
+  findUnmet,
+  howToProtect,
+  type Id,
+  IpAddress,
+  type JsonObject,
+  protectiveOptions,
+  quote,
+} from "../../base/mod.ts";
 import type { JoinableNetwork } from "../../model/mod.ts";
-import { clusterNameOf, DRIVER_OPTIONS, nameServerIn } from "../../protocol/mod.ts";
+import { clusterNameOf, nameServerIn, parseDriverOptions } from "../../protocol/mod.ts";
 import { type DockerHost, DRIVER, hasCode } from "./host.ts";
 
 const BY_HAND =
@@ -90,6 +100,7 @@ export class Pools {
   /** `RequestPool` */
   async request(call: PoolCall): Promise<JsonObject> {
     const found = await this.#find(call);
+    refuseIgnoredProtection(call, found);
     const network = found ?? await this.#plan(call);
     const { id, name, subnet, subnet6, ipRange } = network;
     const pool = call.V6 ? subnet6 : subnet;
@@ -249,24 +260,22 @@ export class Pools {
 }
 
 function demandsOf(options: z.infer<typeof networkCall>["Options"]): Demands {
-  const { [DRIVER_OPTIONS.encrypted]: encrypted, [DRIVER_OPTIONS.mtu]: mtu, ...rest } =
-    options["com.docker.network.generic"] ?? {};
-  const [unknown] = Object.keys(rest);
-  if (unknown !== undefined) {
-    throw new Error(
-      `The driver has no option ${quote(unknown)}. It has ${
-        Object.values(DRIVER_OPTIONS).join(" and ")
-      }`,
-    );
-  }
-  if (mtu !== undefined && !/^\d{3,5}$/.test(mtu)) {
-    throw new Error(`${DRIVER_OPTIONS.mtu} is a number of bytes, not ${quote(mtu)}`);
-  }
   return {
-    encrypted: encrypted !== undefined,
+    ...parseDriverOptions(options["com.docker.network.generic"] ?? {}),
     internal: options["com.docker.network.internal"] === true,
-    ...(mtu !== undefined && { mtuBytes: Number(mtu) }),
   };
+}
+
+/** IPAM options only select a network. One that asks for protection is harmless only if that network already has it. */
+function refuseIgnoredProtection({ Options }: PoolCall, found: JoinableNetwork | undefined): void {
+  const unmet = findUnmet(protectiveOptions(Options), found);
+  if (unmet === undefined) return;
+  const advice = unmet.protection === "encrypted"
+    ? "Use --opt encrypted"
+    : unmet.protection === "internal"
+    ? "Use --internal"
+    : howToProtect(found?.name ?? "the network", unmet.protection);
+  throw new Error(`The IPAM option ${quote(unmet.key)} cannot protect a network. ${advice}`);
 }
 
 /** A second Docker network may be internal by itself: Docker then gives its containers no way out. */

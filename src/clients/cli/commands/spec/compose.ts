@@ -37,7 +37,9 @@ export async function readComposeFile(
     readonly project: string | undefined;
   },
 ): Promise<ComposeInput> {
-  const { parseComposeFile, readOverrideHead } = await import("../../../spec/mod.ts");
+  const { parseComposeFile, readOverrideHead, requireSkippable } = await import(
+    "../../../spec/mod.ts"
+  );
   const { basename, dirname, join, resolve } = await import("node:path");
   const beside = (name: string): string | null => {
     try {
@@ -98,6 +100,7 @@ export async function readComposeFile(
     throw new CommandError(EXIT_CODES.failed, `Compose refuses ${path}: ${ran?.stderr.trim()}`);
   }
   if (override !== undefined) {
+    requireSkippable(override, beside(override) ?? "");
     note(ports, `${override} is left out, because Compose is not installed.`);
   }
   return parsed(null);

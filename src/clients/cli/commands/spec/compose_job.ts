@@ -1,5 +1,5 @@
 /** What `agent apply` does beyond its usual steps, for a file of Compose. Only such a file loads this module. */
-import { messageOf } from "../../../../base/mod.ts";
+import { findUnmet, howToProtect, messageOf } from "../../../../base/mod.ts";
 import type { ServiceTerms } from "../../../../model/mod.ts";
 import {
   clusterNameOf,
@@ -61,8 +61,9 @@ export class ComposeJob {
   /** The file's networks. A service that exists keeps its options, such as its check, and gets the file's published ports. */
   async specs(): Promise<NetworkSpec[]> {
     const { networks, compose } = this.#file;
-    if (!this.#flags.hasServices) return [...networks];
     const all = await this.#agent.networks();
+    this.#requireProtectedExternals(all);
+    if (!this.#flags.hasServices) return [...networks];
     return await Promise.all(compose.networks.map(async ({ key, spec }) => {
       const { services: before = [] } = all.some(({ name }) => name === spec.name)
         ? await this.#agent.networkSpec(spec.name)
@@ -151,6 +152,21 @@ export class ComposeJob {
       (override !== undefined || edits.length > 0 ? next : "") + list("Please note:", ignored);
   }
 
+  /** Compose ignores the options of an external network, so the cluster's network must already satisfy them. */
+  #requireProtectedExternals(all: readonly NetworkView[]): void {
+    const { external, protectionsOf } = this.#file.compose;
+    for (const [key, name] of external) {
+      const found = all.find((one) => one.name === clusterNameOf(name));
+      const unmet = findUnmet(protectionsOf(key), found);
+      if (found === undefined || unmet === undefined) continue;
+      throw new CommandError(
+        EXIT_CODES.failed,
+        `networks.${key} asks for "${unmet.protection}", but the external network ${found.name} does not provide it. ` +
+          howToProtect(found.name, unmet.protection),
+      );
+    }
+  }
+
   /** A port is published on the first of the service's networks that belongs to the file and is not internal. */
   #publisherOf(keys: readonly string[]): string | undefined {
     const { networks, external } = this.#file.compose;
@@ -191,10 +207,13 @@ export class ComposeJob {
     const name = this.#file.compose.external.get(key) ?? key;
     const found = all.find((one) => one.name === clusterNameOf(name));
     if (found === undefined) {
+      const flags = this.#file.compose.protectionsOf(key).map(({ protection }) =>
+        ` --${protection}`
+      ).join("");
       const note =
         `networks.${key} is external, and the cluster has no ${name}. To span hosts, run: agent network create ${
           clusterNameOf(name)
-        }`;
+        }${flags}`;
       return { edits: [], notes: [note] };
     }
     const [{ edits, notes }, driver] = [

@@ -1,0 +1,44 @@
+import assert from "node:assert/strict";
+import { HandClock } from "../../base/testing/clock.ts";
+import { Pools } from "./pools.ts";
+
+const VAULT = { id: "v", name: "vault", subnet: "10.64.0.0/24", encrypted: true, internal: false };
+
+/** Makes dockerd's calls, and returns the networks that they created. */
+async function create(ipamOptions, driverOptions = {}) {
+  const made = [];
+  const pools = new Pools({
+    offlineNetworks: () => null,
+    joinableNetworks: () => [VAULT],
+    tryNetwork: () => ({ subnet: "10.64.1.0/24" }),
+    makeNetwork: (network) => made.push(network),
+    newId: () => "n",
+    hideSubnet() {},
+  }, new HandClock());
+  const { Pool } = await pools.request({
+    Pool: "",
+    SubPool: "",
+    V6: false,
+    Options: { network: "new", ...ipamOptions },
+  });
+  await pools.create({
+    IPv4Data: [{ AddressSpace: "agent", Pool }],
+    Options: { "com.docker.network.generic": driverOptions },
+  });
+  return made;
+}
+
+Deno.test("Docker creates no network whose protection would be ignored", async () => {
+  for (const options of [{ encrypt: "" }, { internal: "true" }, { egress: "deny" }]) {
+    await assert.rejects(create(options), /IPAM option/);
+    await assert.rejects(create({}, options), /no option/);
+  }
+  await assert.rejects(create({ encrypted: "true" }), /--opt encrypted/);
+  await assert.rejects(create({ network: "vault", internal: "true" }), /--internal/);
+});
+
+Deno.test("unrelated and satisfied IPAM options are accepted", async () => {
+  assert.equal((await create({ foo: "bar" }, { encrypted: "" }))[0].encrypted, true);
+  assert.deepEqual(await create({ network: "vault", encrypted: "" }), []);
+  assert.deepEqual(await create({ network: "vault" }), []);
+});
