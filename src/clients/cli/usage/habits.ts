@@ -28,10 +28,7 @@ const OPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       "Use --json, and choose the fields with a tool such as jq",
   },
   "agent network create": {
-    "-o --opt": "For encryption write --encrypted, and for the MTU --mtu",
-    "-d --driver --scope --ipam-driver":
-      "A network is always an overlay of the whole cluster: leave it out",
-    "--attachable": "Workloads can always attach: leave it out",
+    "--ipam-driver": "A network is always an overlay of the whole cluster: leave it out",
     "--gateway --aux-address":
       "The first address of the subnet is always the agent's. --ip-range keeps others free",
     "--ingress": `${NOT_NEEDED}. --publish with mode=ingress works on any network`,

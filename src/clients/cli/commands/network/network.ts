@@ -1,5 +1,5 @@
 import { formatSwitchover } from "../../../../health/mod.ts";
-import { DEFAULT_KUBERNETES_RANGES } from "../../../../protocol/mod.ts";
+import { DEFAULT_KUBERNETES_RANGES, labelWarnings } from "../../../../protocol/mod.ts";
 import type { AllowedNodesRequest, EndpointView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
@@ -18,6 +18,7 @@ import { client, duration, integer, labelOptions, reference, text } from "../../
 import { note, print } from "../../print.ts";
 import { removeEach } from "../../remove.ts";
 import { formatLabels, formatTable } from "../../table.ts";
+import { dockerOptions, mergeDriverOptions } from "./docker_options.ts";
 import { ENDPOINT_HEADINGS, endpointRow, namesOf } from "./endpoint_rows.ts";
 import { ensureNetwork } from "./existing.ts";
 import { check, formatNewestCheck, newestCheck } from "./network_check.ts";
@@ -101,10 +102,11 @@ const create = command("create", {
       "--if-not-exists",
       "Succeed if the network already exists and matches the other options.",
     ),
+    ...dockerOptions,
   },
   run: async (ports, options) => {
-    const { format, name, subnet, mtuBytes, labels } = options;
-    const { internal, encrypted, rotationIntervalMs } = options;
+    const { format, name, subnet, labels, internal, rotationIntervalMs } = options;
+    const { encrypted, mtuBytes } = mergeDriverOptions(options);
     if (rotationIntervalMs !== undefined && !encrypted) {
       throw new CommandError(
         EXIT_CODES.usage,
@@ -139,6 +141,7 @@ const create = command("create", {
       : agent.createNetwork(request, { force }));
     print(ports, format, network, () =>
       formatNetwork(network, new Map()));
+    for (const warning of labelWarnings(network, labels)) note(ports, warning);
     if (kubernetes) note(ports, `On each node of Kubernetes, run: agent kubernetes enable ${name}`);
     if (encrypted && !internal) {
       note(
