@@ -129,6 +129,13 @@ function decideUpdate(
     !isSameJson(value, Reflect.get(present, name))
   );
   const fixed = FIXED_SETTINGS.find((name) => differing.some(([other]) => other === name));
+  // Typically a file that was exported before a switchover. Advice to delete the network would be harmful.
+  if (fixed === "encrypted" && network.switchover !== undefined) {
+    rejectValue(
+      "/encrypted",
+      `${network.name} was switched to encryption. Set "encrypted" to true, or remove the field`,
+    );
+  }
   if (fixed !== undefined) {
     rejectValue(
       `/${fixed}`,

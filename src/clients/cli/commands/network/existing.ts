@@ -61,16 +61,17 @@ export function requireSameAttachment(attachment: Attachment, request: Attachmen
   ]);
 }
 
-/** What can change later is compared only if it is given. `encrypted`, `internal` and `kubernetes` never change. */
+/** What can change later is compared only if it is given. `internal` and `kubernetes` never change. */
 function networkComparisons(network: NetworkView, request: NetworkRequest): Comparison[] {
   const present = settingsOf(network, network.encryption);
   const { name: _, allowedNodes = "any", unguardedNodes, subnet6, ...rest } = request;
   return [
     ...comparisonsOf(present, {
-      encrypted: false,
       internal: false,
       kubernetes: null,
       ...rest,
+      // The network may have been encrypted since this command first created it.
+      encrypted: request.encrypted || undefined,
       subnet6: subnet6 && canonicalPrefix(subnet6),
       unguardedNodes: unguardedNodes && asSet(unguardedNodes),
     }),

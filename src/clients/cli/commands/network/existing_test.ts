@@ -33,7 +33,8 @@ const CASES: readonly (readonly [existing: object, options: string, refusal?: Re
   [VAULT, "--encrypted"],
   [VAULT, "--encrypted --rotation-interval 1h --allow-label zone=a"],
   [PLAIN, "--encrypted", /encrypted is false, not true/],
-  [VAULT, "", /encrypted is true, not false/],
+  [VAULT, ""],
+  [{ ...PLAIN, switchover: { step: "send" } }, "--opt encrypted", /encrypted is false, not true/],
   [PLAIN, "--internal", /internal is false, not true/],
   [PLAIN, "--subnet 10.64.1.0/24 --mtu 1400", /subnet is "10.64.0.0.24".*; mtuBytes is null/],
   [PLAIN, "--label tier=db", /labels.tier is "web", not "db"/],
@@ -43,7 +44,7 @@ const CASES: readonly (readonly [existing: object, options: string, refusal?: Re
 ];
 
 for (const [existing, options, refusal] of CASES) {
-  const kind = existing === PLAIN ? "a plain" : "an encrypted";
+  const kind = existing === VAULT ? "an encrypted" : "a plain";
   Deno.test(
     `${kind} network ${refusal ? "contradicts" : "satisfies"} --if-not-exists ${options}`,
     CLEAN,
