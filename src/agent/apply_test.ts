@@ -1,50 +1,7 @@
 // needs: slow
 /** `agent apply` and `agent export` against the real API and the real state. */
 import assert from "node:assert/strict";
-import { runLine } from "../clients/cli/testing/machine.ts";
-import { TestClient } from "../manager/api/testing/client.ts";
-
-class Scene extends TestClient implements AsyncDisposable {
-  requests = 0;
-  onWrite = async (): Promise<unknown> => await null;
-  readonly #runDir = Deno.makeTempDirSync();
-  readonly #server = Deno.serve(
-    { path: `${this.#runDir}/agent.sock`, onListen() {} },
-    async (request) => {
-      this.requests++;
-      if (request.headers.has("if-match")) await this.onWrite();
-      const { pathname, search } = new URL(request.url);
-      return this.app.fetch(new Request(`http://agent${pathname}${search}`, request), {
-        principal: this.manager,
-        address: "",
-      });
-    },
-  );
-
-  constructor() {
-    super();
-    this.control.upgradeAll();
-  }
-
-  get names(): string {
-    return [...this.control.state.networks.values()].map(({ name }) => name).sort().join();
-  }
-
-  run(line: string, text = "") {
-    return runLine(`${line} --run-dir ${this.#runDir}`, { files: { f: text } });
-  }
-
-  async must(line: string, text = ""): Promise<string> {
-    const { code, stdout, stderr } = await this.run(line, text);
-    assert.equal(code, 0, stderr);
-    return stdout;
-  }
-
-  async [Symbol.asyncDispose]() {
-    await this.#server.shutdown();
-    Deno.removeSync(this.#runDir, { recursive: true });
-  }
-}
+import { Scene } from "./testing/cli_scene.ts";
 
 const [, MANUAL] = /```yaml\n([^`]*)/.exec(
   Deno.readTextFileSync(new URL("../../docs/operate/apply.md", import.meta.url)),

@@ -39,7 +39,10 @@ export function* networkNotices(network: NetworkView): Iterable<Notice> {
       subject: "limits",
       tone: "warn",
       title: `${addresses.used} of ${addresses.total} addresses of ${name} are taken`,
-      text: "When all are taken, no further workload starts. The network can grow while it runs.",
+      text: "When all are taken, no further workload starts. The network can grow while it runs." +
+        (network.ipRange === undefined
+          ? ""
+          : ` You can also widen its --ip-range, which is ${network.ipRange}.`),
       command: `agent network update ${name} --grow`,
     };
   }

@@ -28,6 +28,7 @@ import type {
   WorkloadVerdict,
 } from "../../model/mod.ts";
 import { ruleNamesOf, type Spoke } from "../../protocol/mod.ts";
+import { addressShortageOf, type AddressUsage } from "./networks/address_usage.ts";
 import { type SwitchoverHosts, switchoverHostsOf } from "./networks/switchover.ts";
 import { hostsOn } from "./nodes/sites.ts";
 import { networkMtuBytes, refusalOfVtep } from "./nodes/underlay.ts";
@@ -227,10 +228,9 @@ export class ClusterState {
     return this.#tables.rollouts;
   }
 
-  /** Number of a network's addresses that no new workload can get. A kept place gives its address up. */
-  usedAddressesOf(networkId: Id): number {
-    const { endpoints, kept } = this.#tables.networkIndex(networkId);
-    return endpoints.size - kept.size + this.#tables.services.of(networkId).size;
+  /** The address usage of a network, if it is nearly full. */
+  addressShortageOf(network: Network): AddressUsage | undefined {
+    return addressShortageOf(this.#tables, network);
   }
 
   /** The networks whose switchover is not done, or has given up on a host. */

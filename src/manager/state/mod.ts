@@ -67,3 +67,4 @@ export { clusterPrefixOf } from "./networks/ipv6.ts";
 export { refusalOfToken } from "./nodes/tokens.ts";
 export type { RolloutFacts } from "./rollout/rollout_table.ts";
 export type { SwitchoverHosts } from "./networks/switchover.ts";
+export type { AddressUsage } from "./networks/address_usage.ts";

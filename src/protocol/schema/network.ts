@@ -335,7 +335,10 @@ export const networkView = named(
     addresses: [
       shape({
         used: [wholeNumber, "Those of running endpoints, spares and services."],
-        total: [wholeNumber, "Those of all its subnets."],
+        total: [
+          wholeNumber,
+          "The addresses that the cluster assigns automatically. `ipRange` limits those of the first subnet.",
+        ],
       }).optional(),
       "Absent: less than 80 % are in use, or this is no answer to a `GET`.",
     ],

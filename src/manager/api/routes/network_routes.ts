@@ -1,7 +1,7 @@
 import type { Id } from "../../../base/mod.ts";
 import type { MemberReport, Network } from "../../../model/mod.ts";
 import { type Answer, ApiProblem, assertOwn, type Route } from "../../../protocol/http/mod.ts";
-import { capacityOf, isEncryptedNetwork, joinableOf, optionsOf } from "../../../protocol/mod.ts";
+import { isEncryptedNetwork, joinableOf, optionsOf } from "../../../protocol/mod.ts";
 import type { NetworkView } from "../../../protocol/schema/mod.ts";
 import {
   joinableNetwork,
@@ -46,9 +46,6 @@ import { closingOf, closingOfGrowth, listClosingPrefixes, requireUnused } from "
 import { encryptionView } from "./encryption_view.ts";
 
 const IN_PATH = { in: "path", field: "network" } as const;
-
-/** The share of its addresses from which a network needs a look. */
-const NEARLY_FULL = 0.8;
 
 const createNetwork = clusterRoute({
   method: "POST",
@@ -303,13 +300,13 @@ function presentViewOf(network: Network, view: View): NetworkView {
   const routeCount = view.state.routeCount(network.id);
   const serviceCount = view.state.services(network.id).length;
   const ruleCount = view.state.rules(network.id).length;
-  const addresses = { used: view.state.usedAddressesOf(network.id), total: capacityOf(network) };
+  const addresses = view.state.addressShortageOf(network);
   return {
     ...liveViewOf(network, view),
     ...(routeCount > 0 && { routeCount }),
     ...(serviceCount > 0 && { serviceCount }),
     ...(ruleCount > 0 && { ruleCount }),
-    ...(addresses.used >= NEARLY_FULL * addresses.total && { addresses }),
+    ...(addresses && { addresses }),
   };
 }
 

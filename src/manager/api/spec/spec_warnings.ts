@@ -1,17 +1,44 @@
 import { walk } from "../../../base/mod.ts";
 import type { Network, NetworkPut, RuleEnd } from "../../../model/mod.ts";
-import { directionOf, formatIdleRules, idleDirections } from "../../../protocol/mod.ts";
+import {
+  directionOf,
+  formatIdleRules,
+  growthWarnings,
+  idleDirections,
+  labelWarnings,
+} from "../../../protocol/mod.ts";
 import type { SpecChange } from "../../../protocol/schema/spec.ts";
 import { canonicalTerms } from "../../state/mod.ts";
 import type { View } from "../control.ts";
 import { RuleSubjects } from "../routes/rule_subjects.ts";
 
-/** What `agent rule add` would say of the rules of a specification. @param network as the specification leaves it */
-export function warningsOf(
-  state: View["state"],
-  network: Network,
-  put: NetworkPut,
-): NonNullable<SpecChange["warnings"]> {
+type Warnings = NonNullable<SpecChange["warnings"]>;
+
+/** The warnings that the equivalent commands would print. @param network as the specification leaves it */
+export function warningsOf(state: View["state"], network: Network, put: NetworkPut): Warnings {
+  const at = (field: string, messages: readonly string[]): Warnings =>
+    messages.map((message) => ({ field, message }));
+  return [
+    ...ruleWarnings(state, network, put),
+    ...at("/addedSubnets", warningsOfGrowth(state, network, put)),
+    ...at("/labels", labelWarnings({ ...network, encrypted: network.keys !== null }, put.labels)),
+  ];
+}
+
+/** Growth also affects the routes and rules that the specification leaves out. */
+function warningsOfGrowth(state: View["state"], network: Network, put: NetworkPut): string[] {
+  const before = state.networks.get(network.id);
+  const added = network.addedSubnets?.filter((one) => !before?.addedSubnets?.includes(one)) ?? [];
+  if (before === undefined || added.length === 0) return [];
+  const keptRules = put.rules === undefined ? state.rules(network.id) : [];
+  const subjects = new RuleSubjects(state, network.id, keptRules, put.routes, network);
+  return [
+    ...growthWarnings(network, added, put.routes ?? state.routes(network.id)),
+    ...keptRules.flatMap((rule) => subjects.warningsOf(rule, ({ kind }) => kind === "subnet")),
+  ];
+}
+
+function ruleWarnings(state: View["state"], network: Network, put: NetworkPut): Warnings {
   const rules = (put.rules ?? []).map(canonicalTerms);
   if (rules.length === 0) return [];
   const ofPods = state.routes(network.id).filter(({ isPods }) => isPods);

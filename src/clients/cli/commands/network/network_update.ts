@@ -20,6 +20,7 @@ import { note, print } from "../../print.ts";
 import { namesOf } from "./endpoint_rows.ts";
 import { untilEncrypted, warnOfSwitchover } from "./network_encrypt.ts";
 import { extensionOptions, extensionsOf } from "./network_extensions.ts";
+import { warnOfGrowth } from "./network_growth.ts";
 import { formatNetwork } from "./network_text.ts";
 import { warnOfRules } from "./rule.ts";
 
@@ -172,18 +173,12 @@ export const update = command("update", {
     const hasGrown = options.grow || options.addedSubnets.length > 0;
     if (
       (hasGrown || (extensions.ipv6 ?? extensions.subnet6) !== undefined) &&
-      (view.ruleCount ?? 0) > 0
+      // The response to an update has no counts.
+      ((await agent.network(options.network)).ruleCount ?? 0) > 0
     ) {
       warnOfRules(ports, (await agent.rules(view.id)).items.flatMap(({ warnings }) => warnings));
     }
-    if (hasGrown && (await agent.routes(view.id)).some(({ keepsSource }) => keepsSource)) {
-      note(
-        ports,
-        `A LAN that keeps the sources of ${view.name} needs a route to ${
-          view.addedSubnets?.at(-1)
-        }, too.`,
-      );
-    }
+    if (hasGrown) await warnOfGrowth(ports, agent, view, options);
     return EXIT_CODES.ok;
   },
 });
