@@ -9,7 +9,6 @@ import { isTest, type SourceFile } from "./layers.ts";
 /** Names that stay although only tests use them, or nothing that this check sees, with the reason. */
 export const keptUnused: Readonly<Record<string, string>> = {
   toJSON: "`JSON.stringify` calls it",
-  NLM_F_MULTI: "tests play the kernel, which sets it",
   XFRMNLGRP_ACQUIRE: "a test makes a larval SA with it",
   setNamespaceId: "tests of notifications from other namespaces need a known id",
   OLDER_HOSTS: "the compiler demands its rows, and a test holds them against projections",

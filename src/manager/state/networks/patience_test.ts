@@ -35,3 +35,28 @@ for (
     assert.equal(changed.patientNodes?.has(idOf("cloud1")) ?? false, isDelayed);
   });
 }
+
+for (
+  const [what, network, endpoint, isDelayed] of [
+    ["on a network that allows everything", "default=allow", "cloud2", true],
+    ["on a network that denies by default", "default=deny", "cloud2", false],
+    ["on a network with restricted egress", "egress=deny", "cloud2", false],
+    ["with a published port", "default=allow", "cloud2 ports=80:80", false],
+    ["that was the last one of its host", "default=allow", "cloud3", false],
+  ]
+) {
+  Deno.test(`peers ${isDelayed ? "may learn late" : "learn at once"} of the end of an endpoint ${what}`, () => {
+    const [id, nodeId] = [idOf("web"), idOf(endpoint.split(" ")[0])];
+    const deleted = { kind: "endpoints.delete", body: { ids: [id] } };
+    const stopped = { kind: "places.report", body: { nodeId, stopped: [id], released: [] } };
+    for (const command of [deleted, stopped]) {
+      const { changed } = fleetAfter(
+        `join cloud3 level=${OWN_LEVEL}`,
+        `network bank ${network}`,
+        `endpoint bank/db@cloud1 bank/job@cloud2 bank/web@${endpoint}`,
+      ).apply(command);
+      assert(changed.nodes.has(idOf("cloud1")), command.kind);
+      assert.equal(changed.patientNodes?.has(idOf("cloud1")) ?? false, isDelayed, command.kind);
+    }
+  });
+}
