@@ -18,6 +18,7 @@ import { mergeNodeUpdate } from "../patches.ts";
 import { reject, Rejected, rejectValue } from "../rejected.ts";
 import { requireOutsideRoutes } from "../routes/claims.ts";
 import { nodesTrustingLabels, removeFromRules } from "../rules/rules.ts";
+import { servesPublishedPorts } from "../services/ingress.ts";
 import { isSpokeSite, siteNamed } from "../sites/site_table.ts";
 import { planConversion } from "../spokes/conversion.ts";
 import { asJoined, requireFitForSpoke } from "../spokes/joining.ts";
@@ -454,6 +455,10 @@ function projectedTogether(tables: Tables, node: Node, facts: NodeFacts): Set<Id
   const isAsAble = facts.featureLevel === node.facts.featureLevel &&
     facts.encryption === node.facts.encryption;
   const nodes = new Set<Id>(isAsAble ? [] : [node.id]);
+  const servesAlike = servesPublishedPorts(facts) === servesPublishedPorts(node.facts);
+  if (!servesAlike && tables.services.published().length > 0) {
+    for (const other of tables.sites.hubHosts) nodes.add(other);
+  }
   const exchangesAlike = exchangesKeys(facts) === exchangesKeys(node.facts) &&
     signsStatements(facts) === signsStatements(node.facts) &&
     facts.hostname === node.facts.hostname &&

@@ -1,4 +1,4 @@
-import type { Endpoint, NetworkService, PublishedPort } from "../../../model/mod.ts";
+import type { Endpoint, NetworkService, NodeFacts, PublishedPort } from "../../../model/mod.ts";
 import { isSamePort, Level, replicasOf } from "../../../protocol/mod.ts";
 import type { Tables } from "../tables.ts";
 
@@ -9,14 +9,18 @@ export type ServedPort = readonly [
   service?: NetworkService,
 ];
 
+/** Whether a host's replicas can serve published ports. An older host would drop the connections for them. */
+export function servesPublishedPorts(facts: NodeFacts | undefined): boolean {
+  return (facts?.featureLevel ?? 0) >= Level.services;
+}
+
 /** All ingress ports that have an endpoint: first those of endpoints, then those of services. */
 export function ingressPortsOf(tables: Tables): readonly ServedPort[] {
   const ofServices = tables.services.published().flatMap((service): ServedPort[] => {
-    // An older host would drop the connections for its replicas.
     const replicas = replicasOf(service, tables.networkIndex(service.networkId).endpoints.table())
       .filter((one) =>
         one.spoke === undefined &&
-        (tables.nodes.get(one.nodeId)?.facts.featureLevel ?? 0) >= Level.services
+        servesPublishedPorts(tables.nodes.get(one.nodeId)?.facts)
       );
     const { published = [] } = service;
     // A port for both families is there twice.
