@@ -2,92 +2,26 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { canonicalJson, decodeUtf8, type Id, type Json } from "../../base/mod.ts";
 import type { Command, CommandEntry, NetworkKeys } from "../../model/mod.ts";
+import { Level, OWN_LEVEL, siteOf, UNNAMED_LEVEL } from "../../protocol/mod.ts";
+import { bodies } from "./bodies.ts";
 import { StateConversation } from "./conversation_test.ts";
+import { featureAbove } from "./levels.ts";
 import { ClusterState, decodeSnapshot, encodeSnapshot, NOTHING_INSTALLED, project } from "./mod.ts";
 import { isAllowed } from "./networks/allowed.ts";
+import { anyStep, begin, commandsOf, GENERATORS, stepOf } from "./testing/generators.ts";
 
-const network = fc.constantFrom("a", "b", "c", "e");
-const encrypted = fc.constantFrom("c", "d", "e");
-const host = fc.constantFrom("host1", "host2", "host3");
-const endpoint = fc.constantFrom("x1", "x2", "x3", "x4", "x5", "x6");
+/** Level 1 has a state machine of its own, in `manager/c7976cd`. */
+const LEVELS = Object.values(Level).filter((level) => level >= UNNAMED_LEVEL);
+/** Number of histories for each property and level. `STATE_SEEDS=100` runs more. */
+const RUNS = Number(Deno.env.get("STATE_SEEDS") ?? 6);
 
-/** One of these options, or none. */
-function maybe(...choices: readonly string[]): fc.Arbitrary<string> {
-  return fc.constantFrom("", ...choices.map((choice) => ` ${choice}`));
-}
+const history = fc.array(anyStep, { minLength: 20, maxLength: 60, size: "max" });
 
-const place = fc.tuple(
-  network,
-  endpoint,
-  host,
-  maybe("", "ip=10.1.0.2", "ip=10.1.0.3", "ip=10.1.0.66"),
-  maybe("", "mac=02:aa:00:00:00:01", "mac=02:00:0a:01:00:03"),
-).map(([net, name, node, ip, mac]) => `${net}/${name}@${node}${ip}${mac}`);
-
-/** Lines of a conversation with few names, addresses and numbers, so that commands often conflict. */
-const line: fc.Arbitrary<string> = fc.oneof(
-  fc.tuple(
-    network,
-    maybe("id=a"),
-    maybe("subnet=10.1.0.0/29", "subnet=10.1.0.0/24", "subnet=10.9.0.0/16"),
-    maybe("allow=host2", "having=zone:a", "mtu=1000", "mtu=2000", "encrypted=yes"),
-  ).map(([name, id, subnet, more]) => `network ${name}${id}${subnet}${more}`),
-  fc.tuple(network, maybe("allow=any", "allow=host1,host3", "having=zone:a"), maybe("mtu=900"))
-    .map(([name, allow, mtu]) => `change ${name}${allow}${mtu}`),
-  fc.tuple(network, maybe("if=3")).map(([name, when]) => `delete ${name}${when}`),
-  fc.array(place, { minLength: 1, maxLength: 3 }).map((places) => `endpoint ${places.join(" ")}`),
-  fc.array(endpoint, { minLength: 1, maxLength: 2 }).map((names) => `drop ${names.join(" ")}`),
-  fc.tuple(host, maybe("role=manager token=boss", "token=once"), maybe("labels=zone:a"))
-    .map(([name, token, labels]) => `join ${name}${token}${labels}`),
-  fc.tuple(
-    host,
-    maybe("mtu=1300", "routes=10.1.0.0/27", "vtep=10.1.0.77", "hostname=host1", "encryption=none"),
-  )
-    .map(([name, facts]) => `describe ${name}${facts}`),
-  fc.tuple(host, maybe("labels=zone:a")).map(([name, labels]) => `label ${name}${labels}`),
-  fc.tuple(host, fc.constantFrom("k1", "k2", "host1")).map(([name, key]) =>
-    `certify ${name} key=${key}`
-  ),
-  host.map((name) => `remove ${name}`),
-  fc.tuple(encrypted, fc.integer({ min: 2, max: 9 })).map(([name, epoch]) =>
-    `rotate ${name} ${epoch}`
-  ),
-  fc.tuple(encrypted, fc.integer({ min: 1, max: 8 })).map(([name, epoch]) =>
-    `retire ${name} ${epoch} ${epoch + 1}`
-  ),
-  fc.tuple(host, fc.integer({ min: 1, max: 9 }), maybe("boot=boot2", "incarnation=old"))
-    .map(([name, number, more]) => `publish ${name} key=k${number} number=${number}${more}`),
-  fc.tuple(maybe("slots=0,1", "slots=2"), maybe("indexes=2,3", "indexes=4"), maybe("upTo=20"))
-    .map(([slots, indexes, upTo]) => `free${slots}${indexes}${upTo}`),
-  fc.tuple(encrypted, maybe("every=5", "every=none", "every=4")).map(([name, every]) =>
-    `change ${name}${every}`
-  ),
-  fc.tuple(encrypted, endpoint, host).map(([name, id, node]) => `endpoint ${name}/${id}@${node}`),
-  encrypted.map((name) => `network ${name} encrypted=${name}`),
-  host.map((name) => `join ${name}`),
-  network.map((name) => `network ${name}`),
-  fc.tuple(network, endpoint, host).map(([name, id, node]) => `endpoint ${name}/${id}@${node}`),
-  fc.tuple(endpoint, host).map(([id, node]) => `endpoint a/${id}@${node}`),
-  place.map((one) => `endpoint ${one}`),
-  fc.constantFrom("token once uses=1 seconds=5", "revoke once", "set subnetPrefixLength=28"),
-  fc.constantFrom("wait 1", "wait 59", "wait 61"),
-  fc.tuple(
-    fc.constantFrom("second", "third", "incarnation"),
-    fc.constantFrom("keep=host1", "keep=host2", "node=host3", "node=host4 key=k4 id=other"),
-    maybe("secrets=x", "secrets=x,y", "secrets=x,y,z"),
-  ).map(([incarnation, who, secrets]) => `recover ${incarnation} ${who}${secrets}`),
-);
-const lines = fc.array(line, { minLength: 20, maxLength: 60, size: "max" });
-
-function begin(): StateConversation {
-  const conversation = new StateConversation();
-  conversation.say("init host1 addressPool=10.1.0.0/24 subnetPrefixLength=27");
-  conversation.say("token token");
-  conversation.say("token boss role=manager");
-  for (
-    const one of ["join host2", "join host3", "network a", "network b", "network e encrypted=e"]
-  ) conversation.say(one);
-  return conversation;
+/** Checks a property at every format level. Its arguments are the level, and values of the arbitraries. */
+function assertAtEveryLevel(arbitraries, holds): void {
+  for (const level of LEVELS) {
+    fc.assert(fc.property(fc.constant(level), ...arbitraries, holds), { numRuns: RUNS });
+  }
 }
 
 /** All of the state, except for what a rejection may change. */
@@ -109,9 +43,10 @@ function assertKeysSound(state: ClusterState, networkId: Id, keys: NetworkKeys):
   const tags = new Set(epochs.map(({ epoch }) => epoch % 7));
   assert.equal(tags.size, epochs.length, "no two live epochs have a tag in common");
   const attached = holders.filter(({ leftAtEpoch }) => leftAtEpoch === null);
+  const keeping = state.keptPlacesOf(networkId).map(({ nodeId }) => nodeId);
   assert.deepEqual(
     attached.map(({ nodeId }) => nodeId),
-    [...state.nodesOfNetwork(networkId)].sort(),
+    [...new Set([...state.nodesOfNetwork(networkId), ...keeping])].sort(),
   );
   const all = [...holders.map(({ nodeId }) => nodeId), ...formerHolders];
   assertUnique(all, "a holder");
@@ -127,11 +62,16 @@ function assertSound({ state }: StateConversation): void {
   assertUnique(nodes.map(({ facts }) => facts.hostname), "a hostname");
   assertUnique(nodes.flatMap(({ certificates }) => certificates.map((c) => c.spkiHash)), "a key");
   assert.ok(nodes.some(({ role }) => role === "manager"));
+  for (const [site, members] of Map.groupBy(nodes, siteOf)) {
+    for (const { isSpoke = false } of members) {
+      assert.equal(isSpoke, state.sites.get(site)?.isSpoke);
+    }
+  }
   const networks = [...state.networks.values()];
   assertUnique(networks.map(({ vni }) => vni), "a VNI");
   assertUnique(networks.map(({ name }) => name), "a network's name");
   assertUnique(networks.map(({ subnet }) => subnet), "a subnet");
-  const slots = networks.flatMap(({ keys }) => keys?.slot ?? []);
+  const slots = [...networks, state.transit].flatMap((one) => one?.keys?.slot ?? []);
   const waiting = [...state.waitingNumbers];
   const waitingFor = (kind: string) =>
     waiting.filter((one) => one.kind === kind).map((one) => one.number);
@@ -142,20 +82,27 @@ function assertSound({ state }: StateConversation): void {
   }
   for (const { id, keys } of networks) if (keys !== null) assertKeysSound(state, id, keys);
   for (const one of networks) {
-    const endpoints = state.endpointsOf(one.id);
+    const endpoints = [...state.endpointsOf(one.id), ...state.keptPlacesOf(one.id)];
     const expected = [...state.endpoints.values()].filter(({ networkId }) => networkId === one.id);
     assert.deepEqual(new Set(endpoints), new Set(expected));
     assertUnique(endpoints.map(({ ip }) => ip), "an address");
     assertUnique(endpoints.map(({ mac }) => mac), "a MAC");
-    assertUnique(endpoints.flatMap(({ name }) => name ?? []), "an endpoint's name");
-    for (const { nodeId, name } of endpoints) {
+    assertUnique(
+      endpoints.flatMap(({ name, spoke }) => name === null ? [] : `${name} in ${spoke}`),
+      "an endpoint's name",
+    );
+    for (const { nodeId, name, spoke } of endpoints) {
       const node = state.nodes.get(nodeId);
       assert.ok(node !== undefined && isAllowed(one.allowedNodes, node));
-      if (name !== null) assert.equal(state.endpointByName(one.id, name)?.nodeId, nodeId);
+      if (name !== null && spoke === undefined) {
+        assert.equal(state.endpointByName(one.id, name)?.nodeId, nodeId);
+      }
     }
   }
   for (const { id } of nodes) {
-    const expected = [...state.endpoints.values()].filter(({ nodeId }) => nodeId === id);
+    const expected = [...state.endpoints.values()].filter(({ nodeId, kept }) =>
+      nodeId === id && !kept
+    );
     assert.deepEqual(new Set(state.endpointsOnNode(id)), new Set(expected));
     const networksOfNode = new Set(expected.map(({ networkId }) => networkId));
     assert.deepEqual(new Set(state.networksOfNode(id)), networksOfNode);
@@ -168,67 +115,101 @@ function digests(state: ClusterState): Map<string, string> {
   );
 }
 
-Deno.test("after any commands, nothing is given out twice, and the indexes are right", () => {
-  fc.assert(fc.property(lines, (all) => {
-    const conversation = begin();
-    for (const one of all) {
-      conversation.say(one);
-      assertSound(conversation);
+Deno.test("every command kind has a generator", () => {
+  assert.deepEqual(Object.keys(GENERATORS).sort(), Object.keys(bodies).sort());
+});
+
+/** What becomes of a generator's commands in new clusters, at best. */
+function bestOutcomeOf(kind: string, level: number): string {
+  let best = "above the level";
+  for (const step of fc.sample(stepOf(kind), { seed: 1, numRuns: 20, unbiased: true })) {
+    const talk = kind === "cluster.create" ? new StateConversation() : begin(level);
+    for (const command of commandsOf(talk, [step])) {
+      const changes = talk.state.wouldChange(command);
+      const { outcome } = talk.apply(command);
+      if (command.kind !== kind) continue;
+      const canChange = kind !== "time.tick" && kind !== "cluster.raise";
+      if (outcome.ok && (changes || !canChange)) return "effective";
+      if (featureAbove(level, command) !== undefined) continue;
+      best = outcome.ok ? "no effect" : outcome.rejection.message;
     }
-  }));
+  }
+  return best;
+}
+
+Deno.test("each generator's commands take effect, at every format level that knows them", () => {
+  const problems = Object.keys(GENERATORS).flatMap((kind) => {
+    for (const level of LEVELS.toReversed()) {
+      const outcome = bestOutcomeOf(kind, level);
+      if (outcome === "above the level" && level < OWN_LEVEL) break;
+      if (outcome !== "effective") return [`${kind} at level ${level}: ${outcome}`];
+    }
+    return [];
+  });
+  assert.deepEqual(problems, []);
+});
+
+Deno.test("after any commands, nothing is given out twice, and the indexes are right", () => {
+  assertAtEveryLevel([history], (level, steps) => {
+    const talk = begin(level);
+    for (const command of commandsOf(talk, steps)) {
+      talk.apply(command);
+      assertSound(talk);
+    }
+  });
 });
 
 Deno.test("a change adds one revision; a rejection or a repeated request changes nothing", () => {
-  fc.assert(fc.property(lines, (all) => {
-    const conversation = begin();
-    const { state } = conversation;
-    for (const one of all) {
-      if (one.startsWith("wait")) {
-        conversation.say(one);
-        continue;
-      }
-      const [verb = "", ...words] = one.split(" ");
-      const [before, revision] = [substance(state), state.revision];
-      const { outcome } = conversation.apply(conversation.command(verb, words));
-      const changed = substance(state) !== before;
-      assert.equal(state.revision, revision + (changed ? 1 : 0), one);
+  assertAtEveryLevel([history], (level, steps) => {
+    const talk = begin(level);
+    const { state } = talk;
+    let after = substance(state);
+    for (const command of commandsOf(talk, steps)) {
+      const [before, revision, what] = [after, state.revision, JSON.stringify(command)];
+      const { outcome } = talk.apply(command);
+      after = substance(state);
+      // Like the time, a last contact is no change to programs that watch the revision.
+      const counts = after !== before && command.kind !== "contacts.set";
+      assert.equal(state.revision, revision + (counts ? 1 : 0), what);
       if (outcome.ok) assert.equal(outcome.revision, state.revision);
-      else assert.ok(!changed, one);
+      else assert.equal(after, before, what);
     }
-  }));
+  });
 });
 
 Deno.test("every changed projection is announced, and so is the removal of a node", () => {
-  fc.assert(fc.property(lines, (all) => {
-    const conversation = begin();
-    for (const one of all) {
-      const before = digests(conversation.state);
-      if (one.startsWith("wait")) continue;
-      const [verb = "", ...words] = one.split(" ");
-      const { changed } = conversation.apply(conversation.command(verb, words));
-      const after = digests(conversation.state);
+  assertAtEveryLevel([history], (level, steps) => {
+    const talk = begin(level);
+    let after = digests(talk.state);
+    for (const command of commandsOf(talk, steps)) {
+      const [before, what] = [after, JSON.stringify(command)];
+      const { changed } = talk.apply(command);
+      after = digests(talk.state);
       for (const [id, digest] of after) {
-        if (before.get(id) !== digest) assert.ok(changed.allNodes || changed.nodes.has(id), one);
+        if (before.get(id) !== digest) assert.ok(changed.allNodes || changed.nodes.has(id), what);
       }
       for (const id of before.keys()) assert.equal(changed.removedNodes.has(id), !after.has(id));
-      for (const id of changed.nodes) assert.ok(after.has(id), one);
+      for (const id of changed.nodes) assert.ok(after.has(id), what);
     }
-  }));
+  });
 });
 
 Deno.test("a state that was saved and read behaves like the original", () => {
-  const isSame = fc.property(lines, fc.integer({ min: 0, max: 30 }), (all, cut) => {
-    const one = begin();
-    const other = begin();
-    all.forEach((text, position) => {
-      if (position === cut) other.state = decodeSnapshot(encodeSnapshot(other.state));
-      assert.equal(other.say(text), one.say(text));
-      assert.deepEqual(digests(other.state), digests(one.state));
-    });
+  const isSame = (level, steps, cut) => {
+    const [one, other] = [begin(level), begin(level)];
+    let position = 0;
+    for (const command of commandsOf(one, steps)) {
+      if (position++ === cut) other.state = decodeSnapshot(encodeSnapshot(other.state));
+      const what = JSON.stringify(command);
+      other.timeMs = one.timeMs;
+      assert.deepEqual(other.apply(command), one.apply(command), what);
+      assert.deepEqual(digests(other.state), digests(one.state), what);
+    }
     assert.equal(decodeUtf8(encodeSnapshot(other.state)), decodeUtf8(encodeSnapshot(one.state)));
-  });
+  };
   const again = ["endpoint a/x2@host3", "drop x2", "endpoint a/x2@host3 ip=10.1.0.3"];
-  fc.assert(isSame, { examples: [[again, 2]] });
+  for (const level of LEVELS) isSame(level, again, 2);
+  assertAtEveryLevel([history, fc.nat(50)], isSame);
 });
 
 /** Puts a value somewhere into a JSON tree. */
@@ -251,26 +232,24 @@ Deno.test("apply never throws, for any entry", () => {
     fc.string({ minLength: 1 }),
     fc.constantFrom("constructor", "__proto__", "network.create"),
   );
-  const spoiled = fc.tuple(line, fc.array(fc.nat(8), { maxLength: 4 }), json).map(
-    ([text, path, value]) => {
-      const [verb = "", ...words] = text.startsWith("wait") ? ["network", "a"] : text.split(" ");
-      const command: Command = new StateConversation().command(verb, words);
-      return { ...command, body: plant(JSON.parse(JSON.stringify(command.body)), path, value) };
-    },
-  );
+  const spoiled = fc.record({ step: anyStep, path: fc.array(fc.nat(8), { maxLength: 4 }), json });
   const arbitrary = fc.record({ kind: kinds, body: json });
-  fc.assert(
-    fc.property(fc.array(fc.oneof(spoiled, arbitrary)), (commands) => {
-      const conversation = begin();
-      for (const command of commands) {
-        const before = substance(conversation.state);
-        const { outcome } = conversation.apply(command as Command);
-        if (!outcome.ok) assert.equal(substance(conversation.state), before);
-        assertSound(conversation);
-        decodeSnapshot(encodeSnapshot(conversation.state));
+  assertAtEveryLevel([fc.array(fc.oneof(spoiled, arbitrary), { minLength: 5 })], (level, cases) => {
+    const talk = begin(level);
+    const check = (command) => {
+      const before = substance(talk.state);
+      if (!talk.apply(command).outcome.ok) assert.equal(substance(talk.state), before);
+      assertSound(talk);
+      decodeSnapshot(encodeSnapshot(talk.state));
+    };
+    for (const one of cases) {
+      if (one.step === undefined) check(one);
+      for (const command of commandsOf(talk, one.step === undefined ? [] : [one.step])) {
+        check({ ...command, body: plant(command.body, one.path, one.json) });
+        talk.apply(command);
       }
-    }),
-  );
+    }
+  });
   fc.assert(fc.property(json, (entry) => {
     const state = ClusterState.empty();
     const { outcome } = state.apply(entry as unknown as CommandEntry);

@@ -78,7 +78,7 @@ const rotation = object({ id, epoch, secret: key32 }, {});
 const retirement = object({ id, epochs: array(epoch, 1, MAX_RETIRED) }, {});
 
 /** Checks the body of each command, field by field and without the state. */
-const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
+export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]> } = {
   "cluster.create": object(
     { clusterId: id, incarnation: id, authority, settings, node: newNode },
     { level },

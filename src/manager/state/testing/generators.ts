@@ -1,0 +1,262 @@
+/** Random histories of commands, for the properties in `apply_test.ts`. */
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { OWN_LEVEL, UNNAMED_LEVEL, WORKLOAD_TROUBLES } from "../../../protocol/mod.ts";
+import { hashOf, idOf, StateConversation } from "../conversation_test.ts";
+import { conflictingLine } from "./conflicts.ts";
+
+const SIGNED = { text: "text", signature: "signature", signer: "key" };
+
+const pair = (
+  { host, network },
+) => [`endpoint ${network}/x1@host1`, `endpoint ${network}/x2@${host}`];
+const epochOf = (state, name) => state.keysOf(idOf(name))?.epochs[0].epoch ?? 0;
+
+/**
+ * For each command kind, the commands that make it likely to take effect, and then the command itself. Each item is a line of
+ * a conversation, a body of this kind, `[kind, body]`, or `[kind]` to run that kind's generator. An item that is a function is
+ * evaluated after the items before it were applied. In a line, `a|b` is one of the two words.
+ */
+export const GENERATORS = {
+  "cluster.create": () => ["init host1"],
+  "cluster.raise": ({ state }) => {
+    const level = Math.min(state.level + 1, OWN_LEVEL);
+    return [`describe host1 level=${level}`, `raise ${level}`];
+  },
+  "cluster.update": () => ["set subnetPrefixLength=28|siteMtuBytes=1300|workAlone=off|cipher=auto"],
+  "cluster.recover": ({ state, fresh }) => {
+    const secrets = [...state.keyedIds].map((_, at) => fresh + at);
+    return [`recover ${fresh} keep=host1 secrets=${secrets}`];
+  },
+  "time.tick": () => ["wait 1|61|4000", {}],
+  "autolock.set": ({ pick, fresh }) => [{ lockKey: pick(hashOf(fresh), null) }],
+  "numbers.free": ({ host }) => [
+    `endpoint e/x3@host1 e/x4@${host}`,
+    `remove ${host}`,
+    "free slots=0,1 indexes=2,3,4",
+  ],
+
+  "token.create": ({ fresh, site, host }) => [
+    `token ${fresh} ||site=${site}|spoke=${site}|enrols=yes|replaces=${host}`,
+  ],
+  "token.delete": ({ fresh }) => [["token.create"], `revoke ${fresh}`],
+  "node.join": ({ fresh, site }) => [
+    ["token.create"],
+    `join host2|host3|host4 token=${fresh} |site=${site}`,
+  ],
+  "node.certify": ({ host, fresh }) => [`certify ${host} key=${fresh}`],
+  "node.retire-key": ({ host }) => [["node.certify"], { id: idOf(host), serial: "01" }],
+  "node.describe": ({ host }) => [`describe ${host} mtu=1400|gateway=none|chacha=wanted|level=4`],
+  "node.update": ({ pick, host, site }) => [
+    pick(`role ${host} to=manager|to=worker`, `place ${host} site=${site}|site=default|relay=yes`),
+  ],
+  "node.publish-key": ({ state, host, fresh }) => [{
+    id: idOf(host),
+    incarnation: state.incarnation,
+    bootKey: { publicKey: hashOf(fresh), bootId: "boot1", reportNumber: state.revision },
+  }],
+  "node.remove": ({ host }) => [`remove ${host}`],
+  "contacts.set": ({ state, host }) => [
+    { silent: [{ id: idOf(host), atMs: state.timeMs }], back: [idOf("host2")] },
+  ],
+
+  "site.create": ({ site }) => [`site ${site} make=spoke|make=hub`],
+  "site.update": ({ host, site, network }) => [
+    `change ${network} allow=host1,${host}`,
+    `place ${host} site=${site}`,
+    `site ${site} spoke|spoke|hub force=yes`,
+  ],
+  "site.rename": ({ site }) => [["site.create"], `site ${site} name=shop|name=home`],
+  "site.delete": ({ site }) => [["site.create"], `site ${site} delete=force|delete=yes`],
+
+  "rollout.start": ({ pick, fresh }) => [{
+    id: idOf(fresh),
+    release: { text: SIGNED.text, signature: SIGNED.signature },
+    signer: SIGNED.signer,
+    version: "9.0.0",
+    programs: [{ architecture: "x86_64", sha256: "0".repeat(64), sizeBytes: 1 }],
+    labels: {},
+    trialMs: 10_000,
+    maxWave: 4,
+    maxFailures: pick(0, 1),
+  }],
+  "rollout.admit": ({ state, pick, host, rolloutId }) => [
+    ...state.rollouts.current === null ? [["rollout.start"]] : [],
+    { rolloutId, nodeId: idOf(host), wave: pick(1, 2) },
+  ],
+  "rollout.update": (
+    { pick },
+  ) => [["rollout.admit"], { state: pick("paused", "running", "cancelled") }],
+  "rollout.settle": ({ pick, host, rolloutId }) => [
+    ["rollout.admit"],
+    { rolloutId, nodeId: idOf(host), result: pick("passed", "failed", "dropped") },
+  ],
+  "release-keys.add": ({ pick }) => [{ ...SIGNED, number: pick(1, 2), text: pick("one", "other") }],
+
+  "ca.rotate": ({ state, fresh }) => [{
+    rootNumber: state.rootHistory.rootNumber + 1,
+    root: hashOf(fresh),
+    rootKey: "AAAA",
+    crossCertificate: "AAAA",
+  }],
+  "ca.give-up": ({ host }) => [["ca.rotate"], { id: idOf(host) }],
+  "ca.finish": ({ state }) => [
+    ["ca.rotate"],
+    ...state.nodes.keys().map((id) => ["ca.give-up", { id }]),
+    () => ({ rootNumber: state.rootHistory.rootNumber }),
+  ],
+  "ca.renew": ({ pick, host }) => [pick({}, { id: idOf(host) })],
+  "operator.create": ({ pick, fresh }) => [{
+    id: idOf(fresh),
+    name: pick("ann", "bob", fresh),
+    role: pick("viewer", "operator"),
+    secretHash: hashOf(fresh),
+    lifetimeMs: 3_600_000,
+  }],
+  "operator.login": ({ pick, fresh }) => [
+    ["operator.create"],
+    { id: idOf(fresh), spkiHash: hashOf(pick(fresh, "k1")) },
+  ],
+  "operator.delete": ({ fresh }) => [["operator.create"], { id: idOf(fresh) }],
+
+  "network.create":
+    () => ["network a|b|c|d |encrypted=yes ||ipv6=yes|default=deny|pods=10.244.0.0/16"],
+  "network.update": ({ pick, network, networkId: id, fresh, host }) => [pick(
+    `change ${network} mtu=1000|labels=team:a`,
+    `change ${network} ipv6=yes|default=deny|multicast=100|egress=deny`,
+    { id, grow: true },
+    { id, secret: hashOf(fresh), giveUp: pick([], [idOf(host)]) },
+  )],
+  "network.step": ({ state, pick, networkId: id, fresh, ...names }) => [
+    ...pair(names),
+    ["network.update", { id, secret: hashOf(fresh) }],
+    ...new Array(pick(1, 2, 5)).fill(() => (
+      { id, confirmed: state.networks.get(id)?.switchover?.step ?? "receive", back: [] }
+    )),
+  ],
+  "network.put": ({ pick, network, fresh }) => [{
+    name: pick(network, "c"),
+    newId: idOf(fresh),
+    ...pick({}, { encrypted: true, secret: hashOf(fresh) }, { rules: [], routes: [] }),
+    services: pick([], [{ name: "x1", ports: [{ protocol: "tcp", port: 80 }] }]),
+  }],
+  "network.delete": ({ network }) => [`delete ${network}`],
+  "network.rotate": ({ state }) => [`rotate e ${epochOf(state, "e") + 1}`],
+  "network.retire": ({ state }) => [["network.rotate"], `retire e ${epochOf(state, "e")}`],
+
+  "transit.open": ({ host, site }) => [`place ${host} site=${site}`, "transit open transit"],
+  "transit.close": (
+    { host },
+  ) => [["transit.open"], `place ${host} site=default`, "transit close transit"],
+  "transit.rotate": ({ state }) => [
+    ["transit.open"],
+    () => `transit rotate transit ${epochOf(state, "transit") + 1}`,
+  ],
+  "transit.retire": ({ state }) => [
+    ["transit.rotate"],
+    () => `transit retire transit ${epochOf(state, "transit") - 1}`,
+  ],
+
+  "route.add": ({ network, host }) => [
+    ...pair({ network, host }),
+    `route ${network} 192.168.7.0/24 x1@host1|x2@${host}|@${host} ||standby=yes|to=192.168.9.0/24`,
+  ],
+  "route.delete": (
+    { network, host },
+  ) => [["route.add"], `unroute ${network} 192.168.7.0/24 |node=${host}`],
+  "rules.change": ({ network, host }) => [
+    `rule|rule|unrule ${network} x1|@${host} x2 |port=80|trust=${host}`,
+  ],
+  "service.set": ({ pick, networkId, endpoint }) => [["endpoints.create"], {
+    networkId,
+    name: endpoint,
+    ports: [{ protocol: "tcp", port: 80 }],
+    ...pick({}, { published: [{ protocol: "tcp", hostPort: 81, port: 80 }] }, {
+      check: { port: 80 },
+    }),
+  }],
+  "service.delete": ({ networkId, endpoint }) => [["service.set"], { networkId, name: endpoint }],
+  "endpoint.drain": (
+    { pick, endpoint },
+  ) => [["service.set"], { id: idOf(endpoint), isDrained: pick(true, false) }],
+  "verdicts.set": ({ pick, endpoint }) => [
+    ["service.set"],
+    { verdicts: [{ id: idOf(endpoint), ...pick({ reason: WORKLOAD_TROUBLES[0] }, {}) }] },
+  ],
+
+  "endpoints.create": ({ network, endpoint, host }) => [
+    `endpoint ${network}/${endpoint}@${host} ||aliases=web|ports=80:80|ports=81:80/ingress|isHost=yes`,
+  ],
+  "endpoint.rename": ({ pick, endpoint }) => [
+    ["endpoints.create"],
+    { id: idOf(endpoint), name: pick("x6", "x1", null), aliases: pick([], ["web"]) },
+  ],
+  "endpoints.delete": ({ endpoint }) => [["endpoints.create"], `drop ${endpoint}`],
+  "places.report": ({ host, endpoint }) => [
+    ["endpoints.create"],
+    { nodeId: idOf(host), stopped: [idOf(endpoint)], released: [idOf("x1")] },
+  ],
+};
+
+/** One run of a kind's generator. The numbers decide its choices. */
+export function stepOf(kind) {
+  return fc.tuple(fc.constant(kind), fc.array(fc.nat(59), { minLength: 10, maxLength: 10 }));
+}
+
+/** A run of any generator, or a line that is likely to conflict with earlier ones. */
+export const anyStep = fc.oneof(conflictingLine, fc.oneof(...Object.keys(GENERATORS).map(stepOf)));
+
+/** A cluster of three hosts at a format level, with the plain networks `a` and `b` and the encrypted `e`. */
+export function begin(level = UNNAMED_LEVEL) {
+  const talk = new StateConversation();
+  const lines = [
+    `init host1 addressPool=10.1.0.0/24 subnetPrefixLength=27 level=${level}`,
+    ...["token token", "token boss role=manager", "join host2", "join host3"],
+    ...["network a", "network b", "network e encrypted=e"],
+  ];
+  for (const command of commandsOf(talk, lines)) assert(talk.apply(command).outcome.ok);
+  assert.equal(talk.state.level, level);
+  return talk;
+}
+
+/** The commands of these steps. Apply each one before taking the next, because they depend on the state. */
+export function* commandsOf(talk, steps) {
+  for (const step of steps) {
+    if (typeof step === "string") yield* commandOfLine(talk, step.split(" "));
+    else yield* generate(talk, step[0], contextOf(talk.state, step[1]));
+  }
+}
+
+/** The names that all commands of one step share. */
+function contextOf(state, numbers) {
+  let used = 0;
+  const pick = (...choices) => choices[numbers[used++ % numbers.length] % choices.length];
+  const [network, fresh] = [pick("a", "b", "e"), `new${state.revision}`];
+  return {
+    ...{ state, pick, network, fresh },
+    networkId: idOf(network),
+    host: pick("host2", "host3"),
+    site: pick("shop", "home"),
+    endpoint: pick("x1", "x2", "x3", "x4", "x5"),
+    rolloutId: state.rollouts.current?.id ?? idOf(fresh),
+  };
+}
+
+function* generate(talk, kind, context) {
+  const choose = (word) => word.includes("|") ? context.pick(...word.split("|")) : word;
+  for (const lazy of GENERATORS[kind](context)) {
+    const item = typeof lazy === "function" ? lazy() : lazy;
+    if (typeof item === "string") {
+      yield* commandOfLine(talk, item.split(" ").map(choose).filter(Boolean));
+    } else if (!Array.isArray(item)) yield { kind, body: item };
+    else if (item.length === 1) yield* generate(talk, item[0], context);
+    else yield { kind: item[0], body: item[1] };
+  }
+}
+
+/** Hosts are at the cluster's level, unless the line names another. */
+function* commandOfLine(talk, [verb, name = "", ...words]) {
+  if (verb === "wait") return talk.say(`wait ${name}`);
+  const level = ["join", "describe", "recover"].includes(verb) ? [`level=${talk.state.level}`] : [];
+  yield talk.command(verb, [name, ...level, ...words]);
+}
