@@ -1,13 +1,15 @@
-// needs: root netns vxlan esp nft
+// needs: root netns vxlan esp flower nft
 /**
  * Other software on the hosts of an encrypted network: whatever it adds or removes, nothing leaves in the clear,
- * and all workloads reach each other again within seconds.
+ * and all workloads reach each other again within seconds. The test of ChaCha20 shares this cluster.
  */
 import assert from "node:assert/strict";
 import type { ClusterHost, Workload } from "../../lab/cluster/cluster.ts";
+import { hideAes } from "../../lab/cluster/encryption.ts";
 import { StrongSwan } from "../../lab/cluster/strongswan.ts";
 import { at, EncryptedScene, pairs, REKEY_MS, sanitized } from "../../lab/esp/encrypted_scene.ts";
 import { UdpPair } from "../../lab/traffic/udp_pair.ts";
+import { chacha } from "./encrypted_chacha.ts";
 
 /** Moves the second underlay device, which {@linkcode addCable} has made, to the host. */
 const PLUG = "ip -n spare link set eth9 netns 1";
@@ -86,7 +88,10 @@ Deno.test(
         await addCable(scene, host);
         await host.sh(script);
       }
-      const { workloads } = await scene.add("shop");
+      const trio = await scene.add("trio");
+      await t.step("pairs with a host without AES change to ChaCha20 and back", (t) =>
+        chacha(t, scene, trio));
+      const { workloads } = trio;
       const step = (what: string, action: () => Promise<void>) =>
         t.step(what, async () => {
           const from = await scene.watch.mark();
@@ -95,13 +100,14 @@ Deno.test(
           assert.deepEqual((await scene.watch.look(from)).leaks, []);
         });
       for (const hazard of HAZARDS) {
-        await step(`${hazard.on} ${hazard.what}`, () => endure(scene, workloads, hazard));
+        await step(`${hazard.on} ${hazard.what}`, () =>
+          endure(scene, workloads, hazard));
       }
       await step(
         "a host on which strongSwan starts and stops repeatedly",
         () => restartStrongSwan(at(scene.hosts, 2), workloads),
       );
-    }),
+    }, { prepare: (hosts) => hideAes(at(hosts, 1)) }),
 );
 
 /** Makes a second underlay device, which is not in the host's namespace yet. Both have the same MAC address. */

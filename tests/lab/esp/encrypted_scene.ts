@@ -57,10 +57,12 @@ export class EncryptedScene {
   static run(
     count: number,
     test: (scene: EncryptedScene) => Promise<void>,
-    { plain = false, forged = false, managers = 1 }: {
+    { plain = false, forged = false, managers = 1, prepare }: {
       readonly plain?: boolean;
       readonly forged?: boolean;
       readonly managers?: number;
+      /** Called before any agent starts. */
+      readonly prepare?: (hosts: readonly ClusterHost[]) => Promise<void>;
     } = {},
   ): Promise<void> {
     return withHosts(count, async (lab, hosts) => {
@@ -68,6 +70,7 @@ export class EncryptedScene {
       const ledger = new KeyLedger();
       try {
         for (const host of hosts) await ledger.watch(host.lab);
+        await prepare?.(hosts);
         const cluster = await Cluster.form(hosts, { managers });
         // A joining host is tested by UDP in the clear. There is no network yet.
         const from = await watch.mark();
