@@ -5,5 +5,9 @@ export function compareVersions(one: string, other: string): number {
 }
 
 function sortKeyOf(version: string): string {
-  return `${version}~`.replaceAll(/\d+/g, (digits) => digits.padStart(12, "0"));
+  // "~" sorts after the "-" of every pre-release. Among those, a prefix comes first: `beta`, then `beta.2`.
+  return (version.includes("-") ? version : `${version}~`).replaceAll(
+    /\d+/g,
+    (digits) => digits.padStart(12, "0"),
+  );
 }

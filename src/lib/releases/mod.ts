@@ -13,5 +13,5 @@
 export { MAX_PART_BYTES, MAX_PROGRAM_BYTES, ProgramStore } from "./program_store.ts";
 export { parseRelease, type Release } from "./release.ts";
 export { ReleaseError } from "./release_error.ts";
-export { type KeyList, parseKeyList, ReleaseKeys } from "./release_keys.ts";
+export { type KeyList, parseKeyList, parseStatement, ReleaseKeys } from "./release_keys.ts";
 export { signerOf } from "./ssh_signature.ts";

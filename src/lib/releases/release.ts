@@ -12,6 +12,13 @@ export interface Release {
 const PROGRAM_LINE =
   /^\uFEFF?([0-9a-fA-F]{64}) [ *](?:.*\/)?(agent-(\d{1,9}\.\d{1,9}\.\d{1,9}(?:-[\w.]{1,24})?)-linux-(\w{1,32}))$/gm;
 
+/** Common near misses, each with its description. */
+const OTHER_FORMATS: readonly (readonly [RegExp, string])[] = [
+  [/^SHA(2-)?256 ?\(/m, "is in the BSD format of `sha256sum --tag` or `openssl dgst`"],
+  [/^[0-9a-f]{64}(\t| [^ *]| {3})/im, "needs exactly two spaces between hash and file name"],
+  [/-linux-\w+[ \t]+$/m, "has whitespace after a file name"],
+];
+
 /** Ignores the lines of other files, such as packages. @throws {ReleaseError} */
 export function parseRelease(text: string): Release {
   const programs = new Map<string, { name: string; sha256: string }>();
@@ -27,6 +34,13 @@ export function parseRelease(text: string): Release {
   }
   const [version] = versions;
   if (version !== undefined) return { version, programs };
+  // These are refused rather than read, because hosts with 0.6.0 must parse the same signed text.
+  const [, cause] = OTHER_FORMATS.find(([pattern]) => pattern.test(text)) ?? [];
+  if (cause !== undefined) {
+    throw new ReleaseError(
+      `The list ${cause}. Run \`sha256sum agent-* >SHA256SUMS\`, and sign it again`,
+    );
+  }
   throw new ReleaseError(
     "The list has no line of sha256sum for a file such as agent-0.7.0-linux-x86_64",
   );

@@ -15,21 +15,40 @@ export interface KeyList {
 const HEADING = "agent-release-keys";
 /** Maximum number of keys of a host. */
 const MAX_KEYS = 8;
+/** The start of a public key: its type, and the first characters of its base64. */
+const KEY_START =
+  /(?:sk-)?(?:ssh-(?:ed25519|rsa|dss)|ecdsa-sha2-nistp\d+)(?:@openssh\.com)?[ \t]+AAAA/g;
 
-/** Reads public keys, or a statement. @throws {ReleaseError} with the number of the line */
+/** Reads a user's public keys, including those that `cat` has joined on one line. @throws {ReleaseError} */
 export function parseKeyList(text: string): KeyList {
+  return parseLines(text, (line) => line.replaceAll(KEY_START, "\n$&").trim().split("\n"));
+}
+
+/** Reads a new statement. @throws {ReleaseError} if hosts would miss one of its keys */
+export function parseStatement(text: string): KeyList {
+  const list = parseLines(text);
+  if (list.keys.size === parseKeyList(text).keys.size) return list;
+  throw new ReleaseError(
+    "Each key must start on a new line. Add the missing line break, and sign the file again",
+  );
+}
+
+/** By default a line has one entry, so that stored and signed lists mean the same to every release. */
+function parseLines(text: string, entriesOf = (line: string): string[] => [line]): KeyList {
   if (text.includes("PRIVATE KEY")) {
     throw new ReleaseError("This is a private key, which belongs on no host: give its .pub file");
   }
   let number = 0;
   const keys = new Map<string, string>();
   for (const [at, line] of text.split(/\r\n?|\n/).entries()) {
-    const [first = "", second = ""] = line.trim().split(/\s+/);
-    if (first === "" || first.startsWith("#")) continue;
-    if (first === HEADING && number + keys.size === 0 && /^\d{1,12}$/.test(second)) {
-      number = Number(second);
-    } else if (second.startsWith("AAAA")) keys.set(fingerprintOfKey(second), line.trim());
-    else throw new ReleaseError(`Line ${at + 1} is no public key such as "ssh-ed25519 AAAA…"`);
+    if (/^\s*(#|$)/.test(line)) continue;
+    for (const entry of entriesOf(line)) {
+      const [first = "", second = ""] = entry.trim().split(/\s+/);
+      if (first === HEADING && number + keys.size === 0 && /^\d{1,12}$/.test(second)) {
+        number = Number(second);
+      } else if (second.startsWith("AAAA")) keys.set(fingerprintOfKey(second), entry.trim());
+      else throw new ReleaseError(`Line ${at + 1} is no public key such as "ssh-ed25519 AAAA…"`);
+    }
   }
   if (keys.size > MAX_KEYS) throw new ReleaseError(`A host has at most ${MAX_KEYS} release keys`);
   return { number, keys };
@@ -48,7 +67,7 @@ export class ReleaseKeys {
   /** Null: root has never chosen. @throws {ReleaseError} when the file is damaged */
   read(): KeyList | null {
     try {
-      return parseKeyList(Deno.readTextFileSync(this.path));
+      return parseLines(Deno.readTextFileSync(this.path));
     } catch (cause) {
       if (cause instanceof Deno.errors.NotFound) return null;
       throw new ReleaseError(`Cannot read ${this.path}, so remove it: ${messageOf(cause)}`, {
@@ -72,7 +91,7 @@ export class ReleaseKeys {
 
   /** Takes the keys of a statement that a pinned key has signed. @throws {ReleaseError} */
   follow(statement: SignedText): void {
-    const next = parseKeyList(this.verify(statement));
+    const next = parseLines(this.verify(statement));
     if (next.number > (this.read()?.number ?? 0)) return this.pin(next);
     throw new ReleaseError(`The statement ${next.number} is not newer than the keys of this host`);
   }

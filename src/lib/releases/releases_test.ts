@@ -3,6 +3,7 @@ import { compareVersions } from "../../base/mod.ts";
 import {
   parseKeyList,
   parseRelease,
+  parseStatement,
   ProgramStore,
   ReleaseError,
   ReleaseKeys,
@@ -66,7 +67,17 @@ Deno.test("a list has one version, and may have packages, directories and the li
   }]]);
   assert.throws(() => parseRelease(text + listOf("c", "0.8.0")), /several versions/);
   assert.throws(() => parseRelease("agent-release-keys 1\n"), /has no line/);
-  const versions = ["0.6.9", "0.7.0-rc2", "0.7.0-rc10", "0.7.0", "0.10.0"];
+  const versions = [
+    "0.6.9",
+    "0.7.0-beta",
+    "0.7.0-beta.2",
+    "0.7.0-beta.11",
+    "0.7.0-rc",
+    "0.7.0-rc2",
+    "0.7.0-rc10",
+    "0.7.0",
+    "0.10.0",
+  ];
   assert.deepEqual(versions.toReversed().sort(compareVersions), versions);
 });
 
@@ -82,4 +93,29 @@ Deno.test("a program gets its name only when it is whole and right", async () =>
   assert.equal(store.sizeOf(program.sha256), null);
   await store.write(program, 2, bytes.slice(2));
   assert.deepEqual(await store.read(program.sha256, 1, 9), bytes.slice(1));
+});
+
+Deno.test("two keys on one line are both pinned, refused in a statement, and unchanged on disk", () => {
+  const [one, other] = [new Signer(), new Signer("-t", "ecdsa")].map(({ publicKey }) =>
+    publicKey.trim()
+  );
+  const keys = new ReleaseKeys(Deno.makeTempDirSync());
+  for (const first of [one, one.split(" ", 2).join(" ")]) {
+    keys.pin(parseKeyList(first + other));
+    assert.deepEqual([...keys.read().keys.values()], [first, other]);
+  }
+  assert.equal(parseKeyList(`# ${one}\n${other}`).keys.size, 1);
+  assert.equal(parseStatement(`agent-release-keys 1\n${one}\n${other}`).keys.size, 2);
+  const joined = `agent-release-keys 1\n${one} comment${other}`;
+  assert.throws(() => parseStatement(joined), /must start on a new line/);
+  Deno.writeTextFileSync(keys.path, joined);
+  assert.equal(keys.read().keys.size, 1);
+});
+
+Deno.test("a checksum list in a different format is refused with the cause", () => {
+  const [hash, name] = [hashOf("a"), "agent-0.7.0-linux-x86_64"];
+  assert.throws(() => parseRelease(`SHA256 (${name}) = ${hash}\n`), /--tag/);
+  assert.throws(() => parseRelease(`SHA2-256(${name})= ${hash}\n`), /openssl/);
+  assert.throws(() => parseRelease(`${hash} ${name}\n`), /two spaces/);
+  assert.throws(() => parseRelease(`${hash}  ${name} \r\n`), /whitespace after/);
 });

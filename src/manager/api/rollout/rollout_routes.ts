@@ -1,4 +1,4 @@
-import { parseKeyList, parseRelease, signerOf } from "../../../lib/releases/mod.ts";
+import { parseRelease, parseStatement, signerOf } from "../../../lib/releases/mod.ts";
 import type { NewRollout, Rollout, SignedText } from "../../../model/mod.ts";
 import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
 import { DEFAULT_ROLLOUT, Level } from "../../../protocol/mod.ts";
@@ -83,7 +83,7 @@ const replaceReleaseKeys = clusterRoute({
   handle: async (call) => {
     const { context: { control }, body } = call;
     const view = await control.leader().read();
-    const { signer, number, keys } = readSigned(body, parseKeyList);
+    const { signer, number, keys } = readSigned(body, parseStatement);
     if (number === 0 || keys.size === 0) {
       throw new ApiProblem(
         "invalid-value",

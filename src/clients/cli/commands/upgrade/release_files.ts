@@ -6,6 +6,7 @@ import {
   MAX_PROGRAM_BYTES,
   parseKeyList,
   parseRelease,
+  parseStatement,
   ReleaseError,
   ReleaseKeys,
   signerOf,
@@ -32,7 +33,7 @@ export interface ProgramFile {
 }
 
 /** A file, exactly as it was signed, with the signature beside it. @throws {CommandError} */
-export function readSigned(path: string): SignedText {
+function readSigned(path: string): SignedText {
   const read = (file: string): string =>
     new TextDecoder("utf-8", { ignoreBOM: true, fatal: true }).decode(
       readUpTo(file, MAX_SIGNED_BYTES),
@@ -46,6 +47,15 @@ export function readSigned(path: string): SignedText {
     signerOf(signed);
     return signed;
   });
+}
+
+/** A signed key statement, and the fingerprints of its keys. @throws {CommandError} */
+export function readStatement(
+  path: string,
+): { readonly statement: SignedText; readonly fingerprints: readonly string[] } {
+  const statement = readSigned(path);
+  const { keys } = about(path, () => parseStatement(statement.text));
+  return { statement, fingerprints: [...keys.keys()] };
 }
 
 /** The signed list of a directory, and those of its programs that are there. @throws {CommandError} */

@@ -176,8 +176,9 @@ const rekey = command("rekey", {
   examples: ["agent upgrade rekey KEYS"],
   parameters: { ...client, path: argument(text("FILE"), "Statement file.") },
   run: async (ports, { runDir, format, path }) => {
-    const statement = (await import("./release_files.ts")).readSigned(path);
+    const { statement, fingerprints } = (await import("./release_files.ts")).readStatement(path);
     const view = await (await clusterClient(ports, runDir)).replaceReleaseKeys(statement);
+    note(ports, `New release keys: ${fingerprints.join(", ")}`);
     print(
       ports,
       format,
