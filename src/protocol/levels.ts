@@ -107,6 +107,7 @@ export const Level = {
    * Release 0.7.0. Each change of a format until that release belongs to this level.
    *
    * - A switchover records the MTU from before it, and hosts accept that size until all of them send the new one.
+   * - An expired certificate can be replaced by one for the same key.
    */
   unattended: 13,
 } as const;

@@ -16,6 +16,7 @@ import {
 import { hashSecret } from "../../../lib/ca/mod.ts";
 import type {
   Approval,
+  CertificateRecord,
   JoinReply,
   JoinRequest,
   Node,
@@ -25,7 +26,7 @@ import type {
   Token,
   WaitingHost,
 } from "../../../model/mod.ts";
-import { fingerprintOf, siteOf } from "../../../protocol/mod.ts";
+import { fingerprintOf, Level, siteOf } from "../../../protocol/mod.ts";
 import { type CommandValues, placeOf, refusalOfToken } from "../../state/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import type { DialTrials } from "../managers/dial_trials.ts";
@@ -107,7 +108,7 @@ export class MemberAdmission {
     const known = state.nodeBySpki(spkiHash);
     const recorded = known?.certificates.find((one) => one.spkiHash === spkiHash);
     if (known?.tokenId === token.id && recorded !== undefined) {
-      return this.#reply({ id: known.id, certificate: recorded.certificate }, siteOf(known));
+      return this.#reply(await this.#validCertificate(known, recorded, publicKey), siteOf(known));
     }
     const refusal = refusalOfToken(token, this.#log.now(), state.rootHistory);
     if (refusal !== null) throw new RejectedError(refusal);
@@ -202,6 +203,34 @@ export class MemberAdmission {
       self,
       admit,
     );
+  }
+
+  /** An approved host may stay switched off until its certificate has expired or its root is gone. It then gets a new one. */
+  async #validCertificate(
+    { id, role, certificates }: Node,
+    recorded: CertificateRecord,
+    publicKey: Admitted["publicKey"],
+  ): Promise<CommandValues["node.certify"]> {
+    const { state } = this.#log;
+    const isExpired = recorded.notAfterMs <= this.#clock.nowMs();
+    const hasOlderRoot = (recorded.rootNumber ?? 0) < state.rootHistory.rootNumber;
+    // A replayed request must not revive a key that the host has replaced.
+    if (recorded !== certificates[0] || !(isExpired || hasOlderRoot)) {
+      return { id, certificate: recorded.certificate };
+    }
+    if (!hasOlderRoot && state.level < Level.unattended) {
+      throw new RejectedError({
+        code: "node-exists",
+        message: "This host's certificate expired before it finished joining. " +
+          `Upgrade all managers to 0.7.0, or run \`agent node rm ${id}\` and join again`,
+        details: { node: id },
+      });
+    }
+    const certificate = await this.#issuer.issueNode(state, { id, role, publicKey });
+    return await this.#log.commit({ kind: "anonymous" }, {
+      kind: "node.certify",
+      body: { id, certificate },
+    });
   }
 
   #letWait(applicant: Applicant): RejectedError {

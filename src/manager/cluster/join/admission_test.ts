@@ -427,3 +427,56 @@ Deno.test(
     assert.equal(cluster.plane.state.siteMembers.get(site).size, 1);
   },
 );
+
+const YEAR_MS = 365 * 24 * 3_600_000;
+
+/** A cluster that has approved a box, which has not fetched its certificate yet. */
+async function approvedBox(featureLevel = OWN_LEVEL) {
+  const clock = new HandClock();
+  const cluster = await TestPlane.found({
+    clock,
+    facts: factsOf("first", { ...ABLE, featureLevel }),
+  });
+  const leader = cluster.plane.leader();
+  const { secret } = await cluster.token({ isSpoke: true, needsApproval: true, site: "shop7" });
+  await using joiner = await Joiner.start();
+  const request = joiner.request(secret, { site: "shop7" });
+  const facts = { ...request.facts, ...ABLE };
+  const join = () =>
+    leader.join({ ...request, facts, nowMs: clock.nowMs() }, `${joiner.address}:5000`);
+  await assert.rejects(join(), refusal("approval-needed"));
+  const [{ fingerprint }] = leader.peek().waiting();
+  const { value: { id } } = await leader.approve(cluster.origin(), { fingerprint });
+  return { clock, cluster, leader, id, join };
+}
+
+Deno.test("an approved box joins after a year on a shelf, and after a root rotation", async () => {
+  const { clock, cluster, leader, id, join } = await approvedBox();
+  await using _ = cluster;
+  for (
+    const change of [() => clock.jump(YEAR_MS), () => leader.rotateRoot(cluster.origin(), null)]
+  ) {
+    await change();
+    const { certificate, clusterId, roots: [root] } = await join();
+    const trust = { clusterId, roots: [decodeBase64url(root)] };
+    assert.equal(verifyPeer(decodeBase64url(certificate), trust, clock.nowMs()).id, id);
+    assert.equal((await join()).certificate, certificate, "a retry gets the same answer");
+  }
+});
+
+Deno.test("a replayed join does not revive a key that the host has replaced", async () => {
+  const { clock, cluster, leader, id, join } = await approvedBox();
+  await using _ = cluster;
+  const { certificate } = await join();
+  const csr = encodeBase64url(createKeyAndCsr().csr);
+  await leader.certify({ kind: "recovering", id }, { v: 1, csr, nowMs: clock.nowMs() });
+  clock.jump(YEAR_MS);
+  assert.equal((await join()).certificate, certificate);
+});
+
+Deno.test("below level 13, a box with an expired certificate is told what to do", async () => {
+  const { clock, cluster, join } = await approvedBox(12);
+  await using _ = cluster;
+  clock.jump(YEAR_MS);
+  await assert.rejects(join(), refusal("node-exists", /Upgrade all managers/));
+});

@@ -174,8 +174,10 @@ export const certifyNode: Decide<"node.certify"> = (tables, { id, certificate })
   const node = findNode(tables, id);
   const recorded = certificateOf(node, certificate.spkiHash);
   if (recorded === null) requireUnusedKey(tables, certificate, "/certificate/spkiHash");
-  else if ((recorded.rootNumber ?? 0) >= (certificate.rootNumber ?? 0)) {
-    return { value: { id, certificate: recorded.certificate } };
+  else {
+    const isExpired = tables.level >= Level.unattended && recorded.notAfterMs <= tables.timeMs;
+    const hasOlderRoot = (recorded.rootNumber ?? 0) < (certificate.rootNumber ?? 0);
+    if (!isExpired && !hasOlderRoot) return { value: { id, certificate: recorded.certificate } };
   }
   return {
     commit: (revision) => {
