@@ -43,7 +43,12 @@ export { joinCluster, type JoinClusterOptions } from "./identity/join.ts";
 export { keepProxy, type ProxySources, replaceProxy, resumeProxy } from "./identity/own_proxy.ts";
 export { resolveManager } from "../protocol/trust/mod.ts";
 export { untilAnswered } from "./identity/reach_manager.ts";
-export { type AskedMembership, contradictionOf, isTokenOfCluster } from "./identity/repeated.ts";
+export {
+  type AskedMembership,
+  contradictionOf,
+  isTokenOfCluster,
+  mayStartWith,
+} from "./identity/repeated.ts";
 export * from "./ports.ts";
 export {
   checkAttachments,
@@ -53,5 +58,5 @@ export {
   readCheckedRecord,
 } from "./identity/state_directory.ts";
 export type { ContainerOrigin } from "./workloads/attachments_options.ts";
-export { JoinKey } from "./identity/join_approval.ts";
+export { type HardwareMarks, JoinKey } from "./identity/join_approval.ts";
 export type { DockerMasquerade } from "./ports.ts";

@@ -135,10 +135,11 @@ export function joinExisting(options: JoinOptions, say: Say): Promise<Membership
   return becomeMember(options, say, async (store) => {
     const machine = readMachineClaims();
     // One key for all attempts: a leader may have taken this host in without answering.
-    const key = new JoinKey(new StateFiles(options.stateDir), [
+    const key = new JoinKey(
+      new StateFiles(options.stateDir),
       options.token,
-      ...hardwareMarks(machine),
-    ]);
+      hardwareMarks(machine),
+    );
     let place: Place | undefined;
     const patience = {
       waitMs: options.waitMs,

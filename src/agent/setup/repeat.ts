@@ -16,13 +16,14 @@ import {
   contradictionOf,
   IdentityStore,
   isTokenOfCluster,
+  mayStartWith,
   type NodeRecord,
   readCheckedRecord,
   replaceProxy,
   resumeProxy,
   untilAnswered,
 } from "../../host/mod.ts";
-import { Service, systemd } from "../../host/service/mod.ts";
+import { RunningAgent, Service, systemd } from "../../host/service/mod.ts";
 import { givenAddresses, publicAddressesOf } from "../../host/underlay/mod.ts";
 import { isRoot, lockFile, systemClock as clock } from "../../lib/sys/mod.ts";
 import { initCluster, joinExisting, LifecycleError, managerOf } from "./lifecycle.ts";
@@ -43,10 +44,11 @@ export async function joinOnce(options: JoinOptions, say: Say): Promise<Membersh
   // `confirm` warns of the variable, and the agent of the file.
   resumeProxy({ environment: Deno.env, files, clock, warn: () => {} });
   const member = { clusterId: record.clusterId, files, clock };
-  const isSame = await untilAnswered(
-    { waitMs: options.waitMs, clock, onStep: say },
-    () => isTokenOfCluster(options.token, member, async () => (await managerOf(options)).address),
-  );
+  const check = (): Promise<boolean> =>
+    isTokenOfCluster(options.token, member, async () => (await managerOf(options)).address);
+  const isSame = RunningAgent.find(options) === null
+    ? await mayStartWith(check(), say)
+    : await untilAnswered({ waitMs: options.waitMs, clock, onStep: say }, check);
   if (!isSame) throw refusal(record, "the token is of a different one. Run `agent leave` first");
   return confirm(record, options, { founds: false, labels: options.labels }, say);
 }

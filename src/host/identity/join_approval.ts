@@ -57,17 +57,46 @@ function beginAgain(cause: unknown): never {
   throw new JoinError("no-answer", cause.message, { cause });
 }
 
+/** What tells a machine from another one with a copy of its disk. */
+export interface HardwareMarks {
+  /** Empty if unknown. */
+  readonly machineId: string;
+  /** Empty if unknown. */
+  readonly serialNumber: string;
+  /** The factory MAC addresses of its network cards. */
+  readonly cards: readonly string[];
+  /** Sorted, and including virtual devices. Release 0.6.0 identifies a machine by these. */
+  readonly allAddresses: readonly string[];
+}
+
+/**
+ * A card may appear late in a boot, or be unplugged, so one list need only contain the other. A mere overlap is not enough:
+ * all USB modems of some models have the same address.
+ */
+function hasSameCards(before: readonly string[], { cards, serialNumber }: HardwareMarks): boolean {
+  const [fewer, more] = before.length < cards.length ? [before, cards] : [cards, before];
+  if (fewer.length === 0) return more.length === 0 || serialNumber !== "";
+  return fewer.every((card) => more.includes(card));
+}
+
 /** The key with which a host joins. It is on the disk only from the first wait until the end of the join. */
 export class JoinKey {
   readonly key: ReturnType<typeof createKeyAndCsr>;
   readonly #files: NodeFiles;
+  readonly #marks: HardwareMarks;
+  /** Digest of the token and all marks, as 0.6.0 writes and reads it. */
   readonly #owner: string;
+  /** The same without network devices. */
+  readonly #machine: string;
   #isKept: boolean;
 
-  /** @param owner the token and the hardware. A copy of the disk in a different machine gets a key of its own. */
-  constructor(files: NodeFiles, owner: readonly string[]) {
+  /** A different token, or a copy of the disk in a different machine, gets a key of its own. */
+  constructor(files: NodeFiles, token: string, marks: HardwareMarks) {
     this.#files = files;
-    this.#owner = jsonDigest(owner);
+    this.#marks = marks;
+    const machine = [token, marks.machineId, marks.serialNumber];
+    this.#machine = jsonDigest(machine);
+    this.#owner = jsonDigest([...machine, ...marks.allAddresses]);
     const kept = this.#read();
     this.#isKept = kept !== null;
     this.key = kept ?? createKeyAndCsr();
@@ -82,7 +111,14 @@ export class JoinKey {
   keep(): void {
     if (this.#isKept) return;
     const { privateKey, csr } = this.key;
-    const file = { v: 1, owner: this.#owner, privateKey, csr: encodeBase64url(csr) };
+    const file = {
+      v: 1,
+      owner: this.#owner,
+      machine: this.#machine,
+      cards: this.#marks.cards,
+      privateKey,
+      csr: encodeBase64url(csr),
+    };
     this.#files.write(WAITING_FILE, encodeUtf8(JSON.stringify(file)));
     this.#isKept = true;
   }
@@ -97,8 +133,11 @@ export class JoinKey {
       const file = JSON.parse(decodeUtf8(this.#files.read(WAITING_FILE) ?? new Uint8Array()));
       const csr = decodeBase64url(file.csr);
       checkCsr(csr);
-      const isOwn = file.owner === this.#owner && typeof file.privateKey === "string";
-      return isOwn ? { privateKey: file.privateKey, csr } : null;
+      const isOwn = file.owner === this.#owner ||
+        (file.machine === this.#machine && hasSameCards(file.cards, this.#marks));
+      return isOwn && typeof file.privateKey === "string"
+        ? { privateKey: file.privateKey, csr }
+        : null;
     } catch {
       return null;
     }

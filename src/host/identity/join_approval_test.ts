@@ -1,15 +1,24 @@
 import assert from "node:assert/strict";
-import { encodeUtf8 } from "../../base/mod.ts";
+import { decodeUtf8, encodeUtf8, jsonDigest } from "../../base/mod.ts";
 import { JoinKey } from "./join_approval.ts";
 
-Deno.test("a waiting host keeps its key, but a copy of its disk in another machine makes its own", () => {
+function memoryFiles() {
   const disk = new Map();
   const files = {
     read: (name) => disk.get(name) ?? null,
     write: disk.set.bind(disk),
     remove: disk.delete.bind(disk),
   };
-  const keyOf = (...owner) => new JoinKey(files, owner);
+  return { disk, files };
+}
+
+function marksOf(serialNumber, cards = [], virtual = []) {
+  return { machineId: "id", serialNumber, cards, allAddresses: [...virtual, ...cards] };
+}
+
+Deno.test("a waiting host keeps its key, but a copy of its disk in another machine makes its own", () => {
+  const { disk, files } = memoryFiles();
+  const keyOf = (token, serial) => new JoinKey(files, token, marksOf(serial));
   const first = keyOf("token", "serial 1");
   assert.equal(disk.size, 0);
   first.keep();
@@ -23,4 +32,36 @@ Deno.test("a waiting host keeps its key, but a copy of its disk in another machi
   }
   disk.set("waiting.json", encodeUtf8("{"));
   assert.equal(keyOf("token", "serial 1").isKept, false);
+});
+
+Deno.test("devices that come and go do not change the key, but different cards do", () => {
+  const rows = [
+    ["a tunnel", marksOf(""), marksOf("", [], [""]), true],
+    ["a late modem", marksOf("", ["a"]), marksOf("", ["a", "modem"]), true],
+    ["an unplugged modem", marksOf("", ["a", "modem"]), marksOf("", ["a"]), true],
+    ["a late only card", marksOf("serial"), marksOf("serial", ["a"]), true],
+    ["a clone", marksOf("", ["a"]), marksOf("", ["b"]), false],
+    [
+      "a clone with the same modem",
+      marksOf("", ["a", "modem"]),
+      marksOf("", ["b", "modem"]),
+      false,
+    ],
+    ["an image from a container", marksOf(""), marksOf("", ["a"]), false],
+  ];
+  for (const [name, before, after, isKept] of rows) {
+    const { files } = memoryFiles();
+    new JoinKey(files, "token", before).keep();
+    assert.equal(new JoinKey(files, "token", after).isKept, isKept, name);
+  }
+});
+
+Deno.test("a key that 0.6.0 has saved is kept", () => {
+  const { files } = memoryFiles();
+  const marks = marksOf("serial", ["a"], ["00:00"]);
+  new JoinKey(files, "token", marks).keep();
+  const { privateKey, csr } = JSON.parse(decodeUtf8(files.read("waiting.json")));
+  const owner = jsonDigest(["token", "id", "serial", "00:00", "a"]);
+  files.write("waiting.json", encodeUtf8(JSON.stringify({ v: 1, owner, privateKey, csr })));
+  assert.equal(new JoinKey(files, "token", marks).key.privateKey, privateKey);
 });

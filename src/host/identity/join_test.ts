@@ -16,7 +16,7 @@ import { systemRandom } from "../../lib/sys/mod.ts";
 import { listen, TestCluster } from "../../lib/tls/testing/cluster.ts";
 import { JoinError, type JoinErrorCode } from "../../protocol/trust/mod.ts";
 import { StateFiles } from "../files/mod.ts";
-import { isTokenOfCluster, resolveManager, untilAnswered } from "../mod.ts";
+import { isTokenOfCluster, mayStartWith, resolveManager, untilAnswered } from "../mod.ts";
 import { Candidate } from "../testing/candidate.ts";
 import { JoinableManager } from "../testing/cluster.ts";
 
@@ -197,6 +197,17 @@ Deno.test(
     assert.equal(await knows(foreign, manager.address), false);
     host.store.writeRoots([]);
     assert.equal(await knows(own, manager.address), true);
+
+    // A member whose root was replaced still starts when no manager answers.
+    const warnings = [];
+    const starts = (token, address) =>
+      mayStartWith(knows(token, address), (text) => warnings.push(text));
+    const closed = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+    closed.close();
+    assert.equal(await starts(own, `127.0.0.1:${closed.addr.port}`), true);
+    assert.match(warnings.join(), /token cannot be checked/);
+    assert.equal(await starts(foreign, other.address), false);
+    await assert.rejects(starts("garbage", manager.address), { code: "bad-token" });
   },
 );
 

@@ -7,7 +7,7 @@ import { type Bytes, Cidr, type Clock, decodeUtf8 } from "../../base/mod.ts";
 import { clusterIdOfRoot, pemToCertificates, rootMatchesPin } from "../../lib/ca/mod.ts";
 import type { Labels, NodeAddresses } from "../../model/mod.ts";
 import { DEFAULT_SETTINGS, siteOf } from "../../protocol/mod.ts";
-import { fetchRoots } from "../../protocol/trust/mod.ts";
+import { fetchRoots, JoinError } from "../../protocol/trust/mod.ts";
 import type { NodeFiles } from "../ports.ts";
 import { type NodeRecord, ROOTS_FILE } from "./identity.ts";
 import { parseTokenText } from "./join.ts";
@@ -81,6 +81,27 @@ export async function isTokenOfCluster(
   const { shown } = await fetchRoots({ address: await manager(), clock: member.clock });
   return [...shown.roots, ...shown.replaced.map(({ root }) => root)]
     .some((root) => rootMatchesPin(root, pin) && clusterIdOfRoot(root) === member.clusterId);
+}
+
+/**
+ * Whether a member may start its agent, given the result of {@linkcode isTokenOfCluster}. The agent does not use the token, so
+ * an unreachable manager must not keep it from starting.
+ *
+ * @throws {JoinError} `bad-token`
+ */
+export async function mayStartWith(
+  check: Promise<boolean>,
+  warn: (text: string) => void,
+): Promise<boolean> {
+  try {
+    return await check;
+  } catch (error) {
+    if (!(error instanceof JoinError) || error.code === "bad-token") throw error;
+    warn(
+      `Starting with the existing membership, because the token cannot be checked: ${error.message}`,
+    );
+    return true;
+  }
 }
 
 /** None if the file is damaged: the agent says so when it starts. */

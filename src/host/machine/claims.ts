@@ -1,5 +1,6 @@
 /** What this machine says of itself to the person who approves it. */
 import type { MachineClaims } from "../../model/mod.ts";
+import type { HardwareMarks } from "../mod.ts";
 
 /** Where firmware has the serial number: SMBIOS, and the device tree of boards such as the Raspberry Pi. */
 const SERIAL_PATHS = [
@@ -18,11 +19,18 @@ export function readMachineClaims(): MachineClaims {
   return { ...(machineId !== "" && { machineId }), ...(serialNumber && { serialNumber }) };
 }
 
-/** What differs between two machines with copies of one disk: the serial number, and the addresses that makers gave to network cards. */
-export function hardwareMarks({ machineId = "", serialNumber = "" }: MachineClaims): string[] {
-  const cards = readNames("/sys/class/net").map((name) => `/sys/class/net/${name}`)
-    .filter((card) => readClaim(`${card}/addr_assign_type`) === PERMANENT_ADDRESS);
-  return [machineId, serialNumber, ...cards.map((card) => readClaim(`${card}/address`)).sort()];
+/** What differs between two machines with copies of one disk. `directory` lists the network devices. */
+export function hardwareMarks(
+  { machineId = "", serialNumber = "" }: MachineClaims,
+  directory = "/sys/class/net",
+): HardwareMarks {
+  const devices = readNames(directory).map((name) => `${directory}/${name}`)
+    .filter((path) => readClaim(`${path}/addr_assign_type`) === PERMANENT_ADDRESS);
+  const addressOf = (path: string): string => readClaim(`${path}/address`);
+  // Tunnels and modems without an address count as permanent, too. Only hardware has a `device` link.
+  const cards = devices.filter((path) => readNames(path).includes("device")).map(addressOf)
+    .filter((address) => /[^0:]/.test(address));
+  return { machineId, serialNumber, cards, allAddresses: devices.map(addressOf).sort() };
 }
 
 function readNames(path: string): string[] {
