@@ -56,6 +56,10 @@ export interface FaultArguments {
   "no-boot-key": "reason";
   /** The guard has dropped outgoing cleartext within the last minute. */
   "cleartext-dropped": "reason";
+  /** A restore or recovery has made the subject a plain network again, and the host refuses to send cleartext on it. */
+  "encryption-reverted": "networkId";
+  /** The same for the ingress port that is the subject. `network` is an id, or a placeholder if the leader names none. */
+  "port-encryption-reverted": "network";
   /** The kernel lacks something that belongs to no single network. */
   "host-incomplete": "reason";
   /** The kernel lacks a part of the network that is the subject. */

@@ -22,6 +22,8 @@ export interface IngressPort extends Pick<PublishedPort, "protocol" | "hostPort"
   readonly isEncrypted?: boolean;
   /** The step of the network, if that was plain once. Connections from that time go on in ESP. */
   readonly switchover?: SwitchoverStep;
+  /** The endpoints' network. Present after its switchover has begun, and in a cluster that was restored or recovered. */
+  readonly networkId?: Id;
   /**
    * How IPv6 clients reach the endpoints. `relayed`: their network has only IPv4, so the entry host connects to them in
    * the client's place. Absent: no endpoint has asked for such clients.
@@ -248,6 +250,8 @@ export interface ProjectedNetwork extends ProjectedOptions {
   readonly switchover?: Pick<Switchover, "step" | "vni">;
   /** The larger MTU from before the switchover, while some hosts may still send packets of that size. Absent: `mtuBytes`. */
   readonly acceptedMtuBytes?: number;
+  /** The leader wants cleartext on a network that this host has already encrypted. No leader sends it: a host adds it. */
+  readonly isReverted?: true;
   /** All endpoints of the network, ordered by id. */
   readonly endpoints: Table<ProjectedEndpoint>;
   /** The prefixes behind its endpoints, ascending. Absent: none. */

@@ -34,6 +34,10 @@ export interface RecoveryReport {
   };
   /** Number of encrypted networks that get new keys. */
   readonly rekeyed: number;
+  /** Names of the networks that are not encrypted in the kept state; absent if there are none. */
+  readonly plainNetworks?: readonly string[];
+  /** Hosts that were too old to refuse cleartext if one of those networks was encrypted later; absent if there are none. */
+  readonly outdatedHosts?: readonly string[];
   /** Present if autolock is on. It stays on. */
   readonly hasAutolock?: true;
   /** Number of kept log entries that may never have been acknowledged to a client. */

@@ -108,6 +108,7 @@ export const Level = {
    *
    * - A switchover records the MTU from before it, and hosts accept that size until all of them send the new one.
    * - An expired certificate can be replaced by one for the same key.
+   * - A host never sends cleartext on a network that it has encrypted, even after a restore. An ingress port can name its network.
    */
   unattended: 13,
 } as const;

@@ -283,6 +283,7 @@ export {
 export { ipv4OnlyAliasOf, isIpv4Only } from "./endpoints/ipv4_only.ts";
 export {
   isBefore,
+  isBlockedInSite,
   isEncryptedNetwork,
   needsSealedTunnel,
   refusesCleartext,

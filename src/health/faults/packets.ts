@@ -243,6 +243,28 @@ export const PACKET_FAULTS = {
       text: sentence(reason),
     }),
   },
+  "encryption-reverted": {
+    notice: ({ host, subject }) => ({
+      subject: "keys",
+      tone: "bad",
+      title: `${subject} is no longer encrypted, so ${host} blocks its cleartext`,
+      text:
+        `${host} reports that the network was encrypted before the cluster was restored or recovered. ` +
+        "Its workloads cannot reach other hosts in its site until you encrypt the network again.",
+      command: `agent network update ${subject} --encrypted`,
+    }),
+  },
+  "port-encryption-reverted": {
+    notice: ({ host, subject, network }) => ({
+      subject: "keys",
+      tone: "bad",
+      title: `Ingress port ${subject} is no longer encrypted, so ${host} blocks its cleartext`,
+      text:
+        `${host} reports that the port led to an encrypted network before the cluster was restored or recovered. ` +
+        "Encrypt the port's network. If that network was never meant to be encrypted, remove the port and publish it again.",
+      command: `agent network update ${network} --encrypted`,
+    }),
+  },
   "cleartext-dropped": {
     notice: ({ host, reason, ssh }) => ({
       subject: "keys",

@@ -24,6 +24,7 @@ export {
   PATHS_FILE,
   pathsOf,
   PEER_PLACES_FILE,
+  PINS_FILE,
   PROJECTION_FILE,
   PROXY_FILE,
   readIfThere,

@@ -22,6 +22,9 @@ export function pathsOf({ stateDir, runDir }: Directories) {
 /** The file of the state directory with the subnets that this host closes. */
 export const SUBNETS_FILE = "subnets.json";
 
+/** The file in the state directory that lists what this host must never send in the clear. */
+export const PINS_FILE = "encryption-pins.json";
+
 /** The file of both directories with the last projection. */
 export const PROJECTION_FILE = "projection.json";
 
@@ -58,6 +61,8 @@ export const MEMBERSHIP_ENTRIES = [
   TRIALS_FILE,
   `${TRIALS_FILE}.new`,
   SUBNETS_FILE,
+  PINS_FILE,
+  `${PINS_FILE}.new`,
   LAST_ADDRESSES_FILE,
   `${LAST_ADDRESSES_FILE}.new`,
   PROXY_FILE,

@@ -17,6 +17,7 @@ import { KeptProjection } from "./kept/kept_projection.ts";
 import { merge, type OwnWord } from "./merge/merge.ts";
 import { withoutIdleNetworks } from "./merge/running_places.ts";
 import { PeerExchange } from "./peer_exchange.ts";
+import { PinStore } from "./pins/pin_store.ts";
 
 const NO_VERDICTS: readonly WorkloadVerdict[] = [];
 
@@ -47,6 +48,7 @@ export class DesiredState {
   /** The leader's last word. */
   readonly leader: NewestProjection;
   readonly kept: KeptProjection;
+  readonly pins: PinStore;
   readonly connection: HostConnection;
   readonly peers: PeerExchange;
   readonly #options: HostAgentOptions;
@@ -73,7 +75,12 @@ export class DesiredState {
       isNode: () => machine() === "own",
       onStep: () => this.#afterExchange(),
     });
-    this.kept = new KeptProjection({ ...ports, peerKeys: this.peers });
+    this.pins = new PinStore(options);
+    this.kept = new KeptProjection({
+      ...ports,
+      peerKeys: this.peers,
+      onRead: (stored) => this.pins.include(stored),
+    });
     this.connection = new HostConnection({
       ...ports,
       kept: this.kept,
@@ -100,7 +107,7 @@ export class DesiredState {
     };
     const peers = this.peers.word;
     const from = [leader, ...Object.values(own), ...Object.values(peers)];
-    return this.#merged.of(from, () => merge(leader, own, peers));
+    return this.#merged.of(from, () => merge(this.pins.enforce(leader), own, peers));
   }
 
   /**
@@ -130,6 +137,7 @@ export class DesiredState {
 
   /** Takes a projection of the leader. The copies have it before the kernel does. */
   take(projection: LeaderProjection, revision: number): void {
+    this.pins.take(projection);
     this.kept.keep(projection, revision);
     this.leader.set(projection, revision);
     this.connection.projected();
@@ -171,6 +179,7 @@ export class DesiredState {
     this.peers.close();
     this.connection.close();
     this.kept.close();
+    this.pins.close();
   }
 
   get #own(): Pick<OwnWord, "uses" | "verdicts"> {

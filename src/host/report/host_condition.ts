@@ -259,12 +259,14 @@ export class HostCondition {
   /** The faults of the host's addresses, of its boot key and of its data plane. */
   #ownFaults(addressFault: string | null): readonly KnownFault[] {
     const { bootKeys, overlay } = this.#options;
+    const { kept, pins, leader } = this.#parts.desired;
     return [
       ...faultIf("wrong-address", addressFault),
       ...faultIf("no-boot-key", bootKeys.fault),
       ...overlay.status.faults,
+      ...pins.faults(leader.value),
       // Never from an earlier reading: without this fault, a report confirms that the disk has the projection.
-      ...faultIf("projection-not-kept", this.#parts.desired.kept.fault),
+      ...faultIf("projection-not-kept", kept.fault ?? pins.fault),
     ];
   }
 

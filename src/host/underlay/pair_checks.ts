@@ -12,6 +12,7 @@ import {
   farAddressOf,
   hostsOf,
   isBefore,
+  isBlockedInSite,
   type Reach,
   reachIn,
   underlayMtuBytesFor,
@@ -37,6 +38,13 @@ export async function checkAsOrdered(
   const network = projection?.networks.find(({ id }) => id === networkId);
   if (projection === null || network === undefined) {
     return { ...report, ...nothing, problem: "this host is not on the network" };
+  }
+  if (isBlockedInSite(network)) {
+    return {
+      ...report,
+      ...nothing,
+      problem: "the network must be encrypted again after a restore",
+    };
   }
   if (isBefore(network.switchover?.step, "test")) {
     return {

@@ -22,8 +22,8 @@ export function namedPaths(
 export function publicCleartextFaults(projection: Projection | null): readonly KnownFault[] {
   if (projection === null || scopeOf(projection.node.vtepAddress) !== "public") return [];
   const reachOf = reachIn(projection);
-  for (const { name, encryption, switchover, endpoints } of projection.networks) {
-    if (refusesCleartext({ keys: encryption, switchover })) continue;
+  for (const { name, encryption, switchover, isReverted, endpoints } of projection.networks) {
+    if (isReverted || refusesCleartext({ keys: encryption, switchover })) continue;
     const peer = hostsOf(endpoints).find((one) =>
       one.nodeId !== projection.node.id && reachOf(one)?.side === "near" &&
       scopeOf(one.vtepAddress) === "public"

@@ -335,3 +335,15 @@ Deno.test("a network that stays the same object is built again when the projecti
     assert.deepEqual(builtOf(projection), builtOf(structuredClone(projection)));
   }
 });
+
+Deno.test("a network that a restore has made plain exchanges no frames within the site, also by the plain tunnel", () => {
+  const shop = network(3, "shop");
+  const ports = [{ mode: "ingress", protocol: "tcp", hostAddress: null, hostPort: 80, port: 80 }];
+  const endpoints = shop.endpoints.with(0, { ...shop.endpoints[0], ports });
+  const networks = [{ ...shop, endpoints, isReverted: true }];
+  const desired = buildDesired({ ...PROJECTION, networks }, [attachment(3, 2)]);
+  const [{ remotes, grants }] = desired.networks;
+  assert.deepEqual([remotes, grants.addresses.filter(({ sender }) => sender !== null)], [[], []]);
+  assert.deepEqual(desired.gateway.encrypted.addresses, ["10.64.3.2"]);
+  assert.equal(desired.endpoints.length, 1);
+});

@@ -198,7 +198,8 @@ function buildEncrypted(
 }
 
 function isClosed(network: ProjectedNetwork | undefined): boolean {
-  return refusesCleartext({ keys: network?.encryption ?? null, switchover: network?.switchover });
+  return network?.isReverted ??
+    refusesCleartext({ keys: network?.encryption ?? null, switchover: network?.switchover });
 }
 
 function buildMoved(

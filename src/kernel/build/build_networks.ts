@@ -4,6 +4,7 @@ import type { ProjectedNetwork, Projection } from "../../model/mod.ts";
 import {
   defaultMac,
   hasFailoverGroups,
+  isBlockedInSite,
   nameServerIn,
   projectedOptionsOf,
   type ReachOf,
@@ -54,12 +55,24 @@ export function buildNetworks(
     const [before, last] = lastBuilds.get(network) ?? [];
     const built = last !== undefined && isSameJson(before, surroundings) ? last : {
       network,
-      desired: buildNetwork(surroundings, network, reachOf),
+      desired: buildNetwork(
+        surroundings,
+        network,
+        isBlockedInSite(network) ? farOnly(reachOf) : reachOf,
+      ),
       routes: buildRoutes(network),
     };
     lastBuilds.set(network, [surroundings, built]);
     return [network.id, built];
   }));
+}
+
+/** Hosts in this site get no forwarding entries and no grants. Traffic to other sites is always encrypted, so it continues. */
+function farOnly(reachOf: ReachOf): ReachOf {
+  return (host) => {
+    const reach = reachOf(host);
+    return reach?.side === "far" ? reach : null;
+  };
 }
 
 function buildNetwork(

@@ -283,6 +283,7 @@ export const projection = named(
       acceptedMtuBytes: wholeNumber.exactOptional(),
       switchover: modelShape("Switchover", { step: z.enum(SWITCHOVER_STEPS), vni: wholeNumber })
         .exactOptional(),
+      isReverted: z.literal(true).exactOptional(),
       endpoints: z.array(modelShape("ProjectedEndpoint", {
         id,
         name: endpointName.nullable(),
@@ -306,6 +307,7 @@ export const projection = named(
       }).optional(),
       isEncrypted: z.boolean().optional(),
       switchover: z.enum(SWITCHOVER_STEPS).optional(),
+      networkId: id.optional(),
     })),
     ingressHosts: z.array(
       modelShape("IngressHost", {

@@ -12,7 +12,7 @@
  * | `return`  | sends by those                                                                     |
  * | `done`    | removes the detour. Its sandbox is that of a network that was always encrypted     |
  */
-import type { IngressPort, Switchover, SwitchoverStep } from "../../model/mod.ts";
+import type { IngressPort, ProjectedNetwork, Switchover, SwitchoverStep } from "../../model/mod.ts";
 
 /** In their order. */
 export const SWITCHOVER_STEPS = [
@@ -52,6 +52,13 @@ export function needsSealedTunnel({ isEncrypted, switchover }: IngressPort): boo
 /** Whether a network accepts no cleartext. In a switchover that holds before people are told that it is encrypted. */
 export function refusesCleartext({ keys, switchover }: WithKeys): boolean {
   return keys !== null && !isBefore(switchover?.step, "close");
+}
+
+/** Whether a host must exchange no frames within its site: it has encrypted the network before, and a restore has removed the keys. */
+export function isBlockedInSite(
+  { isReverted, encryption }: Pick<ProjectedNetwork, "isReverted" | "encryption">,
+): boolean {
+  return isReverted === true && encryption === null;
 }
 
 /** Whether a network uses the transit keys between sites. */

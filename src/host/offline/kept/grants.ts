@@ -67,6 +67,7 @@ const NETWORK: Rows<ProjectedNetwork> = {
   spareHosts: "lazy",
   signers: "lazy",
   leftOut: "lazy",
+  isReverted: "lazy",
 };
 
 const PROJECTION: Rows<Projection> = {

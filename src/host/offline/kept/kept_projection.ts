@@ -57,6 +57,8 @@ export interface KeptProjectionOptions {
   readonly peerKeys: { hasStatements(incarnation: Id): boolean };
   /** The copies count only beside the attachments with which they were written. */
   readonly store: Pick<AttachmentStore, "isMarked" | "mark">;
+  /** Called at startup with each intact copy that this host has written, even if it is too old to be used. */
+  readonly onRead?: (projection: Projection) => void;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -193,6 +195,7 @@ export class KeptProjection {
       if (clusterId !== record.clusterId || node.id !== record.nodeId) {
         throw new VoidFileError("is of a different host");
       }
+      this.#options.onRead?.(file.projection);
       if (incarnation !== record.incarnation?.id) {
         throw new VoidFileError("is from before a restore or a recovery");
       }

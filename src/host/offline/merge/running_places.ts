@@ -54,7 +54,7 @@ function resumedIngress(projection: Projection): Pick<Projection, "ingress" | "i
     reachOf(one)?.side === "near" && !one.vtepAddress.includes(":");
   for (const network of projection.networks) {
     const { encryption, endpoints, mtuBytes } = network;
-    const resumed = encryption === null ? resumedOn(network) : [];
+    const resumed = encryption === null && !network.isReverted ? resumedOn(network) : [];
     if (resumed.length === 0) continue;
     for (const host of hostsOf(endpoints).filter(isNear)) {
       if (!hosts.has(host.nodeId)) hosts.set(host.nodeId, { ...host, mtuBytes });

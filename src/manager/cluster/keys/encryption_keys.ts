@@ -22,6 +22,7 @@ import { EpochReports } from "./epoch_reports.ts";
 import { FreedNumbers } from "./freed_numbers.ts";
 import { KeyRotation } from "./key_rotation.ts";
 import { ProjectionRefresher } from "./projection_refresher.ts";
+import { Reencryption } from "./reencryption.ts";
 import { TransitKeeper } from "./transit_keeper.ts";
 
 /** All that a leader does about the keys of encrypted networks, and about the transit keys. */
@@ -34,6 +35,7 @@ export class EncryptionKeys {
   readonly #rotation: KeyRotation;
   readonly #refresher: ProjectionRefresher;
   readonly #transit: TransitKeeper;
+  readonly #reencryption: Reencryption;
 
   /** `refresh` makes new projections for these nodes; it resolves when that is done. */
   constructor(
@@ -53,6 +55,10 @@ export class EncryptionKeys {
     this.#rotation = new KeyRotation(log, this.#epochs, this.#freed, ports);
     this.#rotation.begin();
     this.#transit = new TransitKeeper(log, () => this.#rotation.newSecret(), ports);
+    this.#reencryption = new Reencryption(log, {
+      ...ports,
+      newSecret: () => this.#rotation.newSecret(),
+    });
   }
 
   /** Resolves when the transit keys are open, if they are needed and nothing fails. */
@@ -91,6 +97,7 @@ export class EncryptionKeys {
     this.#refresher.gained(gained);
     this.#refresher.lost(lost);
     if (any.length > 0) this.#rotation.checkSoon();
+    await this.#reencryption.heard(nodeId, report);
   }
 
   /** Reports about a network's epochs, from nodes that have an endpoint on it or had one. */

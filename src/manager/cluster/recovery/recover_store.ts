@@ -1,5 +1,6 @@
 import { type Clock, encodeBase64url, type Id, newId, type Random } from "../../../base/mod.ts";
 import type { CommandBodies, Outcome, RecoveryReport } from "../../../model/mod.ts";
+import { isEncryptedNetwork, Level } from "../../../protocol/mod.ts";
 import {
   type ClusterState,
   decodeEntry,
@@ -119,8 +120,23 @@ export function beginAnew(
       ...(rulesOf.length > 0 && { rulesOf }),
     },
     rekeyed,
+    ...describeCleartextRisk(state, memberId),
     ...(state.autolock.lockKey !== null && { hasAutolock: true }),
   };
+}
+
+/** Only the hosts know whether a plain network was encrypted after this state was written. */
+function describeCleartextRisk(
+  { networks, nodes }: ClusterState,
+  managerId: Id,
+): Pick<RecoveryReport, "plainNetworks" | "outdatedHosts"> {
+  const plainNetworks = [...networks.values()].filter((network) => !isEncryptedNetwork(network))
+    .map(({ name }) => name).sort();
+  if (plainNetworks.length === 0) return {};
+  const outdatedHosts = [...nodes.values()]
+    .filter(({ id, facts }) => id !== managerId && facts.featureLevel < Level.unattended)
+    .map(({ facts }) => facts.hostname).sort();
+  return { plainNetworks, ...(outdatedHosts.length > 0 && { outdatedHosts }) };
 }
 
 function describe(state: ClusterState) {

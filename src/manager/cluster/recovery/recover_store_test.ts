@@ -9,6 +9,8 @@ import { ClusterMachine, recoverStore, RejectedError } from "../mod.ts";
 import { TestPlanes } from "../testing/managers.ts";
 import { commit, keepingLogger, testRandom } from "../testing/plane.ts";
 import { wholeOf } from "../testing/reader.ts";
+import { fleetAfter } from "../../state/testing/fleet.ts";
+import { beginAnew } from "./recover_store.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
 const ports = { clock: realClock, random: testRandom };
@@ -135,4 +137,11 @@ Deno.test("a store is recovered only by a manager of its cluster", sanitized, as
     (error) => error instanceof RejectedError && error.code === "not-found",
   );
   assert.throws(() => Deno.statSync(to), Deno.errors.NotFound);
+});
+
+Deno.test("a recovery lists the plain networks, and the hosts without encryption pins", () => {
+  const talk = fleetAfter("token late", `join old token=late level=${Level.fleets}`);
+  const memberId = talk.id("cloud1");
+  const report = beginAnew(talk.state, { ...ports, to: null, memberId }, { keep: memberId });
+  assert.deepEqual([report.plainNetworks, report.outdatedHosts], [["plain"], ["old"]]);
 });

@@ -223,6 +223,7 @@ const NETWORK: Rows<ProjectedNetwork> = {
   compose: ignored(Level.spokes, "Compose's labels on Docker's network"),
   spareHosts: [ignored(Level.edge, OFFLINE), { ...SIGNER, vtepAddress: known }],
   signers: [ignored(Level.services, OFFLINE), SIGNER],
+  isReverted: local,
   leftOut: [local, { ip: local, mac: local, nodeId: local, vtepAddress: local }],
 };
 
@@ -295,6 +296,7 @@ export const OLDER_HOSTS: Rows<Projection> = {
         done: known,
       },
     ],
+    networkId: ignored(Level.unattended, "the encryption of the port after a restore"),
     isIpv6Only: hidden(Level.rules),
     hasAffinity: ignored(Level.spokes, "affinity at this entry host"),
   }],

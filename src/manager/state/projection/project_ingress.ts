@@ -95,7 +95,10 @@ function listPorts(
       const up = endpoints.filter(serves).map(hostOf);
       const down = endpoints.filter((one) => !serves(one)).map(hostOf);
       const clients = clientsOf(tables, { protocol, hostPort }, endpoints);
-      const switchover = tables.networks.get(endpoints[0]?.networkId ?? "")?.switchover?.step;
+      const network = tables.networks.get(endpoints[0]?.networkId ?? "");
+      const switchover = network?.switchover?.step;
+      // An entry host need not be on the network, and must still notice when a restore undoes its switchover.
+      const namesNetwork = switchover !== undefined || tables.requireCluster().generation > 0;
       const port = {
         protocol,
         hostPort,
@@ -103,6 +106,7 @@ function listPorts(
         standby: inClear(down),
         ...clients,
         ...(switchover && { switchover }),
+        ...(network && namesNetwork && { networkId: network.id }),
         ...(service?.affinity && { hasAffinity: true as const }),
       };
       if (!canEncrypt) return port.vtepAddresses.length + port.standby.length > 0 ? [port] : [];

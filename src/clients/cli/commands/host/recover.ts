@@ -1,3 +1,4 @@
+import { listed } from "../../../../health/mod.ts";
 import type { RecoveryReport } from "../../../../model/mod.ts";
 import { AgentClient } from "../../api/client.ts";
 import { CommandError } from "../../errors.ts";
@@ -64,11 +65,28 @@ function reportText(report: RecoveryReport, mode: "done" | "look"): string {
     ...(rekeyed === 0
       ? []
       : [`New keys for ${count(rekeyed, "encrypted network")}, as soon as their hosts report.`]),
+    ...cleartextWarnings(report),
     ...(managers.length === 0 || mode === "look" ? [] : [
       "These managers must not come back as they are: on each, `agent leave --force`, then join again.",
       "They have had the root CA's key. When the other hosts are back: `agent ca rotate`.",
     ]),
   ].map((line) => `${line}\n`).join("");
+}
+
+function cleartextWarnings({ plainNetworks, outdatedHosts }: RecoveryReport): readonly string[] {
+  if (plainNetworks === undefined) return [];
+  return [
+    `Not encrypted at that revision: ${
+      listed(plainNetworks)
+    }. If you encrypted a network later, its hosts ` +
+    "block cleartext until it is encrypted again. Check with `agent network ls` and `agent doctor`.",
+    ...(outdatedHosts === undefined ? [] : [
+      `Warning: ${
+        listed(outdatedHosts)
+      } ran a version before 0.7.0 at that revision. Those versions send ` +
+      "cleartext on such a network until you run `agent network update NETWORK --encrypted`. `agent node ls` shows the current versions.",
+    ]),
+  ];
 }
 
 /** The report in the requested format. */
@@ -127,6 +145,10 @@ export async function restoreHere(
     { ...beginOptions(options), file: restore, key },
     sayTo(ports),
     (report) => ports.process.stdout.write(reportOf(report, options.format, "done")),
+  );
+  note(
+    ports,
+    "The restore undoes all rule changes, bans and host removals made after the backup. Repeat them now.",
   );
   note(
     ports,

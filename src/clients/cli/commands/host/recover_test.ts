@@ -110,3 +110,16 @@ for (
     assert.equal(stderr, `agent: ${wrong}\n`);
   });
 }
+
+Deno.test(
+  "a recovery names the plain networks, and the hosts that would send cleartext",
+  CLEAN,
+  async () => {
+    const { given } = recovering({ ...REPORT, plainNetworks: ["shop"], outdatedHosts: ["a", "b"] });
+    const { stdout } = await runLine("init --recover", given);
+    assert.match(
+      stdout,
+      /Not encrypted at that revision: shop\..*\nWarning: a and b ran a version before 0\.7\.0/,
+    );
+  },
+);

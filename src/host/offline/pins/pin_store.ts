@@ -1,0 +1,153 @@
+import {
+  type Clock,
+  type Id,
+  isSameJson,
+  type Logger,
+  messageOf,
+  RepeatingTask,
+  requireFormat,
+  shortageOf,
+} from "../../../base/mod.ts";
+import type { KnownFault, Projection } from "../../../model/mod.ts";
+import { JsonFile, PINS_FILE } from "../../files/mod.ts";
+import type { NodeFiles } from "../../ports.ts";
+import {
+  enforcePins,
+  formatPort,
+  NO_PINS,
+  type Pins,
+  pinsAfter,
+  pinsIncluding,
+  revertedPorts,
+} from "./pins.ts";
+
+/** How long to wait after a failed write. */
+const RETRY_MS = 5_000;
+
+/** {@linkcode Pins} as the file has them. */
+interface StoredPins {
+  readonly v: 1;
+  readonly networks: readonly Id[];
+  readonly ports: readonly string[];
+  readonly last: {
+    readonly incarnation: Id;
+    readonly names: readonly string[];
+    readonly ports: readonly string[];
+  } | null;
+}
+
+/** What {@linkcode PinStore} needs. */
+export interface PinStoreOptions {
+  readonly files: NodeFiles;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** Keeps a host's encryption pins in its state directory. No method throws. */
+export class PinStore {
+  readonly #file: JsonFile<StoredPins>;
+  readonly #retry: RepeatingTask;
+  #pins = NO_PINS;
+  #fault: string | null = null;
+
+  constructor({ files, clock, logger }: PinStoreOptions) {
+    this.#file = new JsonFile(files, PINS_FILE);
+    this.#retry = new RepeatingTask(clock, () => this.#write());
+    try {
+      const stored = this.#file.read();
+      if (stored !== undefined) this.#pins = decodePins(stored);
+    } catch (error) {
+      // Refusing to start would strand the host, and its stored projection has the networks that it is on.
+      logger.warn(`Cannot read ${PINS_FILE}. Rebuilding it from this host's current networks`, {
+        reason: messageOf(error),
+      });
+    }
+  }
+
+  /** Why the disk lacks the current pins; null if it has them. */
+  get fault(): string | null {
+    return this.#fault;
+  }
+
+  /** Pins what a projection encrypts. Call it before the projection is stored or applied. */
+  take(projection: Projection): void {
+    this.#set(pinsAfter(this.#pins, projection));
+  }
+
+  /** Pins what an earlier process has encrypted, according to a projection that it stored. */
+  include(stored: Projection): void {
+    this.#set(pinsIncluding(this.#pins, stored));
+  }
+
+  /** As {@linkcode enforcePins}. */
+  enforce<Whole extends Projection>(projection: Whole): Whole {
+    return enforcePins(this.#pins, projection);
+  }
+
+  /** A fault for each pinned network and port that the leader's projection leaves without keys. */
+  faults(projection: Projection | null): readonly KnownFault[] {
+    if (projection === null) return [];
+    const networks = projection.networks.filter(({ id, encryption }) =>
+      encryption === null && this.#pins.networks.has(id)
+    );
+    const ports = revertedPorts(this.#pins, projection.ingress).filter((port) =>
+      port.switchover === undefined && !networks.some(({ id }) => id === port.networkId)
+    );
+    return [
+      ...networks.map(({ id, name }): KnownFault => (
+        { code: "encryption-reverted", subject: name, arguments: { networkId: id } }
+      )),
+      ...ports.map((port): KnownFault => ({
+        code: "port-encryption-reverted",
+        subject: formatPort(port),
+        arguments: { network: port.networkId ?? "NETWORK" },
+      })),
+    ];
+  }
+
+  close(): void {
+    this.#retry.close();
+  }
+
+  #set(pins: Pins): void {
+    const isSame = pins.networks === this.#pins.networks &&
+      isSameJson(encodePortsAndNames(pins), encodePortsAndNames(this.#pins));
+    this.#pins = pins;
+    if (!isSame) this.#write();
+  }
+
+  #write(): void {
+    try {
+      const networks = [...this.#pins.networks];
+      this.#file.write({ v: 1, networks, ...encodePortsAndNames(this.#pins) });
+      this.#fault = null;
+    } catch (error) {
+      const reason = shortageOf(error) ?? messageOf(error);
+      this.#fault = `${PINS_FILE} in the state directory cannot be written: ${reason}`;
+      this.#retry.later(RETRY_MS);
+    }
+  }
+}
+
+function encodePortsAndNames({ ports, last }: Pins): Pick<StoredPins, "ports" | "last"> {
+  return {
+    ports: [...ports],
+    last: last && { ...last, names: [...last.names], ports: [...last.ports] },
+  };
+}
+
+function decodePins({ v, networks, ports, last }: StoredPins): Pins {
+  requireFormat(PINS_FILE, v, 1);
+  return {
+    networks: decodeSet(networks),
+    ports: decodeSet(ports),
+    last: last === null
+      ? null
+      : { ...last, names: decodeSet(last.names), ports: decodeSet(last.ports) },
+  };
+}
+
+function decodeSet(items: readonly string[]): ReadonlySet<string> {
+  if (!Array.isArray(items)) throw new TypeError("A list is missing");
+  return new Set(items);
+}
