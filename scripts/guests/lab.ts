@@ -9,6 +9,7 @@ import process from "node:process";
 import { root } from "../packing/commands.ts";
 import { availableCpus, Child, onInterrupt } from "../runner/child.ts";
 import { isPrivileged, privileges } from "../runner/privileges.ts";
+import { claimCpu } from "./cpu_claim.ts";
 import { Guest, memoryDirectory } from "./guest.ts";
 import { features, missingFeatures, type Needs, parseNeeds } from "./kernel_probe.ts";
 
@@ -28,7 +29,7 @@ and each --share; all else is gone with the guest.
                              without "root", a user namespace can stand in for root's privileges
   --for PURPOSE              also installs these packages; see scripts/setup
   --prepare                  only sets up, or says what is missing; takes no CMD
-  --cpu N|any                the one CPU it runs on (default: the last); a guest always has one
+  --cpu N|any                the one CPU it runs on (default: the last that no other lab uses); a guest always has one
   --timeout SECONDS          ends it after that time, with exit status 124
   --share DIR                the guest's writes below DIR stay, too; may be repeated
   --memory MIB               the guest's memory (default: 2048)
@@ -71,10 +72,9 @@ function parse(args: string[]) {
     onlyPrepares: values.prepare,
     isPinned: values.cpu !== "any",
     shares: values.share.map((directory) => Deno.realPathSync(directory)),
-    // Not the first CPU, because that one serves most interrupts.
-    cpu: values.cpu === undefined || values.cpu === "any"
-      ? availableCpus().at(-1) ?? 0
-      : natural("--cpu", values.cpu),
+    cpus: values.cpu === undefined || values.cpu === "any"
+      ? availableCpus()
+      : [natural("--cpu", values.cpu)],
     memoryMiB: natural("--memory", values.memory),
     tap: values.tap,
     timeoutMs: values.timeout === undefined
@@ -149,6 +149,8 @@ async function run(): Promise<number> {
   if (options.onlyPrepares) return 0;
   const library = inGuest ? await setup("--guest-library") : "";
   const modules = inGuest ? await setup("--guest-modules") : "";
+  // The first CPU is the last choice, because it serves most interrupts.
+  using claim = inGuest || options.isPinned ? claimCpu(options.cpus) : undefined;
   let over: number | undefined;
   let end: () => Promise<void>;
   let status: Promise<number>;
@@ -163,6 +165,7 @@ async function run(): Promise<number> {
     const cwd = Deno.cwd();
     const guest = new Guest(options.command, {
       ...options,
+      cpu: claim?.cpu ?? 0,
       library,
       modules,
       cwd,
@@ -176,7 +179,7 @@ async function run(): Promise<number> {
     close = () => guest.close();
   } else {
     const child = new Child(options.command, {
-      cpu: options.isPinned ? options.cpu : undefined,
+      cpu: claim?.cpu,
       apart: options.needs.features.length > 0 && !isPrivileged() ? "machine" : "processes",
       stdio: ["ignore", "inherit", "inherit"],
     });

@@ -26,6 +26,8 @@ export interface Job extends Schedulable {
 /** Where a job runs. */
 export interface Setting extends Limits {
   readonly cpu: number;
+  /** Whether the run has no other job. Its guest may then avoid a CPU that a different run uses. */
+  readonly isOnlyJob: boolean;
   /** The directory of the whole run. */
   readonly work: string;
 }
@@ -126,7 +128,8 @@ async function runTests(
     ...filters,
     entry,
   ];
-  const lab = ["scripts/lab", "--kernel", "guest", "--cpu", `${cpu}`, "--share", work, "--"];
+  const guestCpu = setting.isOnlyJob ? "any" : `${cpu}`;
+  const lab = ["scripts/lab", "--kernel", "guest", "--cpu", guestCpu, "--share", work, "--"];
   const stockGuest = [deno, "run", "-A", "--no-check", "scripts/guests/stock_guest.ts"];
   const inherited = Deno.env.toObject();
   const env = {

@@ -60,7 +60,14 @@ export async function runJobs(
     if (backgroundUntil !== undefined) background.add(job);
     const earlier = job === build ? undefined : progress?.outcomeOf(job.title);
     const outcome = earlier ??
-      await job.run({ cpu, work, signal, timeoutSeconds: timeoutOf(job.group), backgroundUntil });
+      await job.run({
+        cpu,
+        work,
+        signal,
+        isOnlyJob: jobs.length === 1,
+        timeoutSeconds: timeoutOf(job.group),
+        backgroundUntil,
+      });
     if (budget?.signal.aborted) stopped.set(job, outcome.seconds);
     if (signal.aborted) return;
     outcomes.set(job, outcome);
