@@ -8,7 +8,7 @@ import type { ClusterHost } from "../lab/cluster/cluster.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 import { expectations, ipv6Of } from "./expectations.ts";
 import type { Model } from "./model.ts";
-import { wrongAnswers } from "./probes.ts";
+import { SECRET, wrongAnswers } from "./probes.ts";
 import { unexplainedRefusals, watchRefusals } from "./refusals.ts";
 import { PATIENCE_MS, type Walk } from "./walk.ts";
 
@@ -29,6 +29,7 @@ export async function check(walk: Walk): Promise<void> {
   const endMs = performance.now() + PATIENCE_MS;
   for (let ms = FIRST_TIMEOUT_MS;; ms = Math.min(2 * ms, LONGEST_TIMEOUT_MS)) {
     let differences = await wrongAnswers(probes, ms);
+    await checkWire(walk);
     if (differences.length === 0 && model.isWhole) {
       differences = await wrongReports(model).catch((error) => [`${error}`]);
     }
@@ -41,6 +42,11 @@ export async function check(walk: Walk): Promise<void> {
   counts.probes += probes.length;
   if (model.isWhole) walk.mayRefuse = false;
   walk.note(`# ${probes.length} probes are right`);
+}
+
+/** Asserts that the capture has no cleartext of an encrypted network so far. */
+export async function checkWire({ wire }: Walk): Promise<void> {
+  assert(!await wire?.contains(SECRET), "a packet of an encrypted network was sent in the clear");
 }
 
 export function assertNone(title: string, differences: readonly string[]): void {

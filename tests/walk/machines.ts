@@ -6,7 +6,7 @@
 import { fileURLToPath } from "node:url";
 import type { HostStatus } from "../../src/model/mod.ts";
 import { reboot } from "../containers/runtimes.ts";
-import { AGENT, ClusterHost } from "../lab/cluster/cluster.ts";
+import { AGENT, ClusterHost, STATE_DIR } from "../lab/cluster/cluster.ts";
 import { addPrograms, startDockerd } from "../lab/cluster/programs.ts";
 import { pause, waitFor } from "../lab/cluster/wait.ts";
 import { assertNone, checkLog } from "./checks.ts";
@@ -112,9 +112,13 @@ export async function runAgent(walk: Walk, host: ClusterHost): Promise<void> {
 }
 
 /** Cuts a host's power. Returns the workloads that ran. */
-export async function powerOff(walk: Walk, host: ClusterHost): Promise<Stopped[]> {
+export async function powerOff(
+  walk: Walk,
+  host: ClusterHost,
+  delayMs = DISK_LAG_MS,
+): Promise<Stopped[]> {
   const { lab, model, keys } = walk;
-  await pause(DISK_LAG_MS);
+  await pause(delayMs);
   walk.note(`${host.name}# poweroff --force --force`);
   const cycle = () => reboot(lab, host).then(() => host.lab);
   await (keys?.outlast(host.lab, cycle) ?? cycle());
@@ -125,14 +129,27 @@ export async function powerOff(walk: Walk, host: ClusterHost): Promise<Stopped[]
 
 /** Boots a host: its links, its agent and then Docker. */
 export async function powerOn(walk: Walk, host: ClusterHost): Promise<void> {
+  await boot(walk, host);
+  await runAgent(walk, host);
+  if (hasDocker(walk)) await startDockerd(host);
+}
+
+/** Replaces a host by a machine with the same name and address, and no state. Its workloads are lost. */
+export async function replaceMachine(walk: Walk, host: ClusterHost): Promise<void> {
+  checkLog(host);
+  await powerOff(walk, host, 0);
+  // The hosts of a lab share the unpacked runtime.
+  await walk.sh(host, `cd ${STATE_DIR} && ls | grep -v ^runtime | xargs rm -r`);
+  await boot(walk, host);
+}
+
+async function boot(walk: Walk, host: ClusterHost): Promise<void> {
   walk.note(`# ${host.name} boots with ${walk.model.addressOf(host)}`);
   await host.sh("ip link set eth0 up");
   await plugIn(walk, host);
   for (const party of walk.model.parties.filter(({ id }) => id === host.name)) {
     party.pid = await serve(walk, host, host.name);
   }
-  await runAgent(walk, host);
-  if (hasDocker(walk)) await startDockerd(host);
 }
 
 /** The manager that leads, or any during an election. */

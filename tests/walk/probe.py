@@ -1,14 +1,16 @@
 """The walk's server and client. One small process serves a party, and one asks all probes of a machine.
 
-serve ID [PIDFILE]   answers with ID on TCP 80, TCP 81 and UDP 80, and on the port of its role
+serve ID [PIDFILE]   answers with ID on TCP 80, TCP 81 and UDP 80, and on the port of its role;
+                     echoes on TCP 7, and on SIGUSR2 opens the stream that /run/ID.stream describes
 names ADDRESS        a name server that knows no name
 ask FILE             sends the probes of a JSON file at once, and prints their answers
 """
-import os, select, signal, socket, struct, sys, time
+import _thread, os, select, signal, socket, struct, sys, time
 from socket import AF_INET, AF_INET6, IPPROTO_IPV6, SOCK_DGRAM, SOCK_STREAM, SOL_SOCKET
 
 # An answer by TCP fills packets, so that a wrong MTU shows.
 ANSWER_BYTES = 3000
+ECHO_PORT = 7
 SILENCE = "silence"
 SIOCGIFMTU = 0x8921
 QUERY_TYPES = {"A": 1, "AAAA": 28}
@@ -20,14 +22,47 @@ def open_socket(family, kind):
     return opened
 
 
+def echo(connection):
+    with connection:
+        while data := connection.recv(9000):
+            connection.sendall(data)
+
+
+def stream(path):
+    """Logs a dot for each echo. It runs inside the server, so that it ends with its workload."""
+    def settings():
+        with open(path) as file:
+            return file.read().split()
+
+    address, log_path, _ = settings()
+    with open(log_path, "ab", 0) as log, socket.socket() as client:
+        try:
+            client.connect((address, ECHO_PORT))
+            # Half an hour at most, or until a new stream replaces this one.
+            for _ in range(3600):
+                _, current_log, text = settings()
+                if current_log != log_path:
+                    break
+                # Exactly one segment: a bridge does not compare a GSO burst with the MTU.
+                segment = text.encode().ljust(client.getsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG))
+                client.sendall(segment)
+                if client.recv(len(segment), socket.MSG_WAITALL) != segment:
+                    raise OSError("the echo differs")
+                log.write(b".")
+                time.sleep(0.5)
+        except OSError as error:
+            log.write(str(error).encode())
+
+
 def serve(name, pid_file=None):
     # The first process of a container has no default action.
     signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
+    signal.signal(signal.SIGUSR2, lambda *_: _thread.start_new_thread(stream, (f"/run/{name}.stream",)))
     udp = open_socket(AF_INET6, SOCK_DGRAM)
     udp.setsockopt(IPPROTO_IPV6, socket.IPV6_RECVPKTINFO, 1)
     udp.bind(("", 80))
     servers = [udp]
-    for port in (80, 81, 82 + ord(name[-1]) % 2):
+    for port in (ECHO_PORT, 80, 81, 82 + ord(name[-1]) % 2):
         servers.append(open_socket(AF_INET6, SOCK_STREAM))
         servers[-1].bind(("", port))
         servers[-1].listen(512)
@@ -42,6 +77,8 @@ def serve(name, pid_file=None):
                     # From the address that was asked, by any interface.
                     source = (level, kind, info[:16] + bytes(4))
                     udp.sendmsg([data + b" " + name.encode()], [source], 0, peer)
+                elif ready.getsockname()[1] == ECHO_PORT:
+                    _thread.start_new_thread(echo, ready.accept()[:1])
                 else:
                     with ready.accept()[0] as connection:
                         connection.send(name.encode().ljust(ANSWER_BYTES))

@@ -4,7 +4,7 @@ import type { Party } from "./model.ts";
 export const PROBE = "/usr/bin/python3 -S /etc/probe.py";
 /** The answer to a probe that was dropped or refused. */
 export const SILENCE = "silence";
-/** UDP probes within an encrypted network carry it, and so do their answers. */
+/** UDP probes and streams within an encrypted network carry it, and so do their answers. */
 export const SECRET = "the-combination-of-the-safe";
 
 /** A real packet, or a look at an interface, and what the manual says about its answer. */

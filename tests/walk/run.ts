@@ -8,10 +8,9 @@ import { withRuntimeHosts } from "../containers/runtimes.ts";
 import { Cluster, type ClusterHost } from "../lab/cluster/cluster.ts";
 import { KeyLedger } from "../lab/esp/key_ledger.ts";
 import { Capture, CARRIED_ESP } from "../lab/traffic/capture.ts";
-import { checkLog } from "./checks.ts";
+import { checkLog, checkWire } from "./checks.ts";
 import { hasDocker, joinSpoke, setUpDocker, setUpMachines } from "./machines.ts";
 import { Model } from "./model.ts";
-import { SECRET } from "./probes.ts";
 import { type Equipment, Walk } from "./walk.ts";
 
 /** The course of a walk. Rounds follow each other until the steps are used up. */
@@ -62,7 +61,7 @@ async function runWalk(options: WalkOptions, seed: number): Promise<void> {
     const play = async (): Promise<void> => {
       await story.begin(walk);
       const last = walk.counts.steps + steps;
-      while (walk.counts.steps < last) await story.round(walk);
+      for (; walk.counts.steps < last; walk.counts.rounds++) await story.round(walk);
       await story.end(walk);
     };
     try {
@@ -90,7 +89,7 @@ async function runWalk(options: WalkOptions, seed: number): Promise<void> {
 
 /** Asserts that no key is installed twice during `play`, and that no secret crosses the switch in the clear. */
 async function watchEncryption(walk: Walk, play: () => Promise<void>): Promise<void> {
-  const wire = await Capture.start({
+  const wire = walk.wire = await Capture.start({
     host: walk.lab.underlay,
     device: "underlay",
     filter: "not tcp",
@@ -104,7 +103,7 @@ async function watchEncryption(walk: Walk, play: () => Promise<void>): Promise<v
   }
   const esp = await wire.stop(walk.model.spokes.size > 0 ? CARRIED_ESP : "esp");
   assert(esp.length > 0, "the capture has no ESP, so it proves nothing");
-  assert(!await wire.contains(SECRET), "a packet of an encrypted network was sent in the clear");
+  await checkWire(walk);
 }
 
 function diagnoses({ model }: Walk): Promise<string[]> {

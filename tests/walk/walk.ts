@@ -8,8 +8,10 @@ import type { ClusterHost } from "../lab/cluster/cluster.ts";
 import { pause } from "../lab/cluster/wait.ts";
 import type { KeyLedger } from "../lab/esp/key_ledger.ts";
 import type { TestLab } from "../lab/hosts.ts";
+import type { Capture } from "../lab/traffic/capture.ts";
 import { Prng } from "../sim/raft/prng.ts";
 import type { Model, RuntimeName } from "./model.ts";
+import type { Backup } from "./steps/backups.ts";
 
 /** How long the cluster may differ from the model, or refuse a command for lack of a leader. */
 export const PATIENCE_MS = 60_000;
@@ -42,11 +44,16 @@ export class Walk {
   readonly lab: TestLab;
   readonly model: Model;
   readonly equipment: Equipment;
+  readonly seed: number;
   /** All that was done, as commands. */
   readonly journal: string[] = [];
-  readonly counts = { steps: 0, checks: 0, probes: 0, workloads: 0 };
+  readonly counts = { steps: 0, checks: 0, probes: 0, workloads: 0, rounds: 0 };
   /** Only a walk with encrypted networks has it. */
   keys?: KeyLedger;
+  /** The capture between the hosts of such a walk. */
+  wire?: Capture;
+  /** The latest backup. */
+  backup?: Backup;
   /** From a disturbance to the next check, the leader may know less than the model, and refuse a command. */
   mayRefuse = false;
   readonly #random: Prng;
@@ -56,6 +63,7 @@ export class Walk {
     this.lab = lab;
     this.model = model;
     this.equipment = equipment;
+    this.seed = seed;
     this.#random = new Prng(seed);
   }
 

@@ -24,7 +24,7 @@ import { drainAndUndo } from "./services.ts";
 import { standbyTakesOver } from "./standby.ts";
 
 /** Ends an outage. */
-type Repair = () => Promise<unknown>;
+export type Repair = () => Promise<unknown>;
 
 export async function restartAgent(walk: Walk, host: ClusterHost): Promise<void> {
   await killAgent(walk, host, walk.pick(["KILL", "KILL", "TERM"] as const));
@@ -45,6 +45,15 @@ async function cutPower(walk: Walk, hosts: readonly ClusterHost[]): Promise<Repa
       }
     }
   };
+}
+
+export async function cutControlPlane(walk: Walk, host: ClusterHost): Promise<Repair> {
+  const others = `ip saddr != ${host.address} ip daddr != ${host.address}`;
+  await walk.onSwitch(
+    "nft 'table bridge cut { chain cut { type filter hook forward priority 0; " +
+      `${others} accept; tcp dport 7443 drop; tcp sport 7443 drop; }; }'`,
+  );
+  return () => walk.onSwitch("nft delete table bridge cut");
 }
 
 /** The ways in which a host is lost altogether. */
@@ -195,14 +204,10 @@ export const events = {
       await check(walk);
       const { model } = walk;
       const host = await victim(walk, any);
-      const others = `ip saddr != ${host.address} ip daddr != ${host.address}`;
-      await walk.onSwitch(
-        "nft 'table bridge cut { chain cut { type filter hook forward priority 0; " +
-          `${others} accept; tcp dport 7443 drop; tcp sport 7443 drop; }; }'`,
-      );
+      const repair = await cutControlPlane(walk, host);
       if (hasQuorumWithout(walk, host)) model.offline = [host];
       else model.offline = model.managers.length > 1 ? model.hosts : without(model.hosts, host);
-      await workThrough(walk, () => walk.onSwitch("nft delete table bridge cut"));
+      await workThrough(walk, repair);
     },
   },
   promote: {
