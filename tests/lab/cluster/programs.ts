@@ -24,9 +24,12 @@ export async function unpackedTree(...args: string[]): Promise<string> {
   return new TextDecoder().decode(stdout).trim();
 }
 
+/** Looked up once, because a run of `scripts/setup` is slow in the guest. */
+let runtimesTree: Promise<string> | undefined;
+
 /** Shows a host the programs of a tree, by default the runtimes, with the changes that its {@linkcode DISK} has already. */
 export async function addPrograms(host: Pick<ClusterHost, "sh">, tree?: string): Promise<void> {
-  tree ??= await unpackedTree("--host-programs", RELEASE ?? "");
+  tree ??= await (runtimesTree ??= unpackedTree("--host-programs", RELEASE ?? ""));
   await host.sh(`set -e
     [ -d ${DISK} ] || first_boot=yes
     for name in usr etc opt; do
