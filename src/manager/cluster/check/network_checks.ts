@@ -191,7 +191,7 @@ export class NetworkChecks {
     });
     looks.later(LOOK_MS);
     this.#running.set(networkId, running);
-    const counting = countingFor(state(), cause, participants);
+    const counting = countingFor(state(), networkId, cause, participants);
     await questions.ask("check", {
       nodeIds: participants,
       orderFor: (nodeId) => ({ ...order, ...counting, ...scope.partOf(nodeId) }),

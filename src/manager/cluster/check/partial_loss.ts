@@ -1,7 +1,7 @@
 /** A check repeats its frames until they arrive, which hides a loss. So hosts also count frames that are sent once, and send a GSO burst. */
 import type { Id } from "../../../base/mod.ts";
 import type { CheckCause, CheckOrder, DirectionVerdict } from "../../../model/mod.ts";
-import { Level } from "../../../protocol/mod.ts";
+import { isBefore, Level } from "../../../protocol/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 import { blame, type CheckedEnd } from "./diagnose_pair.ts";
 
@@ -15,6 +15,7 @@ const FAULTY_LOSS = 5;
 /** The part of an order that makes hosts count. Routine checks do not, so an idle line stays quiet. */
 export function countingFor(
   state: ClusterState,
+  networkId: Id,
   cause: CheckCause,
   participants: readonly Id[],
 ): Pick<CheckOrder, "countFrames" | "sendsBurst"> {
@@ -22,9 +23,12 @@ export function countingFor(
     participants.every((id) => (state.nodes.get(id)?.facts.featureLevel ?? 0) >= level);
   if ((cause !== "asked" && cause !== "fault") || !allHave(Level.services)) return {};
   const frames = Math.min(FRAMES_PER_PEER, Math.floor(FRAMES_PER_HOST / participants.length));
+  // A burst enters at the bridge, which during a switchover may not forward to the device under test.
+  const isSwitching = isBefore(state.networks.get(networkId)?.switchover?.step, "done");
+  const sendsBurst = !isSwitching && state.level >= Level.spokes && allHave(Level.spokes);
   return {
     countFrames: frames < 2 * FAULTY_LOSS ? 0 : frames,
-    ...(state.level >= Level.spokes && allHave(Level.spokes) && { sendsBurst: true }),
+    ...(sendsBurst && { sendsBurst }),
   };
 }
 

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
+import { Level } from "../../../protocol/mod.ts";
 import { blame, OK } from "./diagnose_pair.ts";
-import { withBurst, withLoss } from "./partial_loss.ts";
+import { countingFor, withBurst, withLoss } from "./partial_loss.ts";
 
 Deno.test("a loss of a tenth replaces the MTU as the cause, except on a path by TCP", () => {
   const outcomes = (lost: number, more = {}) => {
@@ -24,4 +25,15 @@ Deno.test("a missing burst is a fault only if it was sent, and all other frames 
   assert.equal(outcome({ missesBurst: false }), "ok");
   assert.equal(outcome({ small: "none" }), "ok");
   assert.equal(outcome({ full: blame("mtu", "narrow") }), "mtu");
+});
+
+Deno.test("a check sends no burst during a switchover, whose path test it would fail", () => {
+  const sendsBurst = (switchover) => {
+    const nodes = new Map([["a", { facts: { featureLevel: Level.spokes } }]]);
+    const state = { level: Level.spokes, nodes, networks: new Map([["red", { switchover }]]) };
+    return countingFor(state, "red", "asked", ["a"]).sendsBurst;
+  };
+  assert.equal(sendsBurst(undefined), true);
+  assert.equal(sendsBurst({ step: "test" }), undefined);
+  assert.equal(sendsBurst({ step: "done" }), true);
 });
