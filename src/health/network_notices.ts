@@ -1,14 +1,15 @@
-import { SWITCHOVER_STEPS } from "../protocol/mod.ts";
+import { isBefore, SWITCHOVER_STEPS } from "../protocol/mod.ts";
 import type { NetworkView } from "../protocol/schema/mod.ts";
 import type { Notice } from "./notice.ts";
 import { listed } from "./wording.ts";
 
 /** `step 3 of 6 (test), waits for host2`, for every view of a network. */
 export function formatSwitchover(
-  { step, waitsFor, givenUp }: NonNullable<NetworkView["switchover"]>,
+  { step, waitsFor, givenUp, cancelling }: NonNullable<NetworkView["switchover"]>,
 ): string {
   return [
-    step !== "done" &&
+    cancelling && "cancelling",
+    !cancelling && step !== "done" &&
     `step ${SWITCHOVER_STEPS.indexOf(step) + 1} of ${SWITCHOVER_STEPS.length - 1} (${step})`,
     waitsFor.length > 0 && `waits for ${listed(waitsFor)}`,
     givenUp.length > 0 && `${listed(givenUp)} may still send cleartext`,
@@ -28,8 +29,7 @@ export function* networkNotices(network: NetworkView): Iterable<Notice> {
       }`,
       text: encrypted
         ? "The other hosts drop that cleartext. It ends when the host hears the leader. Remove a host that is gone for good."
-        : (isTest ? "ESP must pass between the hosts of each site. " : "") +
-          `A host holds up the step while it is off, or cannot set up one of its networks or workloads. To go on without it: agent network update ${name} --give-up HOST.`,
+        : adviceFor(name, switchover),
       command: `agent network ${isTest ? "check" : "inspect"} ${name}`,
     };
   }
@@ -46,4 +46,18 @@ export function* networkNotices(network: NetworkView): Iterable<Notice> {
       command: `agent network update ${name} --grow`,
     };
   }
+}
+
+function adviceFor(
+  name: string,
+  { step, cancelling }: NonNullable<NetworkView["switchover"]>,
+): string {
+  const update = `agent network update ${name}`;
+  return [
+    step === "test" && "Full-size ESP packets must pass between the hosts of each site.",
+    "A host blocks the step while it is down, or cannot set up one of its networks or workloads.",
+    `To continue without a host that is down: ${update} --give-up HOST.`,
+    !cancelling && isBefore(step, "send") &&
+    `To keep the network plain: ${update} --cancel-encryption.`,
+  ].filter(Boolean).join(" ");
 }

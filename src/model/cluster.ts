@@ -311,6 +311,8 @@ export interface Switchover {
   readonly near: readonly Id[];
   /** The network's `mtuBytes` before the switchover. Absent: it began below level 13. */
   readonly formerMtuBytes?: number | null;
+  /** The network becomes plain again when its hosts have confirmed this step. */
+  readonly isCancelled?: boolean;
 }
 
 /** An isolated overlay network. */
@@ -337,6 +339,8 @@ export interface Network extends NetworkOptions {
   readonly keys: NetworkKeys | null;
   /** Absent: it is as plain or as encrypted as it was made. */
   readonly switchover?: Switchover;
+  /** The newest epoch of its last cancelled switchover. Hosts never install an epoch twice, so the next one starts above it. */
+  readonly cancelledEpoch?: number;
   /** Absent: it is no pod network. Chosen when it is made. */
   readonly kubernetes?: KubernetesRanges;
   /** The set of `agent apply` that has made it, and may prune it. Absent: none. */

@@ -213,10 +213,12 @@ export interface CommandBodies
   readonly "network.update": NetworkOptionChanges & {
     /** True: the cluster adds a subnet from its pool. */
     readonly grow?: boolean;
-    /** Begins the switchover of a plain network: the secret of its epoch 1. An encrypted network ignores it. */
+    /** Begins the switchover of a plain network: the secret of its first epoch. An encrypted network ignores it. */
     readonly secret?: string;
     /** Further hosts for which its switchover does not wait. */
     readonly giveUp?: readonly Id[];
+    /** True cancels its switchover, which must not have reached the step `send`. A plain network ignores it. */
+    readonly cancelEncryption?: boolean;
     readonly id: Id;
     readonly labels?: Labels;
     readonly labelsPatch?: LabelsPatch;

@@ -56,6 +56,7 @@ export type SettingName =
     | "name"
     | "vni"
     | "switchover"
+    | "cancelledEpoch"
     | "keys"
     | "nextPodPrefix"
     | "set"

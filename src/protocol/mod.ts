@@ -282,6 +282,7 @@ export {
 } from "./endpoints/namesakes.ts";
 export { ipv4OnlyAliasOf, isIpv4Only } from "./endpoints/ipv4_only.ts";
 export {
+  formatSkipWarning,
   isBefore,
   isBlockedInSite,
   isEncryptedNetwork,

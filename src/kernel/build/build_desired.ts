@@ -126,7 +126,7 @@ function buildEndpoint(
 function routesBehind(
   { id }: ProjectedNetwork,
   endpoints: readonly DesiredEndpoint[],
-): readonly Required<DesiredRoute>[] {
+): readonly Required<Pick<DesiredRoute, "prefix" | "via">>[] {
   return endpoints.filter(({ networkId }) => networkId === id).flatMap(({ ip: via, behind = [] }) =>
     behind.map(({ prefix }) => ({ prefix, via }))
   );

@@ -156,6 +156,7 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
       grow: flag,
       secret: key32,
       giveUp: nodeIds,
+      cancelEncryption: flag,
       unguardedNodes: nodeIds,
       rotationIntervalMs: nullable(rotationIntervalMs),
       ipv6: flag,

@@ -31,7 +31,7 @@ import { ruleNamesOf, type Spoke } from "../../protocol/mod.ts";
 import { addressShortageOf, type AddressUsage } from "./networks/address_usage.ts";
 import { type SwitchoverHosts, switchoverHostsOf } from "./networks/switchover.ts";
 import { hostsOn } from "./nodes/sites.ts";
-import { networkMtuBytes, refusalOfVtep } from "./nodes/underlay.ts";
+import { networkMtuBytes, refusalOfVtep, type SizedNetwork } from "./nodes/underlay.ts";
 import type { Applied } from "./applied.ts";
 import { applyEntry, wouldChange } from "./apply_entry.ts";
 import { needsTransit } from "./keys/transit.ts";
@@ -411,7 +411,7 @@ export class ClusterState {
   }
 
   /** The MTU that the workloads of a network have, in bytes; null while it is on no host. A spoke with a narrow underlay has less. */
-  mtuBytesOf(network: Network): number | null {
+  mtuBytesOf(network: SizedNetwork): number | null {
     const hosts = this.#tables.networks.has(network.id) ? hostsOn(this.#tables, network.id) : [];
     return hosts.length === 0 ? null : networkMtuBytes(this.#tables, network, hosts);
   }

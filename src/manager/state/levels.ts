@@ -322,6 +322,11 @@ const COMMAND_FEATURES: {
       ...SWITCHOVER,
       isIn: ({ secret, giveUp }) => (secret ?? giveUp) !== undefined,
     },
+    {
+      level: Level.unattended,
+      what: "Cancelling a switchover",
+      isIn: ({ cancelEncryption }) => cancelEncryption !== undefined,
+    },
     ...OPTIONS,
     {
       ...NETWORK_OPTIONS.addedSubnets,

@@ -22,6 +22,7 @@
  *
  * @module
  */
+export { hostnamesOf } from "./levels.ts";
 export { isAllowed } from "./networks/allowed.ts";
 export { type Applied, type ChangeSet, NOTHING_CHANGED } from "./applied.ts";
 export { awaitsAutolock } from "./authority/autolock.ts";
@@ -68,3 +69,4 @@ export { refusalOfToken } from "./nodes/tokens.ts";
 export type { RolloutFacts } from "./rollout/rollout_table.ts";
 export type { SwitchoverHosts } from "./networks/switchover.ts";
 export type { AddressUsage } from "./networks/address_usage.ts";
+export type { SizedNetwork } from "./nodes/underlay.ts";

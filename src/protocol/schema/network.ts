@@ -235,10 +235,17 @@ export const networkPatch = named(
       rotationIntervalMs.nullish(),
       "How often an encrypted network gets a new key. Null: the cluster's `keyRotationIntervalMs`.",
     ],
-    encrypted: [z.boolean().optional(), "True: encrypt it while it runs. There is no way back."],
+    encrypted: [
+      z.boolean().optional(),
+      "True: encrypt it while it runs. Once hosts send encrypted traffic, this cannot be undone.",
+    ],
+    cancelEncryption: [
+      z.boolean().optional(),
+      "True: cancel a switchover that has not reached the step `send`.",
+    ],
     giveUp: [
       nodes.optional(),
-      "Hosts for which that does not wait; ids or hostnames. They may send cleartext until they hear the leader.",
+      "Hosts that the switchover skips, by id or hostname. They may be cut off. A running host that fails the path test needs `force=true`.",
     ],
     grow: [
       z.boolean().optional(),
@@ -252,6 +259,13 @@ export const networkPatch = named(
   }),
 );
 export type NetworkPatch = z.output<typeof networkPatch>;
+
+export const switchoverPreview = shape({
+  warnings: [
+    z.array(z.string()),
+    "Traffic that a switchover may interrupt. Empty unless the network is plain.",
+  ],
+});
 
 const epochView = shape({
   epoch: [wholeNumber, "Its number, 1 and above."],
@@ -329,8 +343,16 @@ export const networkView = named(
           z.array(z.string()),
           "The names of the hosts that may still send cleartext. The others drop it.",
         ],
+        cancelling: [
+          z.boolean().optional(),
+          "True: the network becomes plain again after this step.",
+        ],
       }).optional(),
       "Present while a plain network becomes encrypted, and until all hosts that it has given up are back.",
+    ],
+    warnings: [
+      z.array(z.string()).optional(),
+      "Only in the response to a `PATCH`: traffic that the change may interrupt.",
     ],
     addresses: [
       shape({

@@ -97,7 +97,7 @@ export const specChange = named(
         field: [z.string(), "A JSON pointer into the request."],
         message: [z.string(), "For people."],
       })).optional(),
-      "Of a dry run: what of the request would have no effect at present. Absent: nothing.",
+      "Of a dry run: what of the request would have no effect at present. Also of a write: traffic that encryption may interrupt. Absent: nothing.",
     ],
     subnet: [
       addressText.optional(),

@@ -11,6 +11,8 @@
  * | `close`   | replaces its plain devices by encrypted ones, and so accepts no cleartext          |
  * | `return`  | sends by those                                                                     |
  * | `done`    | removes the detour. Its sandbox is that of a network that was always encrypted     |
+ *
+ * An operator can cancel before `send`.
  */
 import type { IngressPort, ProjectedNetwork, Switchover, SwitchoverStep } from "../../model/mod.ts";
 
@@ -66,4 +68,10 @@ export function usesTransit(
   { encryption, switchover }: Pick<WithKeys, "switchover"> & { readonly encryption: object | null },
 ): boolean {
   return !refusesCleartext({ keys: encryption, switchover });
+}
+
+/** The warning for a host that a switchover skips. */
+export function formatSkipWarning(host: string): string {
+  return `${host} may send cleartext until it contacts the leader, and the other hosts drop those packets. ` +
+    "It is not tested, so it stays cut off if ESP does not reach it.";
 }

@@ -49,6 +49,15 @@ export async function startTraffic(lab, [one, ...others]) {
   return { server, traffic };
 }
 
+/** Waits until each host has removed the detour, and has nothing left to do. */
+export async function withoutDetour(hosts) {
+  for (const host of hosts) {
+    await waitFor("the detour to go", () => host.sh("! ip -n agent-shop link | grep 'vxlan[23]'"));
+    await host.ready();
+    await waitFor("an empty plan", async () => (await host.plan()).length === 0);
+  }
+}
+
 export class Traffic {
   readonly pingers = new Map();
   readonly streams = [];

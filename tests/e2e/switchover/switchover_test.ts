@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { AGENT, withHosts } from "../../lab/cluster/cluster.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
-import { formTwoSites, startTraffic } from "./scene.ts";
+import { formTwoSites, startTraffic, withoutDetour } from "./scene.ts";
 
-Deno.test("a network becomes encrypted under traffic, once ESP passes, and loses nothing", () =>
+Deno.test("a network becomes encrypted under traffic, after a cancelled attempt, and loses nothing", () =>
   withHosts(3, async (lab, hosts) => {
     const [one, two] = hosts;
     await formTwoSites(lab, hosts);
@@ -27,17 +27,13 @@ Deno.test("a network becomes encrypted under traffic, once ESP passes, and loses
       one.sh(`${AGENT} export | ${AGENT} apply --check -`),
       /shop is not encrypted yet: step 3/,
     );
+    await assert.rejects(one.must("network", "update", "shop", "--give-up", two.name), /cut off/);
+    await one.must("network", "update", "shop", "--cancel-encryption", "--wait");
+    await withoutDetour(hosts);
     await two.sh("nft delete table ip wall");
 
     await one.must("network", "update", "shop", "--encrypted", "--wait");
     assert(!await traffic.isReadable());
-    for (const host of hosts) {
-      await waitFor(
-        "the detour to go",
-        () => host.sh("! ip -n agent-shop link | grep 'vxlan[23]'"),
-      );
-      await host.ready();
-      assert.deepEqual(await host.plan(), []);
-    }
+    await withoutDetour(hosts);
     await traffic.lostNothing();
   }));

@@ -223,8 +223,19 @@ export class AgentClient extends ApiCaller {
   }
 
   /** `PATCH /v1/networks/{network}` */
-  updateNetwork(id: string, body: NetworkPatch, condition: Condition): Promise<NetworkView> {
-    return this.json({ method: "PATCH", target: `/v1/networks/${id}`, body, ...condition });
+  updateNetwork(
+    id: string,
+    body: NetworkPatch,
+    condition: Condition,
+    { force = false } = {},
+  ): Promise<NetworkView> {
+    const target = `/v1/networks/${id}${force ? "?force=true" : ""}`;
+    return this.json({ method: "PATCH", target, body, ...condition });
+  }
+
+  /** `GET /v1/networks/{network}/switchover` */
+  previewSwitchover(id: string): Promise<{ readonly warnings: readonly string[] }> {
+    return this.get(`/v1/networks/${id}/switchover`);
   }
 
   /** `POST /v1/networks/{network}/rotate` */

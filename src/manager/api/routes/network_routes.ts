@@ -1,13 +1,19 @@
 import type { Id } from "../../../base/mod.ts";
 import type { MemberReport, Network } from "../../../model/mod.ts";
 import { type Answer, ApiProblem, assertOwn, type Route } from "../../../protocol/http/mod.ts";
-import { isEncryptedNetwork, joinableOf, optionsOf } from "../../../protocol/mod.ts";
+import {
+  formatSkipWarning,
+  isEncryptedNetwork,
+  joinableOf,
+  optionsOf,
+} from "../../../protocol/mod.ts";
 import type { NetworkView } from "../../../protocol/schema/mod.ts";
 import {
   joinableNetwork,
   networkPatch,
   networkRequest,
   networkView,
+  switchoverPreview,
 } from "../../../protocol/schema/network.ts";
 import {
   formatTime,
@@ -41,6 +47,7 @@ import {
   newOptionsOf,
   withNodeIds,
 } from "../spec/network_request.ts";
+import { requireHarmlessSkip, switchoverWarnings } from "../switchover/risks.ts";
 import { askedBy } from "../written_back.ts";
 import { closingOf, closingOfGrowth, listClosingPrefixes, requireUnused } from "./closing.ts";
 import { encryptionView } from "./encryption_view.ts";
@@ -161,6 +168,24 @@ const getNetwork = clusterRoute({
   },
 });
 
+const previewSwitchover = clusterRoute({
+  method: "GET",
+  path: "/v1/networks/{network}/switchover",
+  operationId: "previewSwitchover",
+  summary: "Preview the risks of encrypting a running network",
+  access: "operator",
+  status: 200,
+  problems: ["not-found"],
+  body: nothing,
+  query: noQuery,
+  reply: switchoverPreview,
+  handle: async (call) => {
+    const found = new Found(await call.context.control.leader().read(), call);
+    const network = found.must(found.network(call.param, IN_PATH).object);
+    return { body: { warnings: switchoverWarnings(found.view, network) } };
+  },
+});
+
 const updateNetwork = clusterRoute({
   method: "PATCH",
   path: "/v1/networks/{network}",
@@ -197,15 +222,30 @@ const updateNetwork = clusterRoute({
         "internal",
         "kubernetes",
       ]);
-      if (patch.encrypted === false && object?.keys) {
+      if (patch.encrypted === false && object?.keys && !patch.cancelEncryption) {
         throw new ApiProblem("invalid-value", '"encrypted" cannot be changed back to false', {
           field: "/encrypted",
         });
       }
       const giveUp = patch.giveUp?.map((node) => found.node(node, { field: "/giveUp" }).id);
+      if (patch.cancelEncryption && (patch.encrypted || giveUp?.length)) {
+        throw new ApiProblem(
+          "invalid-value",
+          'It cannot be combined with "encrypted" or "giveUp"',
+          { field: "/cancelEncryption" },
+        );
+      }
+      if (object && giveUp && call.query.force !== "true") {
+        requireHarmlessSkip(view, object, giveUp);
+      }
+      const warnings = [
+        ...object && patch.encrypted ? switchoverWarnings(view, object) : [],
+        ...(patch.giveUp ?? []).map(formatSkipWarning),
+      ];
       const update = {
         id,
         ...(giveUp && { giveUp }),
+        ...(patch.cancelEncryption && { cancelEncryption: true }),
         ...changesOf(withNodeIds({ ...intervalIn(patch), ...patch }, found)),
       };
       const body = found.mergesInState ? { ...update, ...found.revisionAsked() } : {
@@ -217,11 +257,14 @@ const updateNetwork = clusterRoute({
         prefixes: closingOfGrowth(view.state, object, patch.addedSubnets),
       });
       const names = { found, fieldOf: idFromPath };
-      const value = patch.encrypted && !object?.keys
+      const value = patch.encrypted && (!object?.keys || object.switchover?.isCancelled)
         ? doneOf(await call.context.control.leader().encryptNetwork(originOf(call), body), names)
         : await submit(call, { kind: "network.update", body }, names);
       const network = valueOf("network.update", value);
-      return { body: liveViewOf(network, view), revision: network.revision };
+      return {
+        body: { ...liveViewOf(network, view), ...(warnings.length > 0 && { warnings }) },
+        revision: network.revision,
+      };
     }),
 });
 
@@ -286,6 +329,7 @@ export const networkRoutes: readonly Route<ClusterContext>[] = [
   listJoinableNetworks,
   listClosingPrefixes,
   getNetwork,
+  previewSwitchover,
   updateNetwork,
   rotateNetwork,
   deleteNetwork,
@@ -325,7 +369,7 @@ function viewOf(
   waitsFor: readonly Id[] = [],
 ): NetworkView {
   const encrypted = isEncryptedNetwork(network);
-  const { step = "done", givenUp = [] } = network.switchover ?? {};
+  const { step = "done", givenUp = [], isCancelled } = network.switchover ?? {};
   const hostnames = (ids: readonly Id[]): string[] =>
     ids.flatMap((id) => state.nodes.get(id)?.facts.hostname ?? []).sort();
   const { id, name, vni, subnet, labels, mtuBytes, allowedNodes, unguardedNodes, keys } = network;
@@ -343,7 +387,14 @@ function viewOf(
     encrypted,
     encryption: encrypted && keys !== null ? encryptionView(keys, state, members) : null,
     ...((step !== "done" || givenUp.length > 0) &&
-      { switchover: { step, waitsFor: hostnames(waitsFor), givenUp: hostnames(givenUp) } }),
+      {
+        switchover: {
+          step,
+          waitsFor: hostnames(waitsFor),
+          givenUp: hostnames(givenUp),
+          ...(isCancelled && { cancelling: true }),
+        },
+      }),
     ...(kubernetes !== undefined && { kubernetes }),
     ...optionsOf(network),
     set: network.set,

@@ -22,6 +22,7 @@ import {
   requireUnused,
 } from "../routes/closing.ts";
 import { putOf, specOf } from "./spec_form.ts";
+import { switchoverWarnings } from "../switchover/risks.ts";
 import { warningsOf } from "./spec_warnings.ts";
 
 const PATH = "/v1/networks/{network}/spec";
@@ -119,19 +120,24 @@ const putSpec = clusterRoute({
       : null;
     for (const one of tried?.ok ? [closing, growth] : []) await requireUnused(call, one);
     const isDryRun = dryRun === "true" && tried !== null;
+    const risks = network && put.encrypted ? switchoverWarnings(found.view, network) : [];
     const outcome = isDryRun ? tried : await control.leader().putNetwork(originOf(call), put);
     const { changes, kept, ...result } = valueOf(
       "network.put",
       doneOf(outcome, { found, fieldOf }),
     );
-    const warnings = isDryRun && tried.network ? warningsOf(state, tried.network, put) : [];
+    const warnings = [
+      ...risks.map((message) => ({ field: "/encrypted", message })),
+      ...isDryRun && tried.network ? warningsOf(state, tried.network, put) : [],
+    ];
     const ofTrial = isDryRun && {
       tag,
       subnet: tried.network?.subnet,
       subnet6: tried.network?.subnet6,
-      ...(warnings.length > 0 && { warnings }),
     };
-    return { body: { ...result, changes, kept, ...ofTrial } };
+    return {
+      body: { ...result, changes, kept, ...ofTrial, ...(warnings.length > 0 && { warnings }) },
+    };
   },
 });
 

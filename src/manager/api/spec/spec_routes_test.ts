@@ -112,7 +112,7 @@ Deno.test("A and then B exports B, or B is refused and A is untouched; a dry run
           encodeSnapshot(state),
           state,
         ];
-        const { tag: _, warnings: __, subnet, subnet6: ___, ...tried } = await ask(
+        const { tag: _, warnings = [], subnet, subnet6: ___, ...tried } = await ask(
           "PUT",
           `${SPEC}?dryRun=true`,
           spec,
@@ -120,9 +120,11 @@ Deno.test("A and then B exports B, or B is refused and A is untouched; a dry run
         assert.deepEqual(encodeSnapshot(state), bytes);
         const { action = "refused", status } = tried;
         assert.notEqual(status, 500);
+        const risks = warnings.filter(({ field }) => field === "/encrypted");
         // The details of a refusal can have the id that was drawn for a new network.
         assert.deepEqual({ ...await ask("PUT", SPEC, spec), details: null }, {
           ...tried,
+          ...(risks.length > 0 && { warnings: risks }),
           details: null,
         });
         seen[action]++;

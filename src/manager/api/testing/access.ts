@@ -24,6 +24,7 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "POST /v1/networks": WRITE,
   "GET /v1/networks": READ,
   "GET /v1/networks/{network}": READ,
+  "GET /v1/networks/{network}/switchover": READ,
   "PATCH /v1/networks/{network}": WRITE,
   "POST /v1/networks/{network}/rotate": WRITE,
   "POST /v1/networks/{network}/check": WRITE,

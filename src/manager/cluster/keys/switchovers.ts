@@ -101,6 +101,8 @@ export class Switchovers {
       );
     if (step === "done" ? back.length === 0 : !this.#runStep(id, switchover)) return;
     await this.#options.showInstalled(new Set([id, transit?.id ?? id]));
+    // The operator may have cancelled meanwhile.
+    if (this.#log.state.networks.get(id)?.switchover?.revision !== revision) return;
     await this.#log.commit("leader", { kind: "network.step", body: { id, confirmed: step, back } });
   }
 

@@ -1,5 +1,11 @@
 import type { Id } from "../../../base/mod.ts";
-import type { CommandBodies, CommandKind, EventObject, Labels } from "../../../model/mod.ts";
+import type {
+  CommandBodies,
+  CommandKind,
+  EventObject,
+  Labels,
+  Network,
+} from "../../../model/mod.ts";
 import {
   fingerprintOf,
   isEncryptedNetwork,
@@ -241,7 +247,7 @@ function showNetwork(tables: Tables, { id }: Identified): Shown | undefined {
   const fields = {
     subnet,
     encrypted: isEncryptedNetwork(network),
-    switchover: network.switchover?.step,
+    switchover: switchoverOf(network),
     givenUp: hostnames(tables, network.switchover?.givenUp ?? []),
     internal: network.internal || null,
     podRange: network.kubernetes?.podRange,
@@ -262,6 +268,11 @@ function showNetwork(tables: Tables, { id }: Identified): Shown | undefined {
   return { kind: "network", id, name, fields };
 }
 
+function switchoverOf({ switchover, cancelledEpoch }: Network): string | undefined {
+  if (switchover === undefined) return cancelledEpoch === undefined ? undefined : "cancelled";
+  return switchover.isCancelled ? "cancelling" : switchover.step;
+}
+
 function showSpec(tables: Tables, { name }: { readonly name: string }): Shown | undefined {
   const network = tables.networkByName.get(name);
   return network &&
@@ -272,7 +283,7 @@ function showSpec(tables: Tables, { name }: { readonly name: string }): Shown | 
       fields: {
         ...fieldsOf(tables, network),
         encrypted: `${isEncryptedNetwork(network)}`,
-        switchover: network.switchover?.step,
+        switchover: switchoverOf(network),
       },
     };
 }

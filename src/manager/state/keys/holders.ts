@@ -16,11 +16,11 @@ import { Level } from "../../../protocol/mod.ts";
  */
 
 /** Keys in their first epoch, without holders. */
-export function firstKeys(slot: number, now: Moment): NetworkKeys {
+export function firstKeys(slot: number, now: Moment, epoch = 1): NetworkKeys {
   return {
     slot,
     rotationIntervalMs: null,
-    epochs: [{ epoch: 1, since: now, supersededMs: null }],
+    epochs: [{ epoch, since: now, supersededMs: null }],
     holders: [],
     formerHolders: [],
     rotation: "by-interval",

@@ -3,7 +3,7 @@ import type { CommandBodies, Endpoint, Network, NetworkKeys } from "../../../mod
 import { withoutOptions } from "../../../protocol/mod.ts";
 import { checkBody } from "../bodies.ts";
 import type { Decide, Decision } from "../decision.ts";
-import { everyHolder, firstKeys } from "../keys/holders.ts";
+import { firstKeys } from "../keys/holders.ts";
 import { freeSlot } from "../keys/keys.ts";
 import { enforces, refusing, requireEnforced } from "../restrictions.ts";
 import { mergeNetworkUpdate } from "../patches.ts";
@@ -17,6 +17,7 @@ import { requireChosenIpv6Mtu, requireIpv6Mtu } from "./ipv6.ts";
 import { isSameOptions, optionsAfter } from "./options.ts";
 import { holdsNetwork } from "./kept_places.ts";
 import { handOutKeys, nodesOfStep, withSwitchover } from "./switchover.ts";
+import { releaseKeys } from "./switchover_cancel.ts";
 
 /** A decision, and the network that it would leave, but for its revision. */
 type NetworkDecision = Decision<"network.create" | "network.update"> & {
@@ -96,7 +97,8 @@ export const updateNetwork = (
   requireRevision(network.revision, asked.ifRevision);
   const body = checkBody("network.update", mergeNetworkUpdate(network, asked));
   const keyed = withSwitchover(tables, network, body);
-  const getsKeys = keyed.keys !== network.keys;
+  const getsKeys = network.keys === null && keyed.keys !== null;
+  const changesStep = keyed.switchover?.step !== network.switchover?.step;
   const updated: Network = {
     ...withoutOptions(keyed),
     ...optionsAfter(tables, network, body),
@@ -133,22 +135,23 @@ export const updateNetwork = (
   ) {
     requireIpv6Mtu(updated, node, "/ipv6");
   }
-  if (isSame(updated, network)) {
+  if (!changesStep && isSame(updated, network)) {
     return { network, value: network };
   }
   return {
     network: updated,
     commit: (revision) => {
       const members = [
-        ...getsKeys
+        ...changesStep
           ? nodesOfStep(tables, network.id)
           : tables.networkIndex(network.id).nodes.keys(),
+        ...updated.keys === null ? releaseKeys(tables, network, revision) : [],
       ];
       tables.putNetwork({ ...updated, revision });
       dropEndpoints(tables, denied);
       if (getsKeys) handOutKeys(tables, updated, body.secret ?? "", revision);
       const next = findNetwork(tables, network.id);
-      const projected = getsKeys || denied.length > 0 || next.mtuBytes !== network.mtuBytes ||
+      const projected = changesStep || denied.length > 0 || next.mtuBytes !== network.mtuBytes ||
         !isSameOptions(next, network) ||
         !isSameIds(next.unguardedNodes, network.unguardedNodes);
       return {
@@ -178,14 +181,10 @@ export const deleteNetwork: Decide<"network.delete"> = (tables, body) => {
   }
   return {
     commit: (revision) => {
-      const { keys } = network;
       // All hosts hear of a subnet that goes, and so of these spares and kept places.
       dropEndpoints(tables, endpoints.ordered(), []);
       tables.deleteNetwork(findNetwork(tables, network.id));
-      if (keys === null) return { value: { id: network.id }, touched: { subnets: true } };
-      // These nodes now delete their SAs of the network. The slot is free when all have confirmed that.
-      const nodes = everyHolder(keys);
-      tables.keys.release({ kind: "slot", number: keys.slot }, revision, nodes);
+      const nodes = releaseKeys(tables, network, revision);
       return { value: { id: network.id }, touched: { nodes, subnets: true } };
     },
   };

@@ -3,7 +3,7 @@ import type { Id } from "../../../base/mod.ts";
 import type { CommandBodies, Network, Node } from "../../../model/mod.ts";
 import { isBefore, Level, siteOf, SWITCHOVER_STEPS } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
-import { attach, firstKeys } from "../keys/holders.ts";
+import { attach, firstKeys, newestEpoch } from "../keys/holders.ts";
 import { freeSlot } from "../keys/keys.ts";
 import { withFirstStances } from "../keys/stances.ts";
 import { hostnamesOf, levelOf, SWITCHOVER } from "../levels.ts";
@@ -11,6 +11,12 @@ import { reject, rejectValue } from "../rejected.ts";
 import { ingressPortsOf } from "../services/ingress.ts";
 import type { Tables } from "../tables.ts";
 import { hasTunnel } from "./published_ports.ts";
+import {
+  asPlain,
+  releaseKeys,
+  requireNotCancelled,
+  withCancellation,
+} from "./switchover_cancel.ts";
 
 /** Maximum number of switchovers at a time. Each has a VNI below that of the gateways' tunnel. */
 const MAX_SWITCHOVERS = 4000;
@@ -45,12 +51,14 @@ export function switchoverHostsOf(tables: Tables, networkId: Id): SwitchoverHost
   };
 }
 
-/** The network with the switchover that a command begins or changes. Its keys have no holders yet. @throws {Rejected} */
+/** The network with the switchover that a command begins, changes or cancels. New keys have no holders yet. @throws {Rejected} */
 export function withSwitchover(
   tables: Tables,
   network: Network,
-  { secret, giveUp = [] }: Pick<CommandBodies["network.update"], "secret" | "giveUp">,
+  { secret, giveUp = [], cancelEncryption }: CommandBodies["network.update"],
 ): Network {
+  if (cancelEncryption) return withCancellation(tables, network);
+  if (secret !== undefined) requireNotCancelled(network);
   const begins = secret !== undefined && network.keys === null;
   if (!begins && giveUp.length === 0) return network;
   const { name, switchover } = network;
@@ -73,7 +81,7 @@ export function withSwitchover(
   requireAble(tables, network, hosts, givenUp);
   return {
     ...network,
-    keys: firstKeys(freeSlot(tables), tables.now),
+    keys: firstKeys(freeSlot(tables), tables.now, (network.cancelledEpoch ?? 0) + 1),
     switchover: {
       step: "receive",
       revision: tables.revision + 1,
@@ -95,7 +103,7 @@ export function handOutKeys(
   if (keys === null) return;
   const ids = new Set(tables.networkIndex(id).nodes.keys());
   tables.keys.slots.take(keys.slot);
-  tables.keys.setSecrets(id, new Map([[1, secret]]));
+  tables.keys.setSecrets(id, new Map([[newestEpoch(keys), secret]]));
   tables.putKeys(id, withFirstStances(tables, attach(keys, ids, revision), ids));
 }
 
@@ -109,6 +117,15 @@ export const takeStep: Decide<"network.step"> = (tables, { id, confirmed, back }
   const network = tables.networks.get(id);
   const before = network?.switchover;
   if (network === undefined || before?.step !== confirmed) return { value: {} };
+  if (before.isCancelled) {
+    return {
+      commit: (revision) => {
+        const nodes = [...nodesOfStep(tables, id), ...releaseKeys(tables, network, revision)];
+        tables.putNetwork({ ...asPlain(network), revision });
+        return { value: {}, touched: { nodes } };
+      },
+    };
+  }
   const step = SWITCHOVER_STEPS.find((one) => isBefore(confirmed, one));
   const givenUp = before.givenUp.filter((nodeId) =>
     tables.nodes.has(nodeId) && !back.includes(nodeId)

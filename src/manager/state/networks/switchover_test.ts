@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { SWITCHOVER_STEPS } from "../../../protocol/mod.ts";
 import { hashOf, StateConversation } from "../conversation_test.ts";
 import { projected } from "../testing/projection.ts";
 import { sayAll } from "../testing/sites.ts";
@@ -66,4 +67,72 @@ Deno.test("hosts accept the old packet size until all of them send the new one",
     }
     assert.deepEqual([seen().mtuBytes, seen().acceptedMtuBytes], [sizes[0], undefined]);
   }
+});
+
+const CANCEL = { cancelEncryption: true };
+
+Deno.test("a switchover can be cancelled until hosts send encrypted traffic, and never after", () => {
+  for (const [at, step] of SWITCHOVER_STEPS.entries()) {
+    const { talk, network, update, confirm, seen } = scene(
+      "endpoint a/shop@host1 ports=8080:80/ingress",
+    );
+    const hostView = () => [seen(), projected(talk, "host2").ingress];
+    const plain = hostView();
+    update({ secret: hashOf("a") });
+    confirm(...SWITCHOVER_STEPS.slice(0, at));
+    const switching = hostView();
+    const said = update(CANCEL);
+    if (!["receive", "connect", "test"].includes(step)) {
+      assert.match(said, /invalid-value/, step);
+      assert.deepEqual(hostView(), switching);
+      continue;
+    }
+    // The leader's confirmation was already on its way.
+    confirm(step);
+    assert.deepEqual(hostView(), plain, step);
+    assert.deepEqual([network().keys, talk.state.switchovers.size, [...talk.state.keyedIds]], [
+      null,
+      0,
+      [],
+    ]);
+  }
+});
+
+Deno.test("a switchover that starts again reuses no epoch and no slot", () => {
+  const { talk, update, seen } = scene();
+  update({ secret: hashOf("first") });
+  talk.apply({
+    kind: "network.rotate",
+    body: { id: talk.id("a"), epoch: 2, secret: hashOf("second") },
+  });
+  const { slot } = seen().encryption;
+  update(CANCEL);
+  assert.deepEqual(
+    [...talk.state.waitingNumbers].map(({ number, nodes }) => [number, nodes.length]),
+    [[slot, 2]],
+  );
+  update({ secret: hashOf("third") });
+  assert.deepEqual(seen().encryption.epochs, [{ epoch: 3, secret: hashOf("third") }]);
+  assert.notEqual(seen().encryption.slot, slot);
+});
+
+Deno.test("traffic between sites leaves the detour before a cancellation removes it", () => {
+  const { talk, network, update, confirm, seen } = scene(
+    "token far",
+    "join host3 token=far level=13 site=home",
+    "endpoint a/far@host3",
+  );
+  update({ secret: hashOf("a") });
+  confirm("receive", "connect");
+  update(CANCEL);
+  assert.equal(network().switchover.revision, talk.state.revision);
+  update(CANCEL);
+  confirm("test");
+  assert.equal(seen().switchover.step, "connect");
+  assert.match(update({ secret: hashOf("b") }), /being cancelled/);
+  const put = { name: "a", newId: talk.id("a"), encrypted: true, secret: hashOf("b") };
+  assert.match(talk.format(talk.apply({ kind: "network.put", body: put })), /being cancelled/);
+  confirm("connect");
+  assert.deepEqual([seen().encryption, seen().switchover], [null, undefined]);
+  assert.equal([...talk.state.waitingNumbers].length, 1);
 });

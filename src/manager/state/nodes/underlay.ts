@@ -11,6 +11,7 @@ import {
   siteOf,
   type Spoke,
   spokeOf,
+  type WithKeys,
 } from "../../../protocol/mod.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
@@ -98,6 +99,9 @@ export function commonMtuBytes({ minUnderlayMtuBytes }: Settings, nodes: readonl
   return Math.min(...(counted.length > 0 ? counted : all));
 }
 
+/** What the MTU of a network depends on. */
+export type SizedNetwork = Pick<Network, "id" | "mtuBytes" | "subnet6"> & WithKeys;
+
 /**
  * The MTU of a network on these hosts, in bytes: what passes between all of them, and never more than a person has
  * chosen. With IPv6 it is never below 1280, also between sites or after an underlay has shrunk.
@@ -106,7 +110,7 @@ export function commonMtuBytes({ minUnderlayMtuBytes }: Settings, nodes: readonl
  */
 export function networkMtuBytes(
   tables: Tables,
-  network: Network,
+  network: SizedNetwork,
   hosts: readonly Node[],
   spoke?: Spoke,
 ): number {
@@ -127,7 +131,7 @@ export function networkMtuBytes(
  */
 function carriedMtuBytes(
   tables: Tables,
-  network: Network,
+  network: SizedNetwork,
   hosts: readonly Node[],
   isFar: boolean,
 ): number {

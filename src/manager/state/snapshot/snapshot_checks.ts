@@ -112,7 +112,8 @@ export const network: Check<Network> = object({
     vni: integer(1, 4094),
     givenUp: array(id, 0, 65535),
     near: array(id, 0, 65535),
-  }, { formerMtuBytes: nullable(mtuBytes) }),
+  }, { formerMtuBytes: nullable(mtuBytes), isCancelled: flag }),
+  cancelledEpoch: integer(1, Number.MAX_SAFE_INTEGER),
   nextPodPrefix: integer(0, 65535),
   ...optionChecks,
 });

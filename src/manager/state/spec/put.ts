@@ -26,6 +26,7 @@ import {
 } from "../../../protocol/mod.ts";
 import type { Decide, Decision, Touched } from "../decision.ts";
 import { createNetwork, updateNetwork } from "../networks/networks.ts";
+import { requireNotCancelled } from "../networks/switchover_cancel.ts";
 import { reject, Rejected, rejectValue } from "../rejected.ts";
 import { addRoute, deleteRoute } from "../routes/routes.ts";
 import { changeRules, planRules } from "../rules/rules.ts";
@@ -121,6 +122,7 @@ function decideUpdate(
   network: Network,
   body: NetworkPut,
 ): ReturnType<typeof updateNetwork> {
+  if (body.encrypted !== undefined) requireNotCancelled(network);
   const present = settingsOf(network, network.keys);
   // An entry of an earlier level was refused, and its replay must be, too.
   const encrypts = body.encrypted === true && !present.encrypted && tables.level >= Level.fleets;

@@ -1,46 +1,36 @@
 /** What `agent network update --encrypted` and `agent apply` say around a switchover. */
-import { formatSwitchover, listed } from "../../../../health/mod.ts";
+import { formatSwitchover } from "../../../../health/mod.ts";
 import type { NetworkView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { isAway, poll } from "../../api/poll.ts";
+import { isUnknownToAgent } from "../../api/version_mismatch.ts";
 import { CommandError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import type { Ports } from "../../ports.ts";
 import { note } from "../../print.ts";
 
-/** Says what cannot be undone, before a plain network is changed. */
+/** A leader of 0.6.0 has no preview. */
+const OLD_LEADER_WARNING =
+  "The leader runs a version before 0.7.0, so you cannot cancel, and open connections may hang if a host lags or a client blocks ICMP. " +
+  "Ingress ports will need ESP on every host.";
+
+/** Says what cannot be undone and what may be interrupted, before a plain network is changed. */
 export async function warnOfSwitchover(
   ports: Ports,
   agent: AgentClient,
   network: NetworkView,
 ): Promise<void> {
-  const { id, name, encrypted, switchover, kubernetes } = network;
+  const { id, name, encrypted, switchover } = network;
   if (encrypted || switchover !== undefined) return;
-  note(ports, `Encrypting ${name} is final: there is no way back to a plain network.`);
-  const [endpoints, services] = await Promise.all([agent.endpoints(id), agent.services(id)]);
-  if (
-    endpoints.some(({ ports }) => ports.some(({ mode }) => mode === "ingress")) ||
-    services.some(({ published }) => published?.length)
-  ) {
-    note(
-      ports,
-      `The ingress ports of ${name} will need ESP on every host. The switchover tests ESP only between hosts that are on ${name}.`,
-    );
-  }
-  if (kubernetes === undefined) return;
-  const ids = new Set(
-    endpoints.filter(({ hasPods }) => hasPods).map(({ nodeId }) => nodeId),
-  );
-  const hosts = (await agent.nodes()).filter((node) => ids.has(node.id)).map(({ hostname }) =>
-    hostname
-  );
-  if (hosts.length === 0) return;
   note(
     ports,
-    `The pods that run on ${
-      listed(hosts)
-    } keep their MTU until they restart. They learn the lower one by ICMP.`,
+    `Encrypting ${name} is final once its hosts start sending encrypted traffic. Make a new backup afterwards.`,
   );
+  const { warnings } = await agent.previewSwitchover(id).catch((error) => {
+    if (!isUnknownToAgent(error)) throw error;
+    return { warnings: [OLD_LEADER_WARNING] };
+  });
+  for (const warning of warnings) note(ports, warning);
 }
 
 /** Says which of these networks are still in their switchover, and returns their number. */
@@ -60,21 +50,27 @@ export async function noteSwitchovers(
   return pending.length;
 }
 
-/** Resolves when the network is encrypted. It outlasts a restart of the agent that it asks. */
-export function untilEncrypted(
+/** Resolves when the switchover has ended as wanted. It outlasts a restart of the agent that it asks. */
+export function untilSwitchoverEnds(
   ports: Ports,
   agent: AgentClient,
   { id, name }: NetworkView,
+  wanted: "encrypted" | "plain" = "encrypted",
 ): Promise<NetworkView> {
-  return poll(ports, `Encrypting ${name}`, async (say) => {
+  const title = wanted === "plain" ? `Cancelling the encryption of ${name}` : `Encrypting ${name}`;
+  return poll(ports, title, async (say) => {
     const view = await agent.network(id).catch((error) =>
       isAway(error) ? null : Promise.reject(error)
     );
     if (view === null) say("no manager answers now");
-    else if (view.encrypted) return view;
-    else if (view.switchover === undefined) {
-      throw new CommandError(EXIT_CODES.failed, `${name} is a plain network`);
-    } else say(formatSwitchover(view.switchover));
+    else if (!view.encrypted && view.switchover) say(formatSwitchover(view.switchover));
+    else if (view.encrypted === (wanted === "encrypted")) return view;
+    else {
+      const result = view.encrypted
+        ? "has been encrypted"
+        : "is a plain network: the switchover was cancelled";
+      throw new CommandError(EXIT_CODES.failed, `${name} ${result}`);
+    }
     return null;
   });
 }

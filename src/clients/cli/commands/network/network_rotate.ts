@@ -8,7 +8,7 @@ import { client, reference } from "../../options.ts";
 import type { Ports } from "../../ports.ts";
 import { note, print } from "../../print.ts";
 import { namesOf } from "./endpoint_rows.ts";
-import { untilEncrypted } from "./network_encrypt.ts";
+import { untilSwitchoverEnds } from "./network_encrypt.ts";
 import { AWAY_MEANS, formatNames, formatNetwork } from "./network_text.ts";
 
 /** `agent network rotate NETWORK` */
@@ -34,7 +34,7 @@ export const rotate = command("rotate", {
     const asked = await agent.rotateNetwork(network);
     // A network shows its epochs only after its switchover.
     const begun = wait === "wait" && !asked.encrypted
-      ? await untilEncrypted(ports, agent, asked)
+      ? await untilSwitchoverEnds(ports, agent, asked)
       : asked;
     const epoch = begun.encryption?.epochs[0]?.epoch ?? 0;
     if (wait === "no") {

@@ -1,5 +1,6 @@
 import { isObject } from "../../../../base/mod.ts";
 import type { Labels } from "../../../../model/mod.ts";
+import { formatSkipWarning } from "../../../../protocol/mod.ts";
 import type { NetworkPatch, NetworkView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
@@ -18,7 +19,7 @@ import { EXIT_CODES } from "../../exit.ts";
 import { choice, client, duration, integer, labelOptions, reference, text } from "../../options.ts";
 import { note, print } from "../../print.ts";
 import { namesOf } from "./endpoint_rows.ts";
-import { untilEncrypted, warnOfSwitchover } from "./network_encrypt.ts";
+import { untilSwitchoverEnds, warnOfSwitchover } from "./network_encrypt.ts";
 import { extensionOptions, extensionsOf } from "./network_extensions.ts";
 import { warnOfGrowth } from "./network_growth.ts";
 import { formatNetwork } from "./network_text.ts";
@@ -55,13 +56,23 @@ const parameters = {
     orDefault(duration),
     "Key rotation interval of an encrypted network. Use `default` for the cluster setting.",
   ),
-  encrypted: flag("--encrypted", "Encrypt the running network. This cannot be undone."),
-  wait: flag("--wait", "Wait until the network is encrypted."),
+  encrypted: flag(
+    "--encrypted",
+    "Encrypt the running network. Once hosts send encrypted traffic, this cannot be undone.",
+  ),
+  cancelEncryption: flag(
+    "--cancel-encryption",
+    "Cancel --encrypted, if hosts have not started sending encrypted traffic.",
+  ),
+  wait: flag("--wait", "Wait until the encryption has finished or has been cancelled."),
   giveUp: repeatedOption(
     "--give-up",
     reference("NODE"),
-    "Encrypt the network without waiting for the given host. The host may send cleartext " +
-      "until it reconnects to the leader.",
+    "Encrypt without waiting for this host. It may send cleartext until it contacts the leader, and may be cut off.",
+  ),
+  force: flag(
+    "--force",
+    "Continue even if --give-up cuts off a running host, or hosts lose access to addresses in an added subnet.",
   ),
   grow: flag(
     "--grow",
@@ -134,40 +145,48 @@ export const update = command("update", {
         "--no-multicast contradicts --multicast and --multicast-rate: give only one",
       );
     }
-    const { encrypted, giveUp, wait } = options;
-    if (wait && !encrypted && giveUp.length === 0) {
+    const { encrypted, cancelEncryption, giveUp, wait, force } = options;
+    if (cancelEncryption && (encrypted || giveUp.length > 0)) {
       throw new CommandError(
         EXIT_CODES.usage,
-        "--wait is for --encrypted. Other changes need no wait",
+        "--cancel-encryption cannot be combined with --encrypted or --give-up",
+      );
+    }
+    if (wait && !encrypted && !cancelEncryption && giveUp.length === 0) {
+      throw new CommandError(
+        EXIT_CODES.usage,
+        "--wait is for --encrypted and --cancel-encryption. Other changes need no wait",
       );
     }
     const agent = await clusterClient(ports, runDir);
     if (encrypted) await warnOfSwitchover(ports, agent, await agent.network(options.network));
-    for (const host of giveUp) {
-      note(
-        ports,
-        `${host} may send cleartext until it hears the leader, and the other hosts drop that.`,
-      );
-    }
+    for (const host of giveUp) note(ports, formatSkipWarning(host));
     const changed = await repeatOnConflict(async () => {
       const before = await agent.network(options.network);
       const lists = await nodeListsPatch(agent, before, options);
       const isFromBefore = lists.unguardedNodes !== undefined || isObject(lists.allowedNodes);
-      return await agent.updateNetwork(before.id, {
-        labels: labelsPatch(labels, removedLabels),
-        mtuBytes,
-        rotationIntervalMs,
-        ...(options.grow && { grow: true }),
-        ...(encrypted && { encrypted }),
-        ...(giveUp.length > 0 && { giveUp }),
-        ...(options.addedSubnets.length > 0 && { addedSubnets: options.addedSubnets }),
-        ...extensions,
-        ...(options.noMulticast && { multicast: null }),
-        ...(options.bridges && { guardsBridges: options.bridges === "guard" }),
-        ...lists,
-      }, isFromBefore ? { ifRevision: before.revision } : {});
+      return await agent.updateNetwork(
+        before.id,
+        {
+          labels: labelsPatch(labels, removedLabels),
+          mtuBytes,
+          rotationIntervalMs,
+          ...(options.grow && { grow: true }),
+          ...(encrypted && { encrypted }),
+          ...(cancelEncryption && { cancelEncryption }),
+          ...(giveUp.length > 0 && { giveUp }),
+          ...(options.addedSubnets.length > 0 && { addedSubnets: options.addedSubnets }),
+          ...extensions,
+          ...(options.noMulticast && { multicast: null }),
+          ...(options.bridges && { guardsBridges: options.bridges === "guard" }),
+          ...lists,
+        },
+        isFromBefore ? { ifRevision: before.revision } : {},
+        { force },
+      );
     });
-    const view = wait ? await untilEncrypted(ports, agent, changed) : changed;
+    const wanted = cancelEncryption ? "plain" : "encrypted";
+    const view = wait ? await untilSwitchoverEnds(ports, agent, changed, wanted) : changed;
     const nodes = format === "json" ? [] : await agent.nodes();
     print(ports, format, view, () => formatNetwork(view, namesOf([], nodes)));
     const hasGrown = options.grow || options.addedSubnets.length > 0;

@@ -250,7 +250,8 @@ async function planPuts({ ports, agent, path, file, force }: Job): Promise<Step[
         action,
         changes,
         kept,
-        warnings: warnings.map(({ field, message }) =>
+        // `warnOfSwitchover` prints those about encryption, before the change.
+        warnings: warnings.filter(({ field }) => field !== "/encrypted").map(({ field, message }) =>
           `${placeOf(path, file.lineOf(`/networks/${at}${field}`))}: ${message}`
         ),
       },
