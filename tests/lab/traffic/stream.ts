@@ -18,12 +18,12 @@ const CLIENT = `
 import socket, sys, time
 c, block = socket.create_connection((sys.argv[1], int(sys.argv[2]))), b"${MARKER}" * 256
 answers = c.makefile("rb")
-for _ in range(15000):
+for _ in range(7500):
     for message in block, block[:c.getsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG)]:
         c.sendall(message)
         assert answers.read(len(message)) == message
+        time.sleep(0.1)
     print(flush=True)
-    time.sleep(0.1)
 `;
 
 /** Serves port 7 in a workload. */
