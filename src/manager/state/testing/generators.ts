@@ -126,6 +126,7 @@ export const GENERATORS = {
     `change ${network} ipv6=yes|default=deny|multicast=100|egress=deny`,
     { id, grow: true },
     { id, secret: hashOf(fresh), giveUp: pick([], [idOf(host)]) },
+    { id, cancelEncryption: true },
   )],
   "network.step": ({ state, pick, networkId: id, fresh, ...names }) => [
     ...pair(names),
