@@ -93,6 +93,12 @@ export class MixedCluster {
     await voters(this.managers, this.managers.length);
   }
 
+  /** Starts a stopped agent with the program that it ran last. */
+  async resume(host: ClusterHost): Promise<void> {
+    this.#start(host);
+    await host.ready();
+  }
+
   /** Makes this one of three managers the leader. The third misses a write, so it cannot win when the leader dies. */
   async lead(wanted: ClusterHost): Promise<void> {
     const leader = await leaderOf(this.managers);

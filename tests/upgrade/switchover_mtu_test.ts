@@ -35,7 +35,7 @@ Deno.test("an open connection survives the change of the MTU in a switchover", a
       await stream.goesOn();
       await client.sh(`ping -c 1 -W 10 -s 3000 ${server.ip}`);
       await update("--cancel-encryption");
-      await two.restartAgent();
+      await cluster.resume(two);
       await withoutDetour(hosts);
     });
     await t.step("on a path that has no room for ESP", async () => {
@@ -52,7 +52,7 @@ Deno.test("an open connection survives the change of the MTU in a switchover", a
       await update("--cancel-encryption");
       await update(`--encrypted ${flag}`);
       await stream.goesOn();
-      await two.restartAgent();
+      await cluster.resume(two);
       await update("--encrypted --wait");
       await withoutDetour(hosts);
       assert(!await traffic.isReadable());
