@@ -2,10 +2,9 @@
 import assert from "node:assert/strict";
 import { agentCommand } from "../../lab/cluster/cluster.ts";
 import { replaceMachine } from "../machines.ts";
-import type { Endpoint, Model, Network, Route } from "../model.ts";
+import { type Endpoint, type Model, type Network, type Route, without } from "../model.ts";
 import type { Walk } from "../walk.ts";
 import { remove } from "../workloads.ts";
-import { detach } from "./endpoints.ts";
 import { untilEncrypted } from "./switchover.ts";
 
 const FILE = "/run/cluster.backup";
@@ -53,11 +52,24 @@ export async function restore(walk: Walk): Promise<void> {
   for (const network of model.networks) {
     if (network.isEncrypted) await untilEncrypted(walk, network);
   }
+  await removeOrphans(walk, backup);
   const lost = model.endpoints.filter((one) => !isIn(backup, one));
   for (const workload of model.workloads()) {
     if (lost.some(({ party }) => party === workload)) await remove(walk, workload);
   }
-  for (const endpoint of lost) if (endpoint.open) await detach(walk, endpoint);
+  // The restore itself has detached the hosts.
+  model.endpoints = without(model.endpoints, ...lost);
+}
+
+/** A restore also undoes the deletion of an endpoint that its host does not keep. The operator deletes it again. */
+async function removeOrphans(walk: Walk, backup: Backup): Promise<void> {
+  const { endpoints, managers: [manager] } = walk.model;
+  for (const endpoint of backup.endpoints) {
+    const { party, ip } = endpoint;
+    const isKept = party.request?.runtime === "netns" || Boolean(party.request?.name);
+    const isInUse = endpoints.includes(endpoint);
+    if (!isKept && !isInUse && party.host !== manager) await walk.manage(`endpoint rm ${ip}`);
+  }
 }
 
 /** The model returns to the backup, except that encryption is never undone. */

@@ -84,14 +84,15 @@ export const endpointSteps = {
       );
       const earlier = model.endpointOf(party, network);
       model.endpoints = model.endpoints.filter((one) => one !== earlier);
-      model.endpoints.push({
+      // A repeated command keeps the endpoint, which a backup may have.
+      model.endpoints.push(Object.assign(earlier ?? {}, {
         party,
         network,
         ip: earlier?.ip ?? ip,
         name: party.id,
         aliases: [],
         open,
-      });
+      }));
     },
   },
   detachHost: {
