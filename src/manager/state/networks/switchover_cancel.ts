@@ -14,7 +14,7 @@ export function withCancellation(tables: Tables, network: Network): Network {
   if (switchover === undefined || !isBefore(switchover.step, "send")) {
     rejectValue(
       "/cancelEncryption",
-      `Cannot cancel the encryption of ${name}: its hosts already send encrypted traffic`,
+      `Cannot cancel the encryption of ${name}: its traffic is already encrypted, and that cannot be undone`,
     );
   }
   const hosts = [...tables.networkIndex(id).nodes.keys()].flatMap((one) =>

@@ -67,8 +67,8 @@ function reportText(report: RecoveryReport, mode: "done" | "look"): string {
       : [`New keys for ${count(rekeyed, "encrypted network")}, as soon as their hosts report.`]),
     ...cleartextWarnings(report),
     ...(managers.length === 0 || mode === "look" ? [] : [
-      "These managers must not come back as they are: on each, `agent leave --force`, then join again.",
-      "They have had the root CA's key. When the other hosts are back: `agent ca rotate`.",
+      "Before you reconnect a discarded manager that still has its old state, run `agent leave --force` on it and join it again.",
+      "The discarded managers had the root CA's key. When the other hosts are back, run `agent ca rotate --wait` and make a new backup.",
     ]),
   ].map((line) => `${line}\n`).join("");
 }
@@ -78,13 +78,13 @@ function cleartextWarnings({ plainNetworks, outdatedHosts }: RecoveryReport): re
   return [
     `Not encrypted at that revision: ${
       listed(plainNetworks)
-    }. If you encrypted a network later, its hosts ` +
-    "block cleartext until it is encrypted again. Check with `agent network ls` and `agent doctor`.",
+    }. If you encrypted one of these later, check \`agent network ls\`, ` +
+    "and run `agent network update NETWORK --encrypted` if it is still plain. Only hosts that carried it encrypted block its cleartext.",
     ...(outdatedHosts === undefined ? [] : [
       `Warning: ${
         listed(outdatedHosts)
       } ran a version before 0.7.0 at that revision. Those versions send ` +
-      "cleartext on such a network until you run `agent network update NETWORK --encrypted`. `agent node ls` shows the current versions.",
+      "cleartext on such a network until it is encrypted again. `agent node ls` shows the current versions.",
     ]),
   ];
 }

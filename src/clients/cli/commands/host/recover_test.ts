@@ -51,8 +51,8 @@ Kept: 2 nodes, 1 network, 3 endpoints, as of revision 41, last written 2026-01-3
 This may include writes that were never confirmed to a client: the last 2 entries of the log.
 Discarded: 2 managers (host1, host2) with 1 endpoint; 2 join tokens; every write that is not above.
 New keys for 1 encrypted network, as soon as their hosts report.
-These managers must not come back as they are: on each, \`agent leave --force\`, then join again.
-They have had the root CA's key. When the other hosts are back: \`agent ca rotate\`.
+Before you reconnect a discarded manager that still has its old state, run \`agent leave --force\` on it and join it again.
+The discarded managers had the root CA's key. When the other hosts are back, run \`agent ca rotate --wait\` and make a new backup.
 `,
     );
     assert.match(stderr, /Reading all.*logs to \/var\/lib/s);

@@ -74,3 +74,12 @@ export function untilSwitchoverEnds(
     return null;
   });
 }
+
+/** Cancelling can be repeated, so it succeeds on a plain network. But the operator may have named the wrong one. */
+export function noteNothingToCancel(
+  ports: Ports,
+  { name, encrypted, switchover }: NetworkView,
+): void {
+  if (encrypted || switchover !== undefined) return;
+  note(ports, `${name} is not being encrypted, so there is nothing to cancel.`);
+}

@@ -19,7 +19,7 @@ import { EXIT_CODES } from "../../exit.ts";
 import { choice, client, duration, integer, labelOptions, reference, text } from "../../options.ts";
 import { note, print } from "../../print.ts";
 import { namesOf } from "./endpoint_rows.ts";
-import { untilSwitchoverEnds, warnOfSwitchover } from "./network_encrypt.ts";
+import { noteNothingToCancel, untilSwitchoverEnds, warnOfSwitchover } from "./network_encrypt.ts";
 import { extensionOptions, extensionsOf } from "./network_extensions.ts";
 import { warnOfGrowth } from "./network_growth.ts";
 import { formatNetwork } from "./network_text.ts";
@@ -160,6 +160,7 @@ export const update = command("update", {
     }
     const agent = await clusterClient(ports, runDir);
     if (encrypted) await warnOfSwitchover(ports, agent, await agent.network(options.network));
+    if (cancelEncryption) noteNothingToCancel(ports, await agent.network(options.network));
     for (const host of giveUp) note(ports, formatSkipWarning(host));
     const changed = await repeatOnConflict(async () => {
       const before = await agent.network(options.network);
