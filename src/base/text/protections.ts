@@ -80,7 +80,7 @@ export function protectiveOptions(options: unknown): ProtectiveOption[] {
   return Object.entries(isObject(options) ? options : {}).flatMap(([key, value]) => {
     const protection = protectionNamedBy(key);
     if (protection === undefined) return [];
-    const off = isSwitch(protection) ? /^(false|no|off|0)$/i : /^(allow|any)$/i;
+    const off = isVerifiable(protection) ? /^(false|no|off|0)$/i : /^(allow|any)$/i;
     return typeof value !== "object" && off.test(String(value)) ? [] : [{ key, protection }];
   });
 }
@@ -98,7 +98,7 @@ export function findUnmet(
   options: readonly ProtectiveOption[],
   network: NetworkProtections | undefined,
 ): ProtectiveOption | undefined {
-  return options.find(({ protection }) => !(isSwitch(protection) && network?.[protection]));
+  return options.find(({ protection }) => !(isVerifiable(protection) && network?.[protection]));
 }
 
 /** How to give an existing network a protection that an option asked for in vain. */
@@ -113,6 +113,7 @@ export function howToProtect(network: string, protection: Protection): string {
   }
 }
 
-function isSwitch(protection: Protection): protection is keyof NetworkProtections {
+/** Whether any host can tell if a network has this protection. */
+export function isVerifiable(protection: Protection): protection is keyof NetworkProtections {
   return protection === "encrypted" || protection === "internal";
 }

@@ -8,6 +8,7 @@ import {
   findJoinable,
   findUnmet,
   howToProtect,
+  isVerifiable,
   MAX_ALIASES,
   messageOf,
   type ProtectiveOption,
@@ -206,12 +207,16 @@ export async function findNetwork(agent: PluginAgent, network: string): Promise<
   return findJoinable(all, network, (message) => new PluginError("refused", message));
 }
 
-/** A plugin cannot change a network, so it refuses a configuration that asks for more protection than the network has. */
+/**
+ * A plugin cannot change a network, so it refuses a configuration that asks for more protection than the network has.
+ * It ignores options that it cannot verify: the network may well satisfy them, and its containers must keep starting.
+ */
 export async function requireProtections(
   agent: PluginAgent,
   network: string,
-  asked: readonly ProtectiveOption[],
+  options: readonly ProtectiveOption[],
 ): Promise<void> {
+  const asked = options.filter(({ protection }) => isVerifiable(protection));
   if (asked.length === 0) return;
   // The host's own state comes first, so that containers still start offline.
   const own = await findOwnNetwork(agent, network);

@@ -70,10 +70,13 @@ Deno.test("a container that asks for protection starts only on a network that ha
   }
 });
 
-Deno.test("an unfinished switchover is not encryption, and a policy cannot come from a runtime", async () => {
+Deno.test("an unfinished switchover is not encryption, and an option that no host can verify stops no container", async () => {
   const own = [{ ...CLOSED, switchover: { step: "test" } }];
   assert.match(await run(cni({ encrypted: true }), { own }), /--encrypted --wait/);
-  assert.match(await run(cni({ egress: "deny" }), { leader: [CLOSED] }), /agent apply/);
+  assert.equal(
+    await run(cni({ egress: "deny", policy: { type: "k8s" } }), { leader: null }),
+    "attached",
+  );
   assert.match(await run(netavark({ options: { encrypted: "true" } })), /no option/);
 });
 
