@@ -14,14 +14,17 @@ import { chacha } from "./encrypted_chacha.ts";
 /** Moves the second underlay device, which {@linkcode addCable} has made, to the host. */
 const PLUG = "ip -n spare link set eth9 netns 1";
 
-/** One host of each kind, with the script that makes it one before the first network. */
+/** The path check rightly reports this route as a fault, so it comes after the steps that wait for ready hosts. */
+const NARROW_ROUTE = "ip route add 192.0.2.0/25 dev eth0 mtu 1400";
+
+/** One host of each kind, with the script that makes it one. */
 const HOSTS = {
   "a host with a traffic shaper's ingress qdisc": "tc qdisc add dev eth0 handle ffff: ingress",
   "a host that routes by nexthop objects": `echo 0 >/proc/sys/net/ipv4/nexthop_compat_mode
     ${PLUG}; ip link set eth9 up; ip nexthop add id 9 dev eth9
     for peer in 192.0.2.1 192.0.2.3; do ip route add $peer nhid 9 src 192.0.2.2; done`,
   // So the host fragments ESP, and also packets that would leave in the clear.
-  "a host with a smaller MTU to its peers": "ip route add 192.0.2.0/25 dev eth0 mtu 1400",
+  "a host with a smaller MTU to its peers": NARROW_ROUTE,
 };
 
 /** A change by other software on one of the hosts. */
@@ -86,11 +89,12 @@ Deno.test(
       for (const [index, script] of Object.values(HOSTS).entries()) {
         const host = at(scene.hosts, index);
         await addCable(scene, host);
-        await host.sh(script);
+        if (script !== NARROW_ROUTE) await host.sh(script);
       }
       const trio = await scene.add("trio");
       await t.step("pairs with a host without AES change to ChaCha20 and back", (t) =>
         chacha(t, scene, trio));
+      await at(scene.hosts, 2).sh(NARROW_ROUTE);
       const { workloads } = trio;
       const step = (what: string, action: () => Promise<void>) =>
         t.step(what, async () => {
