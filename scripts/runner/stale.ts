@@ -16,7 +16,7 @@ const PLANNED_SHARE = 0.85;
 
 /** A job as the record of passes knows it. */
 export interface TrackedJob {
-  /** The same on every machine, whether or not the job needs the guest there. */
+  /** The job's name on every machine, whether or not the job needs the guest there. */
   readonly name: string;
   readonly parts: readonly string[];
   readonly place: Place;

@@ -58,7 +58,7 @@ export interface FaultArguments {
   "cleartext-dropped": "reason";
   /** A restore or recovery has made the subject a plain network again, and the host refuses to send cleartext on it. */
   "encryption-reverted": "networkId";
-  /** The same for the ingress port that is the subject. `network` is an id, or a placeholder if the leader names none. */
+  /** A restore or recovery has made the subject, an ingress port, plain again. `network` is an id, or a placeholder if the leader names none. */
   "port-encryption-reverted": "network";
   /** The kernel lacks something that belongs to no single network. */
   "host-incomplete": "reason";

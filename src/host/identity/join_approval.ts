@@ -86,7 +86,7 @@ export class JoinKey {
   readonly #marks: HardwareMarks;
   /** Digest of the token and all marks, as 0.6.0 writes and reads it. */
   readonly #owner: string;
-  /** The same without network devices. */
+  /** The machine's identity without its network devices. */
   readonly #machine: string;
   #isKept: boolean;
 

@@ -10,7 +10,7 @@ const NEARLY_FULL = 0.8;
 export interface AddressUsage {
   /** By running endpoints, spares and services. A kept place gives its address up. */
   readonly used: number;
-  /** Those of `ipRange`, or else of the first subnet, plus those of the added subnets. */
+  /** The number of addresses in `ipRange`, or else in the first subnet, plus those in the added subnets. */
   readonly total: number;
 }
 
