@@ -22,8 +22,9 @@ Deno.test("a test that dials outside fails, and one that imports a package does 
     cpu: availableCpus()[0],
     work: work.path,
     signal: new AbortController().signal,
+    timeoutSeconds: 60,
   };
   const { passed, failed, details } = await testJob(run, {}).run(setting);
-  assert.deepEqual({ passed, failed }, { passed: 1, failed: 1 });
+  assert.deepEqual({ passed, failed }, { passed: 1, failed: 1 }, details);
   assert.match(details, /^far .*\n.*This test dials outside/m);
 });
