@@ -9,7 +9,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance | stripPort }} is unreachable"
-          description: "Its agent was not heard for 2 minutes. If the host runs, its packets go on, but changes do not reach it."
+          description: "Its agent has not been seen for 2 minutes. If the host is still running, its traffic is unaffected, but it receives no updates."
           command: "ssh {{ $labels.instance | stripPort }} agent status"
       - alert: AgentNoContact
         expr: agent_connected == 0
@@ -17,8 +17,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance | stripPort }} has no contact to the leader"
-          description: "Changes do not reach this host. New workloads and new keys wait until contact returns."
+          summary: "{{ $labels.instance | stripPort }} cannot reach the leader"
+          description: "This host receives no updates. New workloads and new keys must wait until it reconnects."
       - alert: AgentNotReady
         expr: agent_ready == 0 and agent_connected == 1
         for: 5m
@@ -26,7 +26,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance | stripPort }} is not ready"
-          description: "Its workloads may not reach all their peers. After a change, this passes within seconds."
+          description: "Its workloads may be unable to reach some peers. This is normal for a few seconds after a change."
           command: "ssh {{ $labels.instance | stripPort }} agent status"
       - alert: AgentNoLeader
         expr: agent_raft_voters and agent_raft_has_leader == 0
@@ -35,14 +35,14 @@ groups:
           severity: critical
         annotations:
           summary: "No leader is known"
-          description: "Nothing can be changed, but packets go on. More than half of the {{ $value }} managers with a vote must run and reach each other. With autolock, they must also be unlocked."
+          description: "Traffic is unaffected, but nothing can be changed. More than half of the {{ $value }} voting managers must be running and able to reach each other. With autolock, they must also be unlocked."
       - alert: AgentNoSpareManager
         expr: agent_cluster_managers_spare == 0 and agent_raft_voters > 1
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: "No manager may fail now"
+          summary: "The cluster cannot afford to lose a manager"
           description: "If one more manager fails, nothing can be changed until it is back. Keep three or five managers running."
       - alert: AgentCertificateEnds
         expr: agent_certificate_expiry_timestamp_seconds - time() < 604800 and changes(agent_certificate_expiry_timestamp_seconds[604800s]) == 0
@@ -50,8 +50,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The certificate of {{ $labels.instance | stripPort }} ends in {{ $value | humanizeDuration }}"
-          description: "The host renews it by itself when it reaches the leader."
+          summary: "The certificate of {{ $labels.instance | stripPort }} expires in {{ $value | humanizeDuration }}"
+          description: "The host renews it automatically when it reaches the leader."
           command: "ssh {{ $labels.instance | stripPort }} agent status"
       - alert: AgentCleartextStopped
         expr: increase(agent_refused_packets_total{reason="guard-egress"}[1h]) > 0
@@ -59,8 +59,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance | stripPort }} has stopped packets of {{ $labels.network }} that would have left in the clear"
-          description: "No such packet has left. A person or a different program changes the IPsec policies there."
+          summary: "{{ $labels.instance | stripPort }} blocked packets on {{ $labels.network }} that would have left in the clear"
+          description: "Nothing was leaked. A user or another program is changing the host's IPsec policies."
           command: "ssh {{ $labels.instance | stripPort }} ip xfrm monitor policy"
       - alert: AgentCleartextReceived
         expr: increase(agent_refused_packets_total{reason="guard-ingress"}[1h]) > 0
@@ -68,8 +68,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance | stripPort }} has dropped packets for {{ $labels.network }} that came in the clear"
-          description: "No workload has got them. They are forged, or a host does not encrypt."
+          summary: "{{ $labels.instance | stripPort }} dropped packets for {{ $labels.network }} that arrived in the clear"
+          description: "No workload received them. Either they are forged, or a host is not encrypting."
           command: "agent network check {{ $labels.network }}"
       - alert: AgentKeyMissing
         expr: agent_network_epoch_missing_nodes > 0
@@ -77,8 +77,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The newest key of {{ $labels.network }} has not reached {{ $value }} of its hosts"
-          description: "Packets go on with the key before it, for a day at most."
+          summary: "The newest key for {{ $labels.network }} has not reached {{ $value }} of its hosts"
+          description: "Traffic continues with the previous key for up to a day."
           command: "agent network inspect {{ $labels.network }}"
       - alert: AgentSpokeDown
         expr: agent_site_nodes{kind="spoke",state="silent"} > 0
@@ -86,8 +86,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Hosts of the spoke {{ $labels.site }} are unreachable: {{ $value }}"
-          description: "If they run, their packets go on, but changes do not reach them."
+          summary: "Hosts in spoke {{ $labels.site }} are unreachable: {{ $value }}"
+          description: "If they are still running, their traffic is unaffected, but they receive no updates."
           command: "agent site inspect {{ $labels.site }}"
       - alert: AgentFault
         expr: agent_notices{tone="bad",subject!="spokes"} > 0
@@ -95,8 +95,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance | stripPort }} has found something that needs a look: {{ $labels.subject }}"
-          description: "The command says what it is, and what to do."
+          summary: "{{ $labels.instance | stripPort }} has a problem that needs attention: {{ $labels.subject }}"
+          description: "Run the command for details and a suggested fix."
           command: "ssh {{ $labels.instance | stripPort }} agent doctor"
       - alert: AgentWarning
         expr: agent_notices{tone="warn",subject!="spokes"} > 0
@@ -104,6 +104,6 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance | stripPort }} has found something that needs a look: {{ $labels.subject }}"
-          description: "The command says what it is, and what to do."
+          summary: "{{ $labels.instance | stripPort }} has a problem that needs attention: {{ $labels.subject }}"
+          description: "Run the command for details and a suggested fix."
           command: "ssh {{ $labels.instance | stripPort }} agent doctor"

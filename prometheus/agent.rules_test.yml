@@ -62,8 +62,8 @@ tests:
               network: vault
               instance: host4:7444
             exp_annotations:
-              summary: host4 has stopped packets of vault that would have left in the clear
-              description: No such packet has left. A person or a different program changes the IPsec policies there.
+              summary: host4 blocked packets on vault that would have left in the clear
+              description: Nothing was leaked. A user or another program is changing the host's IPsec policies.
               command: ssh host4 ip xfrm monitor policy
 
   - name: an agent behind node_exporter is down when its metrics end, unless the target is gone too

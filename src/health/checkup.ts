@@ -19,33 +19,35 @@ export interface CheckupLine {
 /** For each subject: what to say when it has no notice; nothing when it was not observed. */
 const SUMMARIES: readonly [HealthSubject, (observation: Observation) => string | undefined][] = [
   ["managers", ({ managers, host }) => {
-    if (managers === undefined) return host && `The leader answers at ${host.leaderAddress}`;
+    if (managers === undefined) return host && `Connected to the leader at ${host.leaderAddress}`;
     const { mayLose, items: { length } } = managers;
-    return length === 1 ? "The only manager answers" : `${mayLose} of ${length} managers may fail`;
+    return length === 1
+      ? "The only manager is reachable"
+      : `The cluster can lose ${mayLose} of ${length} managers`;
   }],
   ["hosts", ({ nodes, host }) => {
     if (nodes !== undefined) {
-      return `${nodes.filter(({ alive }) => alive).length} of ${nodes.length} answer`;
+      return `${nodes.filter(({ alive }) => alive).length} of ${nodes.length} reachable`;
     }
-    return host?.ready ? "This host has all that the cluster wants here" : undefined;
+    return host?.ready ? "This host is in sync with the cluster" : undefined;
   }],
   ["addresses", ({ host }) => host && `${host.controlAddress}; packets use ${host.vtepAddress}`],
-  ["peers", ifChecked("No check of a plain or an encrypted network has failed")],
-  ["ports", ifChecked("No check was stopped by a firewall")],
-  ["mtu", ifChecked("No check has lost packets of full size")],
+  ["peers", ifChecked("No network check has failed")],
+  ["ports", ifChecked("No check was blocked by a firewall")],
+  ["mtu", ifChecked("No check lost full-size packets")],
   ["kernel", ({ host }) => host && abilitiesOf(host)],
   ["workloads", ({ attachments }) => attachments && `${attachments.length} on this host`],
   ["keys", ({ networks, host }) => {
-    if (networks === undefined) return host && "No cleartext was dropped lately";
+    if (networks === undefined) return host && "No cleartext was dropped recently";
     const isUsed = networks.some(({ encrypted }) => encrypted);
-    return isUsed ? "No key is late on a host that answers" : "No network is encrypted";
+    return isUsed ? "All reachable hosts have current keys" : "No network is encrypted";
   }],
   ["certificates", ({ nodes = [], host, nowMs }) => {
     const ends = [host?.certificateNotAfter, ...nodes.map((node) => node.certificates[0]?.notAfter)]
       .flatMap((end) => end === undefined ? [] : Date.parse(end));
     return ends.length === 0 ? undefined : `Valid for ${plainDuration(Math.min(...ends) - nowMs)}`;
   }],
-  ["clock", (seen) => hearsLeader(seen) ? "No difference from the leader's was found" : undefined],
+  ["clock", (seen) => hearsLeader(seen) ? "No clock skew from the leader detected" : undefined],
   ["disk", ({ host }) =>
     host?.resources?.directories
       .map(({ path, freeBytes }) => `${plainBytes(freeBytes)} free in ${path}`).join(", ")],
@@ -65,8 +67,8 @@ const SUMMARIES: readonly [HealthSubject, (observation: Observation) => string |
   ],
   ["spokes", ({ nodes = [], waitingHosts = 0 }) => {
     const { size } = new Set(nodes.filter(({ isSpoke }) => isSpoke).map(siteOf));
-    const waiting = waitingHosts === 0 ? "" : `. Hosts that wait for an approval: ${waitingHosts}`;
-    return `${size} of ${size} answer${waiting}`;
+    const waiting = waitingHosts === 0 ? "" : `. Hosts awaiting approval: ${waitingHosts}`;
+    return `${size} of ${size} reachable${waiting}`;
   }],
 ];
 
@@ -91,10 +93,9 @@ export function checkupOf(observation: Observation): readonly CheckupLine[] {
 /** If a network needs a missing ability, there is a notice. So this only names the ability. */
 function abilitiesOf(host: HostStatus): string {
   const lacks = (["encryption", "gateway"] as const).filter((ability) => host[ability] !== "ok");
-  if (lacks.length === 0) return "The kernel can encrypt, and publish ports";
-  return `The kernel carries the networks here, but has no ${
-    lacks.join(" and no ")
-  }: see \`agent status\``;
+  if (lacks.length === 0) return "The kernel supports encryption and published ports";
+  return `The kernel supports this host's networks, but has no ${lacks.join(" and no ")}: see ` +
+    "`agent status`";
 }
 
 /** The leader has the results of checks. Where one fault stops the packets, a second one may be behind it. */

@@ -45,13 +45,13 @@ Deno.test("a fault of a newer host is shown with its code and its arguments", ()
     {
       subject: "hosts",
       tone: "warn",
-      title: "host2 has the fault from-tomorrow of shop",
-      text: "peer: h9. Only a newer version of the agent has words for it.",
+      title: "host2 reports fault from-tomorrow for shop",
+      text: "peer: h9. This version of the agent is too old to describe it.",
       command: "ssh -t host2 agent doctor",
     },
   ]);
   const [odd] = ofOther({ code: "constructor", subject: null, arguments: {} });
-  assert.equal(odd?.title, "host2 has the fault constructor");
+  assert.equal(odd?.title, "host2 reports fault constructor");
 });
 
 Deno.test("a cause hides what follows from it, but only on its own host", () => {
@@ -59,8 +59,8 @@ Deno.test("a cause hides what follows from it, but only on its own host", () => 
   const hostFaults = [...lacking, ...faultIf("wrong-address", "gone"), full("/srv")];
   const nodes = [node(2, { hostFaults }), node(3, { hostFaults: lacking })];
   assert.deepEqual(noticesOf({ ...WELL, nodes }).map(({ title }) => title), [
-    "The cluster does not know host2 at its present address",
-    "The kernel of host3 lacks something",
+    "The cluster does not know the current address of host2",
+    "The kernel configuration on host3 is incomplete",
     "host2 has only 2 MB free in /srv",
   ]);
 });

@@ -28,7 +28,8 @@ export function* networkNotices(network: NetworkView): Iterable<Notice> {
         formatSwitchover(switchover)
       }`,
       text: encrypted
-        ? "The other hosts drop that cleartext. It ends when the host hears the leader. Remove a host that is gone for good."
+        ? "The other hosts drop that cleartext. It stops when the host reconnects to the " +
+          "leader. If the host is gone for good, remove it."
         : adviceFor(name, switchover),
       command: `agent network ${isTest ? "check" : "inspect"} ${name}`,
     };
@@ -38,8 +39,9 @@ export function* networkNotices(network: NetworkView): Iterable<Notice> {
     yield {
       subject: "limits",
       tone: "warn",
-      title: `${addresses.used} of ${addresses.total} addresses of ${name} are taken`,
-      text: "When all are taken, no further workload starts. The network can grow while it runs." +
+      title: `${addresses.used} of ${addresses.total} addresses on ${name} are in use`,
+      text: "When they run out, new workloads cannot start. You can expand the network while it " +
+        "is in use." +
         (network.ipRange === undefined
           ? ""
           : ` You can also widen its --ip-range, which is ${network.ipRange}.`),

@@ -26,5 +26,5 @@ export function leaderTimeMs({ nowMs, host }: Observation): number {
 /** One sentence about all notices: `All is well.`, `2 things need a look.` */
 export function headlineOf({ length }: readonly Notice[]): string {
   if (length === 0) return "All is well.";
-  return length === 1 ? "One thing needs a look." : `${length} things need a look.`;
+  return length === 1 ? "One problem needs attention." : `${length} problems need attention.`;
 }

@@ -41,22 +41,22 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
         autolock: { lockKey: "k", revision: 9, pending: ["host2"] },
       },
     },
-    "warn: The manager host3 does not answer the leader",
+    "warn: The manager host3 is not responding to the leader",
     "warn: The manager host3 may be locked",
-    "warn: The last change of autolock has not reached host2",
-    "warn: No manager may fail now",
+    "warn: The latest autolock change has not reached host2",
+    "warn: The cluster cannot afford to lose a manager",
   ],
   "a host without contact": [
     { host: host({ connected: false, ready: false, lastError: "refused" }) },
-    "bad: host1 has no contact to the leader",
+    "bad: host1 cannot reach the leader",
   ],
   "a manager without a store": [
     { host: host({ role: "manager" }) },
-    "bad: host1 is a manager but does not work as one",
+    "bad: host1 is a manager but is not acting as one",
   ],
   "an address for metrics that the host lacks": [
     { host: host({ metricsFault: "address not available" }) },
-    "warn: host1 cannot listen for Prometheus",
+    "warn: host1 cannot serve Prometheus metrics",
   ],
   "a manager with a full disk": [
     { host: host({ role: "manager", managerFault: "No space left" }) },
@@ -64,20 +64,20 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
   ],
   "a leader without a witness": [
     { host: host({ leaderConfirmed: false }) },
-    "warn: host1 reaches no second manager that confirms the leader",
+    "warn: host1 cannot reach a second manager to confirm the leader",
   ],
-  "a cluster that cannot be read": [{ failure: "busy" }, "bad: The cluster does not answer"],
+  "a cluster that cannot be read": [{ failure: "busy" }, "bad: The cluster is not responding"],
   "a manager that reports but does not vote": [
     { managers: managers(true, true, false) },
-    "warn: The manager host3 does not answer the leader",
-    "warn: No manager may fail now",
+    "warn: The manager host3 is not responding to the leader",
+    "warn: The cluster cannot afford to lose a manager",
   ],
 
   // Hosts
   "a manager that is off": [
     { managers: managers(true, true, false), nodes: [node(3, { alive: false, lastError: "old" })] },
     "bad: host3 is unreachable",
-    "warn: No manager may fail now",
+    "warn: The cluster cannot afford to lose a manager",
   ],
   "an error that host and leader both know": [
     { host: host({ lastError: "EPERM" }), nodes: [node(1, { lastError: "EPERM" })] },
@@ -88,26 +88,26 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
   // Addresses
   "a manager without its address": [
     { host: host({ role: "manager", connected: false, lastError: "gone", addressFault: "gone" }) },
-    "bad: The cluster does not know host1 at its present address",
+    "bad: The cluster does not know the current address of host1",
   ],
 
   // Peers
   "a fault that both ends know": [
     { nodes: [node(1, { faults: [LOST] }), node(2, { faults: [LOST] })] },
-    "bad: Packets do not arrive",
+    "bad: Packets are being lost",
   ],
 
   // Kernel
   "many hosts without ESP": [
     { nodes: [1, 2, 3, 4, 5, 6, 7].map((index) => node(index, { encryption: "no ESP" })) },
-    "warn: No encrypted networks on host1, host2, host3, host4, host5 and 2 more",
+    "warn: Encryption is unavailable on host1, host2, host3, host4, host5 and 2 more",
   ],
   "a lack that no network feels": [
     { nodes: [node(1, { encryption: "no ESP", gateway: "no NAT" })], networks: [] },
   ],
   "a host without NAT": [
     { nodes: [node(2, { gateway: "no NAT" })] },
-    "warn: No published ports and no egress on host2",
+    "warn: Published ports and egress are unavailable on host2",
   ],
   "hosts that cannot reach the workloads behind a port in ESP": [
     {
@@ -115,7 +115,7 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
         node(index, { unservedPorts: [{ ports: ["8443/tcp"], reason: "host3 cannot encrypt" }] })
       ),
     },
-    "bad: No answer at 8443/tcp on host1 and host2",
+    "bad: Cannot serve 8443/tcp on host1 and host2",
   ],
   "unguarded networks, and something worse": [
     {
@@ -129,37 +129,37 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
   // Workloads
   "a problem of Docker": [
     { host: host({ docker: { networks: [], problems: ["dockerd does not run"] } }) },
-    "warn: Docker lacks something on host1",
+    "warn: Docker integration has a problem on host1",
   ],
 
   // Keys
   "a key on its way": [{ networks: [vault(5000, ["id2"])] }],
   "a key that does not arrive": [
     { networks: [vault(120_000, ["id2"])] },
-    "warn: The newest key of vault has not reached host2",
+    "warn: The newest key for vault has not reached host2",
   ],
   "cleartext on its way out": [
     { nodes: [node(2, { ipsec: dropped("guard-egress", "recent") })] },
-    "warn: host2 has stopped packets of vault that would have left in the clear",
+    "warn: host2 blocked packets on vault that would have left in the clear",
   ],
   "cleartext on its way in": [
     { host: host({ ipsec: dropped("guard-ingress", "recent") }) },
-    "warn: host1 has dropped packets for vault that came in the clear",
+    "warn: host1 dropped packets for vault that arrived in the clear",
   ],
   "counters that cannot be read": [
     { host: host({ ipsec: { networks: [], refused: [], unreadable: "EPERM" } }) },
-    "warn: host1 cannot read its counters of IPsec",
+    "warn: host1 cannot read its IPsec counters",
   ],
   "cleartext long ago": [{ host: host({ ipsec: dropped("guard-egress", "old") }) }],
 
   // Certificates
   "a CA rotation that has just begun": [
     { authority: authority({ rotation: "under-way", pending: PENDING }) },
-    "warn: The CA rotation waits for host2",
+    "warn: The CA rotation is waiting for host2",
   ],
   "a CA rotation of yesterday": [
     { authority: authority({ rotation: "under-way", pending: PENDING, since: after(-DAY_MS) }) },
-    "warn: The CA rotation waits for host1 and host2",
+    "warn: The CA rotation is waiting for host1 and host2",
   ],
   "a manager that has just departed": [
     { authority: authority({ rotation: "due", knownTo: ["host4"] }) },
@@ -167,7 +167,7 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
   ],
   "a manager that has departed without a rotation": [
     { authority: authority({ knownTo: ["host4"] }) },
-    "warn: Former managers have had the root CA's key: host4",
+    "warn: Former managers had access to the root CA's key: host4",
   ],
   "a root CA near its end": [
     { authority: authority({ roots: [{ pin: "pin", notAfter: after(DAY_MS) }] }) },
@@ -176,18 +176,18 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
   "a certificate that is about to be renewed": [{ nodes: [node(2, endsIn(18 * DAY_MS))] }],
   "a certificate that was not renewed": [
     { nodes: [node(2, endsIn(3 * DAY_MS))] },
-    "warn: The certificate of host2 ends in 3 days",
+    "warn: The certificate of host2 expires in 3 days",
   ],
   "certificates that have ended": [
     { host: host({ certificateNotAfter: after(-1) }), nodes: [node(2, endsIn(-1))] },
-    "bad: The certificate of host1 has ended",
-    "bad: The certificate of host2 has ended",
+    "bad: The certificate of host1 has expired",
+    "bad: The certificate of host2 has expired",
   ],
 
   // Clock
   "a worker whose clock is behind": [
     { host: host({ clockAheadMs: -600_000 }), nodes: undefined },
-    "warn: The clock of host1 is 10 minutes behind the leader's",
+    "warn: The clock on host1 is 10 minutes behind the leader's",
   ],
   "an observer whose clock is so far ahead that certificates seem to end": [
     {
@@ -195,16 +195,16 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
       host: host({ clockAheadMs: 20 * DAY_MS }),
       nodes: [node(1, { clockAheadMs: 20 * DAY_MS }), node(2, endsIn(19 * DAY_MS))],
     },
-    "warn: The clock of host1 is 20 days ahead of the leader's",
+    "warn: The clock on host1 is 20 days ahead of the leader's",
   ],
   "a leader whose clock is outvoted": [
     { nodes: [node(1), node(2, { clockAheadMs: -DAY_MS }), node(3, { clockAheadMs: -DAY_MS })] },
-    "warn: The clock of the leader host1 differs from that of most hosts",
+    "warn: The clock on the leader host1 disagrees with most hosts",
   ],
   "a clock that is years off": [
     { host: host({ connected: false, datesRefused: true, certificateNotAfter: after(-DAY_MS) }) },
-    "bad: By the clock of host1, a manager's certificate is not valid",
-    "bad: host1 has no contact to the leader",
+    "bad: A manager's certificate is not valid according to the clock on host1",
+    "bad: host1 cannot reach the leader",
   ],
 
   // Disk, limits and versions
@@ -222,7 +222,7 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
       }),
     },
     "warn: host1 has only 42 MB free in /var/lib/agent",
-    "warn: The agent of host1 uses 90% of the files that it may open",
+    "warn: The agent on host1 is at 90% of its open file limit",
   ],
   "half an upgrade": [
     { nodes: [node(1, { agentVersion: "0.2.0" }), node(2)] },
@@ -271,8 +271,8 @@ function statesOf(observation: Observation): Record<string, string> {
 Deno.test("a host that has just lost its connection may only be restarting", () => {
   const textAfter = (ms: number) =>
     noticesOf({ ...WELL, nodes: [node(2, { alive: false, lastSeenAt: after(-ms) })] })[0]?.text;
-  assert.match(textAfter(500) ?? "", /has just ended/);
-  assert.match(textAfter(24_000) ?? "", /not heard for 24 seconds/);
+  assert.match(textAfter(500) ?? "", /has just disconnected/);
+  assert.match(textAfter(24_000) ?? "", /not been seen for 24 seconds/);
 });
 
 Deno.test("of 1,000 spokes, 100 that are off make one notice, with their routes", () => {
@@ -286,7 +286,7 @@ Deno.test("of 1,000 spokes, 100 that are off make one notice, with their routes"
   ));
   const seen = { ...WELL, nodes: [...WELL.nodes, ...boxes], networks: [vault()], routes };
   assert.deepEqual(noticesOf(seen).map(({ title }) => title), [
-    "200 hosts of spokes are unreachable",
+    "200 spoke hosts are unreachable",
   ]);
   assert.equal(noticesOf(seen)[0].command, "agent site ls");
 });

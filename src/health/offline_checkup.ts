@@ -11,7 +11,8 @@ const RISKS: Readonly<Record<string, Words>> = {
     subject: "managers",
     tone: "bad",
     title: "No workload would start",
-    text: "The setting work-alone is off, so this host keeps nothing for a boot without a leader.",
+    text:
+      "The work-alone setting is off, so this host saves no state for booting without a leader.",
     command: "agent settings set work-alone=on",
   }),
   "no-projection": ([reason = ""]) => ({
@@ -25,67 +26,67 @@ const RISKS: Readonly<Record<string, Words>> = {
     subject: "disk",
     tone: "warn",
     title: "The state directory is on an overlay file system",
-    text:
-      "If a boot discards its changes, this host loses its kept endpoints, and after two renewals of its certificate its " +
-      "membership. Mount a lasting partition there.",
+    text: "If a reboot discards changes to it, this host loses its kept endpoints. After two " +
+      "certificate renewals, it also loses its membership. Mount a persistent partition there.",
   }),
   "no-kept-places": (workloads) => ({
     subject: "workloads",
     tone: "bad",
-    title: `After an orderly shutdown, ${listed(workloads)} would start only on a spare`,
-    text:
-      "Stopped workloads keep their endpoints when all managers run 0.4.0 or later. Upgrade them.",
+    title: `After a clean shutdown, ${listed(workloads)} would need a spare endpoint to start`,
+    text: "Stopped workloads keep their endpoints only if all managers run 0.4.0 or later. " +
+      "Upgrade them.",
   }),
   "nameless": (addresses) => ({
     subject: "workloads",
     tone: "warn",
-    title: `A workload without a name runs at ${listed(addresses)}`,
-    text: "The workload loses its endpoint when the leader hears of its end. Start it with --name.",
+    title: `An unnamed workload is running at ${listed(addresses)}`,
+    text: "The workload loses its endpoint when the leader learns that it has stopped. Start it " +
+      "with --name.",
   }),
   "new-addresses": (containers) => ({
     subject: "workloads",
     tone: "warn",
-    title: `At a boot with a leader, ${listed(containers)} would change addresses`,
-    text:
-      "Docker before version 29 does not say which container starts. A host that is off at that time and then boots " +
-      "offline does not learn the new addresses. Use --ip, or upgrade Docker.",
+    title: `After a reboot with the leader reachable, ${listed(containers)} would change addresses`,
+    text: "Docker before version 29 does not identify the container that is starting. A host " +
+      "that is powered off at that time and then boots offline does not learn the new " +
+      "addresses. Use --ip, or upgrade Docker.",
   }),
   "no-spares": (networks) => ({
     subject: "workloads",
     tone: "warn",
     title: `No new workload would start on ${listed(networks)}`,
-    text:
-      "This host has no free spare endpoint there. Workloads that have a kept endpoint need none.",
+    text: "This host has no free spare endpoint on those networks. Workloads that have a kept " +
+      "endpoint do not need one.",
     command: `agent network update ${networks[0]} --spare 4`,
   }),
   "local-ingress": (ports) => ({
     subject: "ports",
     tone: "warn",
-    title: `After an orderly shutdown, only this host would serve ${listed(ports)}`,
-    text: "With encryption or IPv6, only the leader opens an ingress port on the other hosts. " +
-      "Let local clients connect to this host.",
+    title: `After a clean shutdown, only this host would serve ${listed(ports)}`,
+    text: "With encryption or IPv6, only the leader can open an ingress port on the other " +
+      "hosts. Point local clients at this host.",
   }),
   "far-names": (names) => ({
     subject: "peers",
     tone: "warn",
-    title: `Only hosts of other sites run ${listed(names)}`,
-    text:
-      "This host reaches them only while it has a path there. If its workloads need one, run a replica in this site.",
+    title: `Only hosts in other sites run ${listed(names)}`,
+    text: "This host can reach them only while it has a path to those sites. If its workloads " +
+      "need one, run a replica in this site.",
   }),
   "silent-peers": (addresses) => ({
     subject: "peers",
     tone: "bad",
-    title: `No agent answers by UDP at ${listed(addresses)}`,
-    text:
-      "Without a leader, hosts tell each other their keys and workloads on the control port, by default UDP 7443. " +
-      "Open it in both directions, and see that those agents run.",
+    title: `No agent responds over UDP at ${listed(addresses)}`,
+    text: "Without a leader, hosts exchange keys and workloads over the control port " +
+      "(default: UDP 7443). Open it in both directions, and check that those agents are " +
+      "running.",
   }),
 } satisfies Record<OfflineRiskCode, Words>;
 
 const LOCKED: Notice = {
   subject: "managers",
   tone: "warn",
-  title: "After a boot, this manager starts no workload until it is unlocked",
+  title: "After a reboot, this manager cannot start workloads until it is unlocked",
   text:
     "Autolock is on. Keep the key at hand for `agent unlock`, or run the workloads on a worker.",
 };
@@ -101,16 +102,16 @@ export function offlineCheckupOf(
   ];
   const isKnown = !risks.some(({ code }) => code === "switched-off" || code === "no-projection");
   const summaries: readonly (readonly [HealthSubject, string])[] = [
-    ["managers", "This host starts without the managers"],
-    ["disk", "The disk has the last desired state"],
+    ["managers", "This host can start without the managers"],
+    ["disk", "The latest desired state is saved on disk"],
     [
       "workloads",
       workloads.length === 0
         ? "No workload has an endpoint here"
         : `Workloads with an endpoint here: ${listed(workloads)}`,
     ],
-    ["ports", "Published ports come back with their workloads"],
-    ["peers", "No host of this site has failed to answer by UDP"],
+    ["ports", "Published ports are restored with their workloads"],
+    ["peers", "No host in this site is known to be unreachable over UDP"],
   ];
   return summaries.map(([subject, well]) => {
     const notices = all.filter((notice) => notice.subject === subject)

@@ -47,12 +47,12 @@ function routerNotices(
     return [{
       subject: "workloads",
       tone: "warn",
-      title: `The router of ${route.prefix} on ${node.hostname} is ${
+      title: `The router for ${route.prefix} on ${node.hostname} is ${
         node.alive ? "missing" : "unreachable"
       }`,
       text: `${
-        node.alive ? remedy : "If the host runs, it still forwards."
-      } Hosts use one of the routers that answer.`,
+        node.alive ? remedy : "If the host is still running, it keeps forwarding."
+      } Hosts use one of the routers that respond.`,
       command: `agent route ls ${name}`,
     }];
   });
@@ -62,9 +62,10 @@ function withheldNotices({ hostname, withheldNetworks }: NodeView): Notice[] {
   return withheldNetworks === undefined ? [] : [{
     subject: "versions",
     tone: "bad",
-    title: `${hostname} does not get ${listed(withheldNetworks)}`,
-    text:
-      `The host's agent is too old for these networks' routes, IPv6, multicast or rules, and would let more pass than it should. So its workloads are cut off there. Upgrade ${hostname}, and start them again.`,
+    title: `${hostname} is excluded from ${listed(withheldNetworks)}`,
+    text: "The host's agent is too old for these networks' routes, IPv6, multicast or rules, " +
+      "and would allow traffic that it should block, so its workloads are disconnected from " +
+      `them. Upgrade ${hostname}, and restart the workloads.`,
   }];
 }
 
@@ -80,14 +81,14 @@ function* endpointNotices(
       subject: "workloads",
       tone: "warn",
       title: `${name} reaches ${prefixes} through ${hostname}, which is unreachable`,
-      text:
-        "If the host runs, its packets go on. Only a standby router takes a route over: add one with `agent route add --standby`.",
+      text: "If the host is still running, its traffic is unaffected. For automatic failover, " +
+        "add a standby router with `agent route add --standby`.",
       command: `agent route ls ${name}`,
     };
   }
   // An older host has a notice for the whole network.
   if (state === "open" || featureLevel < Level.routes) return;
-  const title = `${name} does not reach ${prefixes}`;
+  const title = `${name} cannot reach ${prefixes}`;
   const rest =
     "Packets for these addresses are dropped until then. If the route is no longer needed, remove it with `agent route rm`.";
   yield via === null
@@ -125,10 +126,10 @@ function* podRangeNotices(
     subject: "limits",
     tone: "warn",
     title: isRangeFull
-      ? `${routes.length} of ${count} prefixes of the pod range of ${name} are taken`
-      : `Nodes have ${routes.length - idle} of ${addresses} addresses of ${name}`,
-    text:
-      "When all are taken, no further node can have pods. Remove the nodes that are gone, or move to a larger network." +
+      ? `${routes.length} of ${count} prefixes in the pod range of ${name} are in use`
+      : `Nodes use ${routes.length - idle} of ${addresses} addresses on ${name}`,
+    text: "When they run out, new nodes cannot run pods. Remove the nodes that are gone, or " +
+      "move to a larger network." +
       (idle === 0 ? "" : ` \`agent route rm\` frees the prefixes whose routes are down (${idle}).`),
     command: `agent route ls ${name}`,
   };

@@ -28,8 +28,8 @@ Deno.test("routes that lead nowhere have one notice for each endpoint", () => {
     route("10.244.0.0/24", { kind: "pods", state: "closed" }),
   ];
   assert.deepEqual(said({ routes }), [
-    "bad: shop does not reach 192.168.7.0/24 and 192.168.8.0/24: ssh host1 agent host attach shop",
-    "bad: shop does not reach 172.20.0.0/16: agent route ls shop",
+    "bad: shop cannot reach 192.168.7.0/24 and 192.168.8.0/24: ssh host1 agent host attach shop",
+    "bad: shop cannot reach 172.20.0.0/16: agent route ls shop",
   ]);
 });
 
@@ -39,7 +39,7 @@ Deno.test("a route on a silent host may still work, and an older host gets no ne
     "warn: shop reaches 192.168.7.0/24 through host1, which is unreachable: agent route ls shop",
   ]);
   assert.deepEqual(said({ routes, nodes: [node(1, { withheldNetworks: ["shop"] })] }), [
-    "bad: host1 does not get shop: undefined",
+    "bad: host1 is excluded from shop: undefined",
   ]);
 });
 
@@ -57,7 +57,7 @@ Deno.test("a pod network needs a look when nine tenths of its prefixes or addres
   assert.equal(titles(227, "10.64.0.0/24"), "");
   assert.match(
     titles(231, "10.64.0.0/24"),
-    /231 of 256 prefixes of the pod range of shop are taken/,
+    /231 of 256 prefixes in the pod range of shop are in use/,
   );
-  assert.match(titles(12, "10.64.0.0/28"), /Nodes have 12 of 13 addresses of shop/);
+  assert.match(titles(12, "10.64.0.0/28"), /Nodes use 12 of 13 addresses on shop/);
 });

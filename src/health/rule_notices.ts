@@ -24,9 +24,9 @@ export function* ruleNotices({ networks = [], counts = [] }: Observation): Itera
       yield {
         subject: "workloads",
         tone: "warn",
-        title: `${name} has rules, but is open`,
-        text:
-          "Everything on it reaches everything. First count what the rules would refuse, and then close it with `--default deny`.",
+        title: `${name} has rules, but allows all traffic`,
+        text: "Every workload on it can reach every other. First count what the rules would " +
+          "refuse, then enforce them with `--default deny`.",
         command: `agent network update ${name} --default count`,
       };
     }
@@ -34,8 +34,9 @@ export function* ruleNotices({ networks = [], counts = [] }: Observation): Itera
       yield {
         subject: "workloads",
         tone: "warn",
-        title: `${name} has default deny, and no rule`,
-        text: "None of its workloads reaches another. See what they have tried, and allow it.",
+        title: `${name} has default deny and no rules`,
+        text: "Its workloads cannot reach each other. Review the refused connections, and allow " +
+          "the ones you need.",
         command: `agent rule ls ${name}`,
       };
     }
@@ -57,9 +58,9 @@ export function refusalNotices(
   return [{
     subject: "workloads",
     tone: "warn",
-    title: `The rules of ${name} have refused connections`,
-    text:
-      `No rule allows those ${kinds}${more}. If one should pass, the list has the command for it.`,
+    title: `Rules on ${name} have refused connections`,
+    text: `No rule allows connections ${kinds}${more}. The rule list shows the command that ` +
+      "allows each one.",
     command: `agent rule ls ${name}`,
   }];
 }

@@ -28,7 +28,7 @@ Deno.test("connections that rules have refused are named, unless they are old", 
   assert.equal(textOf({ port: 22, isOld: true }), "");
   assert.match(
     textOf({ port: 22, isOld: true }, { port: 80 }),
-    /those from web to db port 80\/tcp\. /,
+    /connections from web to db port 80\/tcp\. /,
   );
   assert.match(textOf(...[1, 2, 3, 4, 5].map((port) => ({ port }))), /port 3\/tcp; and 2 more\. /);
 });

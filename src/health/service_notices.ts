@@ -19,11 +19,13 @@ export function* serviceNotices(
         subject: "workloads",
         tone: isRefusing ? "bad" : "warn",
         title: `No replica of ${listed(down.map((one) => `${one.name}.${name}`))} is ready`,
-        text:
-          `${
-            isRefusing ? "Clients are refused" : "Clients get the replicas that were ready before"
-          }. ` +
-          "Start a workload with the service's name as its alias, or see why the others are out.",
+        text: `${
+          isRefusing
+            ? "Clients are refused"
+            : "Clients are sent to the replicas that were last ready"
+        }. ` +
+          "Start a workload with the service's name as its alias, or check why the existing " +
+          "replicas are not ready.",
         command: `agent service ls ${name}`,
       };
     }
@@ -37,16 +39,16 @@ export function* serviceNotices(
         ? {
           subject: "versions",
           tone: "bad",
-          title: `Some services of ${name} have options that ${outdated} ignores`,
-          text:
-            `Target ports, ranges, affinity, --keep-source and the options of checks need version 0.5.0. Upgrade ${outdated}.`,
+          title: `Some services on ${name} have options that ${outdated} ignores`,
+          text: "Target ports, ranges, affinity, --keep-source and health check options " +
+            `require version 0.5.0. Upgrade ${outdated}.`,
         }
         : {
           subject: "versions",
           tone: "warn",
-          title: `The services of ${name} have no virtual IPs on ${outdated}`,
-          text:
-            `Clients there get the replicas' own addresses. Replicas there are not checked, and get nothing from a published port. Upgrade ${outdated}.`,
+          title: `Services on ${name} have no virtual IPs on ${outdated}`,
+          text: "Clients there get the replicas' own addresses. Replicas there are not " +
+            `checked, and receive no traffic from published ports. Upgrade ${outdated}.`,
         };
     }
   }

@@ -25,6 +25,6 @@ Deno.test("a service needs a look when no replica is ready, or a host knows no s
   assert.deepEqual(noticesFor({}), ["bad: No replica of web.shop is ready"]);
   assert.deepEqual(noticesFor({ replicas: [ill] }), ["warn: No replica of web.shop is ready"]);
   assert.deepEqual(noticesFor({ replicas: [ready], outdatedNodes: ["h"] }), [
-    "warn: The services of shop have no virtual IPs on old",
+    "warn: Services on shop have no virtual IPs on old",
   ]);
 });

@@ -32,8 +32,8 @@ export function* hubNotices({ sites = [] }: Observation): Iterable<Notice> {
     title: `Nobody has confirmed that ${say.listed(names)} ${
       names.length === 1 ? "is a hub" : "are hubs"
     }`,
-    text:
-      "The hosts of a hub know every spoke. For a shop, use --spoke. For a site that you trust, use --hub.",
+    text: "Hosts in a hub can see every spoke. For a shop, use --spoke. For a site that you " +
+      "trust, use --hub.",
     command: `agent site update ${names[0]} --spoke`,
   };
 }
@@ -51,13 +51,11 @@ export function* quicNotices(
   yield {
     subject: "mtu",
     tone: "warn",
-    title: `QUIC does not fit into ${say.listed(narrow.map(({ name }) => name))}`,
-    text:
-      `QUIC needs an MTU of ${QUIC_MTU_BYTES}, so HTTP/3 fails there. One of the hosts has a version ` +
-      `before 0.3, or a link that is narrower than site-mtu (${
-        siteMtuBytesOf(cluster.settings)
-      }) ` +
-      `or than 1412 bytes. Mend that, or accept it: agent network update NETWORK --mtu ${leastBytes}`,
+    title: `The MTU of ${say.listed(narrow.map(({ name }) => name))} is too small for QUIC`,
+    text: `QUIC needs an MTU of ${QUIC_MTU_BYTES}, so HTTP/3 fails there. One of the hosts ` +
+      "runs a version older than 0.3, or has a link MTU below site-mtu " +
+      `(${siteMtuBytesOf(cluster.settings)}) or below 1412 bytes. Fix that host, or accept the ` +
+      `lower MTU: agent network update NETWORK --mtu ${leastBytes}`,
   };
 }
 

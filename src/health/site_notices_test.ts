@@ -14,7 +14,7 @@ Deno.test("a manager with only a private address needs a look, unless other site
   const home = node(3, { role: "worker", site: "home" });
   const named = { publicAddresses: ["manager.example.com:7443"] };
   assert.deepEqual(titles(hidden(1, named), hidden(2), home), [
-    "Other sites have no address of the manager host2",
+    "Other sites have no address for the manager host2",
   ]);
   assert.deepEqual(titles(hidden(1, named), hidden(2)), []);
   assert.deepEqual(titles(hidden(1, named), node(2), home), []);
@@ -35,8 +35,8 @@ Deno.test("a network between sites that is too narrow for QUIC needs a look, unl
       ...WELL,
       nodes: [node(1), node(3, { role: "worker", site })],
       networks: [network({ name: "shop", mtuBytes, effectiveMtuBytes })],
-    }).map(({ title }) => title).filter((title) => /^QUIC/.test(title));
-  assert.deepEqual(titles({}), ["QUIC does not fit into shop"]);
+    }).map(({ title }) => title).filter((title) => /QUIC/.test(title));
+  assert.deepEqual(titles({}), ["The MTU of shop is too small for QUIC"]);
   assert.deepEqual(titles({ effectiveMtuBytes: 1308 }), []);
   assert.deepEqual(titles({ mtuBytes: 1264 }), []);
   assert.deepEqual(titles({ site: "default" }), []);

@@ -13,11 +13,11 @@ const said = (...hosts: object[]) =>
 Deno.test("an upgrade: the notice counts the hosts, and names the managers that hold the level back", () => {
   assert.deepEqual(said(OLD, OLD, OLD), []);
   assert.deepEqual(said(NEW, OLD, OLD), [
-    "Hosts run different versions: 0.9.0 and 0.10.0. The newest one runs on 1 of 3 hosts. Upgrade host2 and host3. " +
-    "The cluster's format level, and so new features, wait for host2.",
+    "Hosts run different versions: 0.9.0 and 0.10.0. The newest version runs on 1 of 3 hosts. Upgrade host2 and host3. The cluster's format level cannot rise " +
+    "to enable new features until you upgrade host2.",
   ]);
   assert.deepEqual(said(NEW, NEW, OLD), [
-    "Hosts run different versions: 0.9.0 and 0.10.0. The newest one runs on 2 of 3 hosts. Upgrade host3.",
+    "Hosts run different versions: 0.9.0 and 0.10.0. The newest version runs on 2 of 3 hosts. Upgrade host3.",
   ]);
   assert.deepEqual(said(NEW, NEW, NEW), []);
 });

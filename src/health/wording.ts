@@ -26,50 +26,51 @@ export function sentence(text: string): string {
 export const noContact = (host: string, reason: string | null): Notice => ({
   subject: "managers",
   tone: "bad",
-  title: `${host} has no contact to the leader`,
-  text: `${
-    reason === null ? "" : `${sentence(reason)} `
-  }Changes do not reach this host. New workloads and new keys wait until contact returns.`,
+  title: `${host} cannot reach the leader`,
+  text: `${reason === null ? "" : `${sentence(reason)} `}This host receives no updates. New ` +
+    "workloads and new keys must wait until it reconnects.",
 });
 
 export const noLeader = (voters: string): Notice => ({
   subject: "managers",
   tone: "bad",
   title: "No leader is known",
-  text: `Nothing can be changed, but packets go on. More than half of the ${voters} managers ` +
-    "with a vote must run and reach each other. With autolock, they must also be unlocked.",
+  text: `Traffic is unaffected, but nothing can be changed. More than half of the ${voters} ` +
+    "voting managers must be running and able to reach each other. With autolock, they must also " +
+    "be unlocked.",
 });
 
 export const leaderUnconfirmed = (host: string, address: string): Notice => ({
   subject: "managers",
   tone: "warn",
-  title: `${host} reaches no second manager that confirms the leader`,
-  text:
-    "The host keeps the managers and the root CAs that it knows. Let it reach the other managers. If " +
-    `they were removed, and ${address} is the right leader, confirm it with the command.`,
+  title: `${host} cannot reach a second manager to confirm the leader`,
+  text: "The host keeps its current list of managers and root CAs. Restore its access to the " +
+    `other managers. If they were removed and ${address} is the correct leader, confirm it ` +
+    "with this command.",
   command: `agent follow ${address}`,
 });
 
 export const clusterUnread = (reason: string): Notice => ({
   subject: "managers",
   tone: "bad",
-  title: "The cluster does not answer",
+  title: "The cluster is not responding",
   text: sentence(reason),
 });
 
 export const notManaging = (host: string): Notice => ({
   subject: "managers",
   tone: "bad",
-  title: `${host} is a manager but does not work as one`,
-  text: "After a start or a promotion, this passes within seconds. Otherwise its log says why.",
+  title: `${host} is a manager but is not acting as one`,
+  text: "This is normal for a few seconds after a start or promotion. If it persists, check the " +
+    "host's log.",
 });
 
 export const autolockPending = (hosts: string): Notice => ({
   subject: "managers",
   tone: "warn",
-  title: `The last change of autolock has not reached ${hosts}`,
-  text:
-    "The disk there is not locked yet, or still needs an earlier key. Start and unlock the manager, or remove it.",
+  title: `The latest autolock change has not reached ${hosts}`,
+  text: "The manager's disk is not locked yet, or still needs an earlier key. Start and " +
+    "unlock the manager, or remove it.",
   command: "agent autolock status",
 });
 
@@ -84,24 +85,24 @@ export const mayBeLocked = (host: string): Notice => ({
 export const managerUnheard = (host: string, address: string): Notice => ({
   subject: "managers",
   tone: "warn",
-  title: `The manager ${host} does not answer the leader`,
-  text: `The manager does not vote until the leader reaches it at ${address}.`,
+  title: `The manager ${host} is not responding to the leader`,
+  text: `The manager cannot vote until the leader reaches it at ${address}.`,
   command: `ssh ${host} agent status`,
 });
 
 export const managerHidden = (host: string, address: string): Notice => ({
   subject: "managers",
   tone: "warn",
-  title: `Other sites have no address of the manager ${host}`,
-  text:
-    `The manager has only the private address ${address}. Hosts of other sites cannot use it as a relay, and have no ` +
-    "leader while it leads. Give it an address or a name that they reach: `agent node update HOST --public ADDRESS`.",
+  title: `Other sites have no address for the manager ${host}`,
+  text: `The manager has only the private address ${address}. Hosts in other sites cannot use ` +
+    "it as a relay, and go offline whenever it is the leader. Give it an address or name that " +
+    "they can reach: `agent node update HOST --public ADDRESS`.",
 });
 
 export const noSpareManager = (): Notice => ({
   subject: "managers",
   tone: "warn",
-  title: "No manager may fail now",
+  title: "The cluster cannot afford to lose a manager",
   text: "If one more manager fails, nothing can be changed until it is back. Keep three or five " +
     "managers running.",
 });
@@ -112,46 +113,45 @@ export const silentHost = (host: string, duration: string | null): Notice => ({
   subject: "hosts",
   tone: "bad",
   title: `${host} is unreachable`,
-  text: `Its agent was not heard ${
-    duration === null ? "since the leader was elected" : `for ${duration}`
-  }. If the host runs, its packets go on, but changes do not reach it.`,
+  text: "Its agent has not been seen " +
+    `${duration === null ? "since the leader was elected" : `for ${duration}`}. If the host is ` +
+    "still running, its traffic is unaffected, but it receives no updates.",
   command: `ssh ${host} agent status`,
 });
 
 export const silentSpokes = (hosts: number, sites: readonly string[]): Notice => ({
   subject: "hosts",
   tone: "bad",
-  title: `${hosts} hosts of spokes are unreachable`,
-  text: `They are in ${
-    listed(sites)
-  }. If they run, their packets go on, but changes do not reach them.`,
+  title: `${hosts} spoke hosts are unreachable`,
+  text: `They are in ${listed(sites)}. If they are still running, their traffic is unaffected, ` +
+    "but they receive no updates.",
   command: "agent site ls",
 });
 
 export const spokeDown = (site: string, hosts: string): Notice => ({
   subject: "spokes",
   tone: "bad",
-  title: `Hosts of the spoke ${site} are unreachable: ${hosts}`,
-  text: "If they run, their packets go on, but changes do not reach them.",
+  title: `Hosts in spoke ${site} are unreachable: ${hosts}`,
+  text: "If they are still running, their traffic is unaffected, but they receive no updates.",
   command: `agent site inspect ${site}`,
 });
 
 export const justSilent = (host: string): Notice => ({
   ...silentHost(host, null),
-  text:
-    "The host's connection to the leader has just ended. After a restart or a new role, this passes within seconds.",
+  text: "The host has just disconnected from the leader. This is normal for a few seconds " +
+    "after a restart or role change.",
 });
 
 /** A fault of a newer agent. How serious it is, only that agent knows. */
 export const unknownFault = (host: string, fault: Fault, ssh: string): Notice => ({
   subject: "hosts",
   tone: "warn",
-  title: `${host} has the fault ${fault.code}${
-    fault.subject === null ? "" : ` of ${fault.subject}`
+  title: `${host} reports fault ${fault.code}${
+    fault.subject === null ? "" : ` for ${fault.subject}`
   }`,
   text: [
     ...Object.entries(fault.arguments).map(([name, value]) => sentence(`${name}: ${value}`)),
-    "Only a newer version of the agent has words for it.",
+    "This version of the agent is too old to describe it.",
   ].join(" "),
   command: `${ssh}agent doctor`,
 });
@@ -160,8 +160,8 @@ export const unknownFault = (host: string, fault: Fault, ssh: string): Notice =>
 export const seeDoctor = (tone: Notice["tone"], host: string, subject: string): Notice => ({
   subject: "hosts",
   tone,
-  title: `${host} has found something that needs a look: ${subject}`,
-  text: "The command says what it is, and what to do.",
+  title: `${host} has a problem that needs attention: ${subject}`,
+  text: "Run the command for details and a suggested fix.",
   command: `ssh ${host} agent doctor`,
 });
 
@@ -169,7 +169,8 @@ export const notApplied = (host: string): Notice => ({
   subject: "hosts",
   tone: "warn",
   title: `${host} is not ready`,
-  text: "Its workloads may not reach all their peers. After a change, this passes within seconds.",
+  text: "Its workloads may be unable to reach some peers. This is normal for a few seconds " +
+    "after a change.",
   command: `ssh ${host} agent status`,
 });
 
@@ -182,10 +183,10 @@ export const packetsLost = (
 ): Notice => ({
   subject,
   tone: "bad",
-  title: "Packets do not arrive",
+  title: "Packets are being lost",
   text: command === undefined
     ? sentence(reason)
-    : `${sentence(reason)} The command is for a manager.`,
+    : `${sentence(reason)} Run the command on a manager.`,
   ...(command !== undefined && { command }),
 });
 
@@ -194,24 +195,23 @@ export const packetsLost = (
 export const noEncryption = (hosts: string, reason: string): Notice => ({
   subject: "kernel",
   tone: "warn",
-  title: `No encrypted networks on ${hosts}`,
+  title: `Encryption is unavailable on ${hosts}`,
   text: sentence(reason),
 });
 
 export const noGateway = (hosts: string, reason: string): Notice => ({
   subject: "kernel",
   tone: "warn",
-  title: `No published ports and no egress on ${hosts}`,
+  title: `Published ports and egress are unavailable on ${hosts}`,
   text: sentence(reason),
 });
 
 export const portsUnserved = (hosts: string, ports: string, reason: string): Notice => ({
   subject: "ports",
   tone: "bad",
-  title: `No answer at ${ports} on ${hosts}`,
-  text: `Connections to such an ingress port cannot pass between the hosts, because ${
-    sentence(reason)
-  }`,
+  title: `Cannot serve ${ports} on ${hosts}`,
+  text: "Connections to these ingress ports cannot be forwarded between hosts, because " +
+    `${sentence(reason)}`,
 });
 
 export const unguarded = (host: string, networks: string, reason: string): Notice => ({
@@ -226,33 +226,32 @@ export const unguarded = (host: string, networks: string, reason: string): Notic
 export const keyMissing = (network: string, hosts: string): Notice => ({
   subject: "keys",
   tone: "warn",
-  title: `The newest key of ${network} has not reached ${hosts}`,
-  text: "Packets go on with the key before it, for a day at most.",
+  title: `The newest key for ${network} has not reached ${hosts}`,
+  text: "Traffic continues with the previous key for up to a day.",
   command: `agent network inspect ${network}`,
 });
 
 export const cleartextStopped = (host: string, network: string): Notice => ({
   subject: "keys",
   tone: "warn",
-  title: `${host} has stopped packets of ${network} that would have left in the clear`,
-  text:
-    "No such packet has left. A person or a different program changes the IPsec policies there.",
+  title: `${host} blocked packets on ${network} that would have left in the clear`,
+  text: "Nothing was leaked. A user or another program is changing the host's IPsec policies.",
   command: `ssh ${host} ip xfrm monitor policy`,
 });
 
 export const cleartextReceived = (host: string, network: string): Notice => ({
   subject: "keys",
   tone: "warn",
-  title: `${host} has dropped packets for ${network} that came in the clear`,
-  text: "No workload has got them. They are forged, or a host does not encrypt.",
+  title: `${host} dropped packets for ${network} that arrived in the clear`,
+  text: "No workload received them. Either they are forged, or a host is not encrypting.",
   command: `agent network check ${network}`,
 });
 
 export const countersUnread = (host: string, reason: string): Notice => ({
   subject: "keys",
   tone: "warn",
-  title: `${host} cannot read its counters of IPsec`,
-  text: `${sentence(reason)} Dropped packets go unnoticed there.`,
+  title: `${host} cannot read its IPsec counters`,
+  text: `${sentence(reason)} Dropped packets on that host will go unnoticed.`,
 });
 
 // Certificates
@@ -261,25 +260,25 @@ export const rotationDue = (): Notice => ({
   subject: "certificates",
   tone: "warn",
   title: "The root CA has yet to be replaced",
-  text:
-    "Until then, no host can join. This passes within seconds. Otherwise the leader's log says why.",
+  text: "Until then, no host can join. This normally takes a few seconds. If it persists, " +
+    "check the leader's log.",
 });
 
 export const rotationWaits = (hosts: readonly string[]): Notice => ({
   subject: "certificates",
   tone: "warn",
-  title: `The CA rotation waits for ${listed(hosts)}`,
-  text:
-    "Until it ends, hosts still trust the old root CA. A host that is given up stays a member, and renews when it is back.",
+  title: `The CA rotation is waiting for ${listed(hosts)}`,
+  text: "Until it finishes, hosts still trust the old root CA. If you give up on a host, it " +
+    "remains a member and renews its certificate when it returns.",
   command: `agent ca give-up ${hosts.join(" ")}`,
 });
 
 export const rootKeyKnown = (hosts: string): Notice => ({
   subject: "certificates",
   tone: "warn",
-  title: `Former managers have had the root CA's key: ${hosts}`,
-  text:
-    "With it, a person can sign certificates and work out join tokens. Replace the root CA, then make a new backup.",
+  title: `Former managers had access to the root CA's key: ${hosts}`,
+  text: "Anyone with that key can sign certificates and derive join tokens. Replace the root " +
+    "CA, then take a new backup.",
   command: "agent ca rotate --wait",
 });
 
@@ -287,24 +286,25 @@ export const rootEnds = (time: string): Notice => ({
   subject: "certificates",
   tone: "warn",
   title: `The root CA is valid only until ${time}`,
-  text: "After that, no host reaches a manager. Replace the root CA, then make a new backup.",
+  text:
+    "After that, hosts cannot connect to a manager. Replace the root CA, then take a new backup.",
   command: "agent ca rotate --wait",
 });
 
 export const certificateEnds = (host: string, duration: string): Notice => ({
   subject: "certificates",
   tone: "warn",
-  title: `The certificate of ${host} ends in ${duration}`,
-  text: "The host renews it by itself when it reaches the leader.",
+  title: `The certificate of ${host} expires in ${duration}`,
+  text: "The host renews it automatically when it reaches the leader.",
   command: `ssh ${host} agent status`,
 });
 
 export const certificateEnded = (host: string, time: string): Notice => ({
   subject: "certificates",
   tone: "bad",
-  title: `The certificate of ${host} has ended`,
-  text:
-    `The certificate was valid until ${time}. The host renews it by itself when it reaches the leader. If the leader refuses it, \`agent doctor\` on that host says why.`,
+  title: `The certificate of ${host} has expired`,
+  text: `The certificate was valid until ${time}. The host renews it automatically when it ` +
+    "reaches the leader. If the leader refuses, run `agent doctor` on that host to see why.",
 });
 
 // Clock
@@ -312,28 +312,28 @@ export const certificateEnded = (host: string, time: string): Notice => ({
 export const clockDiffers = (host: string, difference: string): Notice => ({
   subject: "clock",
   tone: "warn",
-  title: `The clock of ${host} is ${difference} the leader's`,
-  text:
-    "Hosts may refuse each other's certificates. Set the clock that is wrong; the rest heals by itself.",
+  title: `The clock on ${host} is ${difference} the leader's`,
+  text: "Hosts may reject each other's certificates. Correct whichever clock is wrong, and " +
+    "the cluster will recover automatically.",
   command: `ssh ${host} timedatectl`,
 });
 
 export const leaderClockDiffers = (leader: string): Notice => ({
   subject: "clock",
   tone: "warn",
-  title: `The clock of the leader ${leader} differs from that of most hosts`,
-  text:
-    "The leader's clock dates certificates and tokens. Set it if it is wrong; the rest heals by itself.",
+  title: `The clock on the leader ${leader} disagrees with most hosts`,
+  text: "Certificates and tokens are dated by the leader's clock. If it is wrong, correct it, " +
+    "and the cluster will recover automatically.",
   command: `ssh ${leader} timedatectl`,
 });
 
 export const datesRefused = (host: string, time: string): Notice => ({
   subject: "clock",
   tone: "bad",
-  title: `By the clock of ${host}, a manager's certificate is not valid`,
-  text:
-    `That clock says ${time}. If that is wrong, set it. Otherwise look at the managers' clocks. When all ` +
-    "are right, contact returns by itself. Only a root CA that has expired needs `agent ca rotate`, on the manager that leads.",
+  title: `A manager's certificate is not valid according to the clock on ${host}`,
+  text: `That clock reads ${time}. If this is wrong, correct it. Otherwise, check the ` +
+    "managers' clocks. The host reconnects automatically once all clocks are correct. If the " +
+    "root CA has really expired, run `agent ca rotate` on the leader.",
   command: "timedatectl",
 });
 
@@ -350,9 +350,10 @@ export const mixedVersions = (
   subject: "versions",
   tone: "warn",
   title: `Hosts run different versions: ${versions}`,
-  text: `The newest one runs on ${upgraded} hosts. Upgrade ${older}.` +
+  text: `The newest version runs on ${upgraded} hosts. Upgrade ${older}.` +
     (holding === null
       ? ""
-      : ` The cluster's format level, and so new features, wait for ${holding}.`),
+      : " The cluster's format level cannot rise to enable new features until you upgrade " +
+        `${holding}.`),
   command: "agent node ls",
 });

@@ -92,7 +92,7 @@ Deno.test("a stack of Swarm on two hosts", (t) =>
     await t.step("a drain and a service hold on the replicas' second network, too", async () => {
       await type(one, "agent rule rm mail_back --from mail_api --to db");
       await type(one, "agent service rm mail_back api");
-      await doctorFinds(one, /mail-db-1 gets round the service api/);
+      await doctorFinds(one, /mail-db-1 bypasses the service api/);
       await type(two, "agent service drain mail_api");
       await eventually(one, "docker exec mail-db-1 wget -qO- http://api/", "host1 rows");
       await one.sh("docker network connect mail_default mail-db-1");

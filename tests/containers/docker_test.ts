@@ -85,7 +85,7 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
     }
     assert.match(await two.sh(`${dig.replace("+short", "")} down.shop`), /status: NXDOMAIN/);
     const hasNotice = async () =>
-      /client has two networks with the name my_site.*of shop.*of near/.test(
+      /client sees the name my_site on two networks.*on shop.*on near/.test(
         (await two.agent("doctor")).stdout,
       );
     await waitFor("the notice of the clash", hasNotice);
@@ -184,8 +184,8 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
     await serve(one, "router", "--network shop --sysctl net.ipv4.ip_forward=1");
     await one.sh("docker network connect mail router");
     await waitFor("the status to say it", async () => {
-      const warnings = (await one.must("status")).match(/\S+ forwards packets between [^:]*/g);
-      assert.deepEqual(warnings, ["router forwards packets between mail and shop"]);
+      const warnings = (await one.must("status")).match(/\S+ is forwarding packets between [^:]*/g);
+      assert.deepEqual(warnings, ["router is forwarding packets between mail and shop"]);
       return true;
     });
     await one.sh("docker rm -f router");

@@ -196,7 +196,7 @@ const NETAVARK_CLAIMS: typeof CLAIMS = {
     await waitFor(
       "the notice",
       async () =>
-        /app has two networks with the name my_www.*of shop.*of inner/.test(
+        /app sees the name my_www on two networks.*on shop.*on inner/.test(
           (await two.agent("doctor")).stdout,
         ),
     );

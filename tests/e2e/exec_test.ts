@@ -118,7 +118,7 @@ async function joinsNoNetworks(host: ClusterHost, far: Workload): Promise<void> 
   const settings = "net.ipv4.ip_forward net.ipv6.conf.all.forwarding net.ipv6.conf.eth0.accept_ra";
   const values = await host.must("exec", "red", "--", "sysctl", "--values", ...settings.split(" "));
   assert.equal(values, "0\n0\n0\n");
-  const said = /forwards packets between red and blue/;
+  const said = /is forwarding packets between red and blue/;
   await far.sh("sysctl --quiet net.ipv4.ip_forward=0");
   assert.doesNotMatch(await far.host.must("status"), said);
   await far.sh("sysctl --quiet net.ipv4.ip_forward=1");

@@ -40,8 +40,8 @@ Deno.test("`agent doctor` on a manager names all faults of two other hosts", () 
     assert.match(stdout, /^✗ kernel +The network red is incomplete on host2: .*not ours/m);
     assert.match(stdout, /^✗ kernel +The network blue is incomplete on host2: .*not ours/m);
     assert.match(stdout, /^! disk +host3 has only .* → ssh -t host3 df -h \/var\/lib\/agent$/m);
-    assert.match(stdout, /^! workloads +Docker lacks something on host3: /m);
-    assert.match(stdout, /^4 things need a look\.$/m);
+    assert.match(stdout, /^! workloads +Docker integration has a problem on host3: /m);
+    assert.match(stdout, /^4 problems need attention\.$/m);
     assert.match(
       await manager.must("metrics"),
       /^agent_notices\{subject="kernel",tone="bad"\} 2$/m,
@@ -49,7 +49,7 @@ Deno.test("`agent doctor` on a manager names all faults of two other hosts", () 
     assert.match(await manager.must("node", "inspect", "host2"), /network red is incomplete/);
     const { lastError } = await manager.socket.get<NodeView>("/v1/nodes/host2");
     assert.match(lastError ?? "", /^Cannot set up network (red|blue)/);
-    assert.match((await two.agent("doctor")).stdout, /^2 things need a look\.$/m);
+    assert.match((await two.agent("doctor")).stdout, /^2 problems need attention\.$/m);
 
     for (const name of sandboxes) await two.sh(`ip netns delete ${name}`);
     await three.sh(`mount -o remount,size=1g ${STATE_DIR}`);

@@ -127,7 +127,9 @@ async function addAddress({ reds }: Scene): Promise<void> {
     ping -c 1 -W 0.1 -I 10.64.0.200 ${other.ip} || :
     ip address del 10.64.0.200/32 dev eth0`);
   const named = async ({ host }: Workload) =>
-    (await host.agent("doctor")).stdout.match(/\S+ on \S+(?= sends with a foreign source)/g);
+    (await host.agent("doctor")).stdout.match(
+      /\S+ on \S+(?= is sending from an address that is not its own)/g,
+    );
   await waitFor("the manager to name it", async () => await named(at(reds, 0)) !== null);
   assert.deepEqual(await named(at(reds, 0)), ["red2 on host2"]);
   assert.equal(await named(other), null);

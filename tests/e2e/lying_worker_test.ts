@@ -107,7 +107,7 @@ async function forgesText(liar: Liar, manager: ClusterHost): Promise<void> {
   const facts = { agentVersion: text, encryption: text, gateway: text };
   await liar.report(facts, { lastError: text, hostFaults });
   const table = await manager.must("node", "ls") + await manager.must("node", "inspect", "host3");
-  assert.match(table, /host3 has the fault from-tomorrow/);
+  assert.match(table, /host3 reports fault from-tomorrow/);
   assert.match(table, /0\.1\.0 h9 manager yes/);
   assert.doesNotMatch(table, /h9 {2}|\u202e/);
   await liar.post("/v1/networks/%E2%80%AE%C2%85/rotate", {});

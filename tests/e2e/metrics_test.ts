@@ -106,7 +106,7 @@ Deno.test("metrics of a live cluster", (t) =>
         await worker.killAgent();
         worker.start(agentCommand("run", "--metrics", "198.51.100.7"), { output: "null" });
         await worker.ready();
-        assert.match(await worker.must("status"), /cannot listen for Prometheus/);
+        assert.match(await worker.must("status"), /cannot serve Prometheus metrics/);
         await worker.sh("ip address add 198.51.100.7/32 dev lo");
         await waitFor("the listener", async () => !/Prometheus/.test(await worker.must("status")));
         assert.match(await worker.sh("curl --silent http://198.51.100.7:7444/metrics"), /^# HELP/);

@@ -214,10 +214,10 @@ export function offloadChecks(scene: Scene): Readonly<Record<string, () => Promi
       await manager.addWorkload("young-first", ["young"]);
       assert.deepEqual(await limitedDevices(manager), [...SEALED, "agent-young vxlan0"].sort());
       assert.deepEqual(await manager.plan(), []);
-      assert.match((await manager.agent("doctor")).stdout, /cloud1 has the offload of ESP/);
+      assert.match((await manager.agent("doctor")).stdout, /ESP offload is enabled on cloud1/);
       await waitFor(
         "the doctor",
-        () => isWell(manager, /have refused connections|the offload of ESP/),
+        () => isWell(manager, /have refused connections|ESP offload/),
       );
     },
   };

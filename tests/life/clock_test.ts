@@ -74,9 +74,9 @@ Deno.test("the only manager and its worker", (t) =>
     });
     await t.step("a worker's wrong clock is named", async () => {
       await restartWithClock([two], "+3h");
-      for (const host of hosts) await says(host, /clock of host2 is 3 hours ahead/);
+      for (const host of hosts) await says(host, /clock on host2 is 3 hours ahead/);
       setClock(two, "+30y");
-      await says(two, /By the clock of host2/);
+      await says(two, /A manager's certificate is not valid according to the clock on host2/);
       setClock(two, "+0");
       await healed(hosts);
     });

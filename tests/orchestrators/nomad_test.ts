@@ -147,7 +147,10 @@ Deno.test("Nomad runs its groups on a network of the agent", (test) =>
         await answers(() => addressesOf("web"), [web.ip, blog.ip].sort().join(" "));
         assert.equal(await addressesOf("shop-web"), web.ip);
         assert.equal(await addressesOf("blog-web"), blog.ip);
-        await answers(doctorSays, /web on shop resolves to several jobs[^]*blog-web,\s+shop-web/);
+        await answers(
+          doctorSays,
+          /web on shop resolves to several Nomad jobs[^]*blog-web,\s+shop-web/,
+        );
         await nomad.command("job stop -detach blog");
         await waitFor("the notice to go", async () => !/Nomad/.test(await doctorSays()));
       },

@@ -17,13 +17,13 @@ Deno.test("the page of a live cluster", (t) =>
     using dashboard = await startDashboard(one);
     await using browser = await launchBrowser();
     const tab = await Tab.open(browser, dashboard.link);
-    const notices = tab.find("region", "What needs a look");
+    const notices = tab.find("region", "Needs attention");
     const shop = tab.find("article", "shop");
 
     await t.step("a new network appears with its workloads, its check and its event", async () => {
       await shows(
         tab.find("main"),
-        /^All is well\. 2 of 2 hosts answer\..* only one manager.* agent network create/,
+        /^All is well\. 2 of 2 hosts are reachable\..* only one manager.* agent network create/,
       );
       await one.must("network", "create", "shop");
       const web = await one.addWorkload("web", ["shop"], {
@@ -37,7 +37,7 @@ Deno.test("the page of a live cluster", (t) =>
         /web \S+ host1 publishes 80\/tcp as 8080 on its host db \S+ host2 .* 2 of 2 directions passed/,
       );
       await shows(tab.find("region", "Who talks to whom"), /host1 and host2 on shop \d+ kB\/s/);
-      await shows(tab.find("region", "Lately"), /created network shop/);
+      await shows(tab.find("region", "Recent events"), /created network shop/);
       await tab.assertFlawless();
     });
     await t.step("a network's card offers the rule for what it would refuse", async () => {
@@ -63,10 +63,10 @@ Deno.test("the page of a live cluster", (t) =>
       await using worker = await Tab.open(browser, own.link);
       await shows(
         worker.find("main"),
-        /^All is well\. This is only what host2 knows.* shop .* db 10\./,
+        /^All is well\. Showing only the local state of host2.* shop .* db 10\./,
       );
       await one.killAgent();
-      await shows(worker.find("main"), /host2 has no contact to the leader/);
+      await shows(worker.find("main"), /host2 cannot reach the leader/);
       await worker.assertFlawless();
     });
     await t.step("the page outlives its agent, and shows a host that has died", async () => {
@@ -82,7 +82,7 @@ Deno.test("the page of a live cluster", (t) =>
       await one.must("node", "promote", "host2");
       await voters([one, two], 2);
       await two.killAgent();
-      await shows(tab.find("main"), /when the leader answers.* No leader is known.* web 10\./);
+      await shows(tab.find("main"), /when the leader responds.* No leader is known.* web 10\./);
     });
   }));
 
@@ -92,8 +92,8 @@ async function viewer(browser: Browser, manager: ClusterHost, laptop: ClusterHos
   await vera.logIn(manager, "viewer");
   using dashboard = await startDashboard(laptop, vera.command("dashboard"));
   await using tab = await Tab.open(browser, dashboard.link);
-  await shows(tab.find("main"), /^All is well\. 2 of 2 hosts answer\..* publishes .* vera/);
+  await shows(tab.find("main"), /^All is well\. 2 of 2 hosts are reachable\..* publishes .* vera/);
   await manager.must("operator", "rm", "vera");
-  await shows(tab.headline, /needs a look/);
+  await shows(tab.headline, /needs attention/);
   assert.doesNotMatch(await tab.find("main").innerText(), /shop/);
 }

@@ -20,7 +20,7 @@ await withHosts(1, async (_lab, hosts) => {
   await page.screenshot({ path: "docs/pictures/well.png", fullPage: true });
 
   recording = readRecording("ill");
-  await shows(headline, /need a look/);
+  await shows(headline, /need attention/);
   await page.setViewportSize({ ...PHONE, height: 1000 });
   await page.screenshot({ path: "docs/pictures/phone.png" });
   await page.setViewportSize({ ...DESKTOP, height: 1280 });

@@ -42,7 +42,7 @@ Deno.test("the page of a recorded cluster", (t) =>
     await t.step("ill: the page changes by itself, and faults come first", () => ill(tab));
     recording = hostile();
     await t.step("markup and very long names are shown as text", async () => {
-      await shows(tab.find("region", "What needs a look"), /<img src=x>/);
+      await shows(tab.find("region", "Needs attention"), /<img src=x>/);
       const short = tab.find("article").first().getByTitle(/host\d$/).first();
       await shows(short, /^w+…host\d$/);
       assert(present(await short.boundingBox(), "a box").height < 30, "a host's name has one line");
@@ -62,13 +62,13 @@ Deno.test("the page of a recorded cluster", (t) =>
       many(tab));
     await t.step("when the dashboard ends, no old state stays on the page", async () => {
       await dashboard.process.kill("SIGHUP");
-      await shows(tab.find("main"), /^The dashboard does not answer\..* keeps asking\.$/);
+      await shows(tab.find("main"), /^The dashboard is not responding\..* will keep retrying\.$/);
     });
     await t.step("the link of the next dashboard works in the same tab", async () => {
       using next = await startDashboard(host);
       await shows(tab.headline, /no longer valid/);
       await tab.page.evaluate(`location.hash = "${next.link.hash}"`);
-      await shows(tab.headline, /a look/);
+      await shows(tab.headline, /attention/);
     });
   }));
 
@@ -89,7 +89,10 @@ async function rebind(browser: Browser, { port, hash, origin }: URL): Promise<vo
 }
 
 async function well(tab: Tab): Promise<void> {
-  await shows(tab.find("main"), /^All is well\. 5 of 5 hosts answer\. 8 endpoints on 3 networks\./);
+  await shows(
+    tab.find("main"),
+    /^All is well\. 5 of 5 hosts are reachable\. 8 endpoints on 3 networks\./,
+  );
   await shows(tab.page.locator("[aria-live]"), /^All is well\.$/);
   const talks = tab.find("region", "Who talks to whom");
   await shows(talks.getByRole("listitem").first(), /^host2 and host3 on shop \d+ kB\/s$/);
@@ -113,7 +116,7 @@ async function well(tab: Tab): Promise<void> {
   await shows(shop, /Key 2, .* is on all its hosts Checked .*: (\d) of \1 directions passed$/);
   await shows(tab.find("region", "Between sites"), /host3 and host5 direct/);
   await shows(tab.find("article", "payments"), /192\.168\.7\.0\/24.* api .*ledger/);
-  await shows(tab.find("region", "Lately"), /rekeyed network shop.* set service postgres/);
+  await shows(tab.find("region", "Recent events"), /rekeyed network shop.* set service postgres/);
   await tab.assertFlawless();
 }
 
@@ -134,7 +137,7 @@ async function keyboard(tab: Tab): Promise<void> {
 
 async function strangers(browser: Browser, link: URL): Promise<void> {
   await using second = await Tab.open(browser, link);
-  await shows(second.find("main"), /^This link is no longer valid\..* for a new one\.$/);
+  await shows(second.find("main"), /^This link is no longer valid\..* to get a new one\.$/);
   const answer = await second.page.evaluate(`fetch("/summary").then((answer) => answer.text())`);
   assert.equal(answer, "No session.");
   await assert.rejects(
@@ -149,14 +152,14 @@ async function port(host: ClusterHost): Promise<void> {
 }
 
 async function ill(tab: Tab): Promise<void> {
-  await shows(tab.headline, /^4 things need a look\.$/);
-  const notices = tab.find("region", "What needs a look");
+  await shows(tab.headline, /^4 problems need attention\.$/);
+  const notices = tab.find("region", "Needs attention");
   await shows(notices, /Fault: host5 is unreachable .* ssh host5 /);
   await shows(notices, /the firewall of host4/);
   await shows(notices, /host3 has no path to host5 .* through host5, which is unreachable/);
   await shows(
     tab.find("table"),
-    /host4 \S+ in default Packets do not arrive .* host5 \S+ in office Unreachable .* host2 \S+ in default Well/,
+    /host4 \S+ in default Packets are being lost .* host5 \S+ in office Unreachable .* host2 \S+ in default Well/,
   );
   await shows(
     tab.find("article").first(),
@@ -186,7 +189,10 @@ async function refusal(tab: Tab): Promise<void> {
 }
 
 async function many(tab: Tab): Promise<void> {
-  await shows(tab.find("main"), /999 of 1,000 hosts answer\. 12,000 endpoints on 4,000 networks\./);
+  await shows(
+    tab.find("main"),
+    /999 of 1,000 hosts are reachable\. 12,000 endpoints on 4,000 networks\./,
+  );
   await shows(tab.find("region", "Hosts"), /Certificate host777 .* 988 more\./);
   const { length } = await (await tab.page.waitForResponse(/summary/)).body();
   assert(length < 20_000, `${length} bytes`);

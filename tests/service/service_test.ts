@@ -217,7 +217,7 @@ WantedBy=multi-user.target
   await waitFor("the till", isReached);
   assert.match(
     (await two.output("agent doctor --offline")).stdout,
-    /The disk has the last desired state/,
+    /The latest desired state is saved on disk/,
   );
   await two.shutDown();
   assert.match(await one.sh("agent endpoint ls vault --kept"), new RegExp(`till .*${till} .*kept`));

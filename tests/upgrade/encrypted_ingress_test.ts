@@ -31,7 +31,7 @@ Deno.test("a host of a1c3dc2 serves plain ports of every host, and never passes 
     const doctor = async () => (await manager.agent("doctor")).stdout;
     assert.match(
       await doctor(),
-      new RegExp(`No answer at 7000/tcp and 7000/udp on ${worker.name}`),
+      new RegExp(`Cannot serve 7000/tcp and 7000/udp on ${worker.name}`),
     );
 
     const filter = `ip and host ${manager.address} and host ${worker.address}`;
@@ -41,7 +41,7 @@ Deno.test("a host of a1c3dc2 serves plain ports of every host, and never passes 
     await cluster.install(worker, AGENT);
     await cluster.hasReported(worker, OWN_LEVEL);
     await sealed.getsThrough();
-    assert.doesNotMatch(await doctor(), /No answer at/);
+    assert.doesNotMatch(await doctor(), /Cannot serve/);
 
     // Until its first report, the leader takes the older program for the newer one.
     await cluster.restart(worker, old);

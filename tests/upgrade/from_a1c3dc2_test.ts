@@ -164,7 +164,7 @@ Deno.test("a cluster of a1c3dc2 is upgraded host by host, and loses no packet an
         await cluster.lead(two);
         await cluster.hasReported(three, OWN_LEVEL);
         assert.equal(await cluster.level(), 2);
-        assert.match((await two.agent("doctor")).stdout, /new features, wait for host1\./);
+        assert.match((await two.agent("doctor")).stdout, /new features until you upgrade host1\./);
         await cluster.install(one, AGENT);
         await waitFor("the level to rise", async () => await cluster.level() === OWN_LEVEL);
         await works();

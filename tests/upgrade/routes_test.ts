@@ -23,7 +23,7 @@ Deno.test("a worker that goes back to a1c3dc2 has no way for routed packets and 
     await cluster.restart(worker, old);
     await waitFor(
       "the notice",
-      async () => /host2 does not get shop/.test((await manager.agent("doctor")).stdout),
+      async () => /host2 is excluded from shop/.test((await manager.agent("doctor")).stdout),
     );
     await waitFor("the workload to have no route", async () => await routes() === "");
     await waitFor("the closed network to go", async () => !/eth0/.test(await db.sh("ip link")));

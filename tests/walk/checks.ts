@@ -83,7 +83,7 @@ async function wrongReports(model: Model): Promise<string[]> {
 function dueNotices(model: Model): string[] {
   return [
     ...model.routes.filter((route) => !model.routerOf(route))
-      .map(({ network, to }) => `${network.name} does not reach ${to.prefix}`),
+      .map(({ network, to }) => `${network.name} cannot reach ${to.prefix}`),
     ...model.networks.flatMap((network) => {
       const down = network.services.filter((one) =>
         model.passing(one, model.named(network, one.name)).length === 0

@@ -61,7 +61,9 @@ export async function createDashboardApp(
     const host = request.headers.get("host") ?? "";
     if (!LOOPBACK.test(host)) return answer(421, "Open the link that `agent dashboard` printed.");
     const origin = request.headers.get("origin");
-    if (origin !== null && origin !== `http://${host}`) return answer(403, "Not for other sites.");
+    if (origin !== null && origin !== `http://${host}`) {
+      return answer(403, "Cross-site requests are not allowed.");
+    }
     const url = URL.parse(request.url);
     switch (`${request.method} ${url?.pathname}`) {
       case "GET /":

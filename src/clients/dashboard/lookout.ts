@@ -148,7 +148,7 @@ function paced<T>(
     dueAtMs = Infinity;
     const { promise, resolve, reject } = Promise.withResolvers<T>();
     result = promise;
-    const late = `No answer has come within ${plainDuration(PATIENCE_MS)}`;
+    const late = `No response within ${plainDuration(PATIENCE_MS)}`;
     const cancel = clock.schedule(PATIENCE_MS, () => reject(new Error(late)));
     let pauseMs = MIN_PAUSE_MS;
     try {

@@ -50,7 +50,7 @@ Deno.test("lookout: an agent that hangs is a failure until it answers, and gets 
   clock.pass(60_000);
   for (const { failure, nodes } of [await waiting, await lookout.sight()]) {
     assert.deepEqual([failure, nodes, requests], [
-      "No answer has come within 15 seconds",
+      "No response within 15 seconds",
       undefined,
       1,
     ]);

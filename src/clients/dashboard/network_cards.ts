@@ -16,7 +16,7 @@ const MAX_SERVICE_REMARKS = 6;
 
 const DEFAULT_TRAITS = {
   allow: [],
-  count: ["default allow, and counts by its rules"],
+  count: ["default allow, counting rule matches"],
   deny: ["default deny"],
 };
 
@@ -94,7 +94,7 @@ export function ownCards(
   return excerptOf(networks, MAX_NETWORKS, ([name, some]) => ({
     name,
     colour: names.indexOf(name),
-    traits: ["only endpoints of this host"],
+    traits: ["this host's endpoints only"],
     endpoints: endpointRows(some, networks.length, () => hostname),
     remarks: [],
   }));
@@ -186,7 +186,7 @@ function* serviceRemarks(services: readonly ServiceView[]): Iterable<Remark> {
   const urgency = ({ tone }: Remark): number => ["warn", "bad"].indexOf(tone);
   yield* remarks.sort((a, b) => urgency(b) - urgency(a)).slice(0, MAX_SERVICE_REMARKS);
   if (remarks.length > MAX_SERVICE_REMARKS) {
-    yield { tone: "neutral", text: `${counted(remarks.length, "service")} in all` };
+    yield { tone: "neutral", text: `${counted(remarks.length, "service")} in total` };
   }
 }
 
@@ -209,11 +209,11 @@ function* keyRemarks(
 ): Iterable<Remark> {
   const newest = network.view.encryption?.epochs[0];
   if (newest === undefined || network.members.size === 0) return;
-  const key = `Key ${newest.epoch}, made ${pastTime(newest.since, nowMs).text},`;
+  const key = `Key ${newest.epoch}, created ${pastTime(newest.since, nowMs).text},`;
   const lacking = listed(lackingKey(network).map(hostnameOf).sort(compareNames));
   yield lacking === ""
     ? { tone: "ok", text: `${key} is on all its hosts` }
-    : { tone: "warn", text: `${key} is not confirmed by ${lacking}` };
+    : { tone: "warn", text: `${key} has not been confirmed by ${lacking}` };
 }
 
 function* checkRemarks(
@@ -229,7 +229,7 @@ function* checkRemarks(
     yield { tone: "bad", text };
   }
   if (faultCount > faults.length) {
-    yield { tone: "bad", text: `${formatCount(faultCount)} directions fail in all` };
+    yield { tone: "bad", text: `${formatCount(faultCount)} directions failed in total` };
   }
   if (faultCount > 0) return;
   if (finishedAt === null) return yield { tone: "neutral", text: "A check is running" };

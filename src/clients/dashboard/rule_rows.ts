@@ -36,7 +36,7 @@ export function cardRules(
   const hint = `\`agent rule ls ${name}\``;
   const lacking = uncountedNodes.length === 0
     ? ""
-    : `Without the counts of ${listed(uncountedNodes)}.`;
+    : `Counts from ${listed(uncountedNodes)} are missing.`;
   return {
     allowed: excerptOf(rules, limit, ({ text, count }) => (
       { text: clipped(text), count: counted(count, "connection") }

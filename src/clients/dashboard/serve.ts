@@ -25,7 +25,7 @@ export async function serveDashboard(
   port: number,
 ): Promise<RunningDashboard> {
   if (PAGE_ASSETS.script.startsWith("@")) {
-    throw new Error("The page is only in the built program: run scripts/build");
+    throw new Error("The dashboard is available only in the built binary. Run scripts/build");
   }
   const lookout = new Lookout(source, clock);
   const summary = async (search: string) => summarize(await lookout.sight(), search);

@@ -57,12 +57,12 @@ function clusterParts(sight: Sight & Required<Pick<Sight, "details">>, search: s
 
 function ownParts(sight: Sight, matches: Matcher): Parts {
   const { host, attachments = [] } = sight;
-  if (host === undefined) return { lead: "This page keeps asking." };
+  if (host === undefined) return { lead: "This page will keep retrying." };
   const rest = host.role === "worker"
     ? "For the whole cluster, run `agent dashboard` on a manager."
-    : "The rest appears when the leader answers.";
+    : "The rest will appear when the leader responds.";
   return {
-    lead: `This is only what ${host.hostname} knows of itself. ${rest}`,
+    lead: `Showing only the local state of ${host.hostname}. ${rest}`,
     hosts: { items: [ownRow(host, sight)], total: 1 },
     ...(host.paths && { paths: ownPathRows(host) }),
     networks: ownCards(host.hostname, attachments, matches),
@@ -76,19 +76,19 @@ function leadOf(
   const { items = [], mayLose = 0 } = managers ?? {};
   return [
     `${formatCount(alive)} of ${counted(nodes.length, "host")} ${
-      alive === 1 ? "answers" : "answer"
+      alive === 1 ? "is reachable" : "are reachable"
     }.`,
     `${counted(details?.endpoints.length ?? 0, "endpoint")} on ${
       counted(networks.length, "network")
     }.`,
     items.length > 1
-      ? `${mayLose} of ${items.length} managers may fail.`
+      ? `The cluster can lose ${mayLose} of ${items.length} managers.`
       : "There is only one manager: while it is down, nothing can be changed.",
     ...(rollout?.state === "running" && rollout.hosts.some(({ state }) => state !== "upgraded")
       ? [progressOf(rollout)]
       : []),
     ...(waitingHosts
-      ? [`Waiting for an approval: ${counted(waitingHosts, "host")}, see \`agent site ls --new\`.`]
+      ? [`Awaiting approval: ${counted(waitingHosts, "host")}. See \`agent site ls --new\`.`]
       : []),
   ].join(" ");
 }

@@ -11,7 +11,7 @@ Deno.test("summary: 1,000 hosts and 4,000 networks take less than 16 KB, and fau
   const summary = summarize(crowd(1000, 4000), "");
   const { headline, hosts, networks, map } = summary;
   assert(JSON.stringify(summary).length < 16_000);
-  assert.deepEqual(headline, { tone: "bad", text: "One thing needs a look." });
+  assert.deepEqual(headline, { tone: "bad", text: "One problem needs attention." });
   assert.deepEqual([hosts?.total, networks?.total], [1000, 4000]);
   assert.match(`${namesOf(hosts)}`, /^host777 host1 host2 .* host9 host10 host11$/);
   assert.deepEqual(hosts?.items[0]?.state, { tone: "bad", text: "Unreachable" });
@@ -61,22 +61,22 @@ Deno.test("summary: an encrypted network has rates and keys, a plain one its tot
   ]);
   const checked = "Checked just now: 6 of 6 directions passed";
   assert.deepEqual(networks?.items.map(({ remarks }) => remarks.map(({ text }) => text)), [
-    ["Key 2, made just now, is not confirmed by host1, host2 and host3", checked],
+    ["Key 2, created just now, has not been confirmed by host1, host2 and host3", checked],
     [checked],
   ]);
 });
 
 Deno.test("summary: a worker, a manager without a leader and an operator each see what they can", () => {
   const cases = [
-    [{ host: host() }, "ok", "host1", /only what host1 knows.* on a manager/],
+    [{ host: host() }, "ok", "host1", /only the local state of host1.* on a manager/],
     [
       { host: host({ role: "manager", connected: false }) },
       "bad",
       "host1",
-      /when the leader answers/,
+      /when the leader responds/,
     ],
-    [{ ...crowd(3, 1), host: undefined }, "ok", "host1 host2 host3", /^3 of 3 hosts answer/],
-    [{ failure: "No agent runs here" }, "bad", undefined, /keeps asking/],
+    [{ ...crowd(3, 1), host: undefined }, "ok", "host1 host2 host3", /^3 of 3 hosts are reachable/],
+    [{ failure: "No agent runs here" }, "bad", undefined, /will keep retrying/],
   ] as const;
   for (const [sight, tone, names, words] of cases) {
     const { headline, hosts, lead } = summarize({ nowMs: NOW_MS, ...sight }, "");
@@ -257,5 +257,5 @@ Deno.test("summary: of 2,000 sites, the one that is down comes first, with its l
     null,
   ]);
   assert.deepEqual([summary.sites.items.length, summary.sites.total], [12, 2000]);
-  assert.match(summary.lead, /Waiting for an approval: 2 hosts/);
+  assert.match(summary.lead, /Awaiting approval: 2 hosts/);
 });

@@ -6,9 +6,9 @@ export const BORDER_FAULTS = {
     notice: ({ host, subject, network, other }) => ({
       subject: "workloads",
       tone: "warn",
-      title: `${subject} on ${host} has the egress that ${network} denies`,
-      text:
-        `The workload is also on ${other}, and a workload has the egress that any of its networks allows. Take it off ${other}, or deny egress there too.`,
+      title: `${subject} on ${host} has egress although ${network} denies it`,
+      text: `The workload is also on ${other}, and egress is allowed if any of its networks ` +
+        `allows it. Disconnect it from ${other}, or deny egress there too.`,
       command: `agent network update ${other} --egress deny`,
     }),
   },
@@ -16,9 +16,10 @@ export const BORDER_FAULTS = {
     notice: ({ host, subject, link }) => ({
       subject: "workloads",
       tone: "warn",
-      title: `${subject} on ${host} has a way round the border of its network`,
-      text:
-        `No rule judges what passes its interface ${link}. For a bridge of Docker, run \`agent network update NETWORK --bridges guard\`, best after some time with --egress count. Else take it off that network.`,
+      title: `${subject} on ${host} can bypass its network's border rules`,
+      text: `No rules apply to traffic on its interface ${link}. For a Docker bridge, run ` +
+        "`agent network update NETWORK --bridges guard`, ideally after a trial period with " +
+        "--egress count. Otherwise, disconnect the workload from that interface's network.",
     }),
   },
 } satisfies Partial<FaultRows>;

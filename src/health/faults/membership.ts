@@ -18,7 +18,7 @@ const WRONG_ADDRESS: FaultRows["wrong-address"] = {
   notice: ({ host, reason }) => ({
     subject: "addresses",
     tone: "bad",
-    title: `The cluster does not know ${host} at its present address`,
+    title: `The cluster does not know the current address of ${host}`,
     text: sentence(reason),
   }),
 };
@@ -39,8 +39,8 @@ export const MEMBERSHIP_FAULTS = {
     notice: ({ host, reason }) => ({
       subject: "managers",
       tone: "warn",
-      title: `The proxy setting of ${host} does not work`,
-      text: `${sentence(reason)} The agent needs no restart for a change of proxy.json.`,
+      title: `The proxy setting on ${host} does not work`,
+      text: `${sentence(reason)} Changes to proxy.json take effect without a restart.`,
     }),
   },
   "works-alone": {
@@ -50,9 +50,9 @@ export const MEMBERSHIP_FAULTS = {
       title: `${host} has been offline since ${since}`,
       text: "Workloads that ran here can start again. " +
         (spares
-          ? `New ones take a spare endpoint: ${spares}. All other changes`
-          : "New workloads, different names or ports, and all changes") +
-        ` wait for a leader. Ended workloads whose addresses are held: ${held}.`,
+          ? `New ones use a spare endpoint: ${spares}. All other changes`
+          : "New workloads, new names or ports, and all other changes") +
+        ` must wait for a leader. Stopped workloads that still hold an address: ${held}.`,
     }),
   },
   "spares-lacking": {
@@ -68,26 +68,29 @@ export const MEMBERSHIP_FAULTS = {
     notice: ({ host, reason }) => ({
       subject: "managers",
       tone: "warn",
-      title: `${host} gets no answer from ${reason}`,
-      text: "The host does not learn what starts there, or a new address. " +
-        "Start the agent there, and open the control port, by default UDP 7443, on both hosts.",
+      title: `${host} gets no response from ${reason}`,
+      text: "The host cannot learn about new workloads or address changes there. Start the " +
+        "agent there, and open the control port (default: UDP 7443) on both hosts.",
     }),
   },
   "keys-wait": {
     notice: ({ host, subject, reason }) => ({
       subject: "keys",
       tone: "bad",
-      title: `${host} lacks keys for ${subject}`,
-      text: `${reason} Its workloads there do not reach all hosts. Nothing is sent in the clear.`,
+      title: `${host} is missing keys for ${subject}`,
+      text: `${reason} Its workloads on that network cannot reach all hosts. Nothing is sent in ` +
+        "the clear.",
     }),
   },
   "key-worn": {
     notice: ({ host, subject, peer }) => ({
       subject: "keys",
       tone: "warn",
-      title: `${host} will soon have used up its key for ${peer} on ${subject}`,
-      text: "Let both hosts reach a leader, which replaces the key without loss. " +
-        "With the module esp4_offload, the key ends. Then keep the agents of all peers running: the host changes all its keys, with a short pause.",
+      title: `${host} has almost used up its key for ${peer} on ${subject}`,
+      text: "Reconnect both hosts to a leader, which replaces the key without packet loss. With " +
+        "the esp4_offload module, the key stops working once it is used up. In that case, keep " +
+        "the agent running on all peers: the host then replaces all its keys, with a short " +
+        "interruption.",
     }),
   },
   "key-ended": {
@@ -95,8 +98,9 @@ export const MEMBERSHIP_FAULTS = {
       subject: "keys",
       tone: "bad",
       title: `${host} has no key left for ${peer} on ${subject}`,
-      text: "The key was used up or deleted, so the host sends nothing to that peer. " +
-        "Start the agent there and open its UDP ports, or let both hosts reach a leader. A reboot of the peer helps, too.",
+      text: "The key was used up or deleted, so the host sends nothing to that peer. Start the " +
+        "agent there and open its UDP ports, or reconnect both hosts to a leader. Rebooting the " +
+        "peer also works.",
     }),
   },
 
@@ -107,7 +111,7 @@ export const MEMBERSHIP_FAULTS = {
     notice: ({ host, reason }) => ({
       subject: "hosts",
       tone: "bad",
-      title: `The leader does not hear ${host}`,
+      title: `The leader is not receiving reports from ${host}`,
       text: sentence(reason),
     }),
   },
@@ -115,7 +119,7 @@ export const MEMBERSHIP_FAULTS = {
     notice: ({ host, reason }) => ({
       subject: "hosts",
       tone: "bad",
-      title: `The leader objects to ${host}`,
+      title: `The leader reports a problem with ${host}`,
       text: sentence(reason),
     }),
   },
@@ -123,7 +127,7 @@ export const MEMBERSHIP_FAULTS = {
     notice: ({ host, reason }) => ({
       subject: "hosts",
       tone: "bad",
-      title: `A copy of ${host} runs`,
+      title: `A clone of ${host} is running`,
       text: sentence(reason),
     }),
   },
@@ -139,7 +143,7 @@ export const MEMBERSHIP_FAULTS = {
     notice: ({ host, reason }) => ({
       subject: "hosts",
       tone: "warn",
-      title: `${host} cannot look for all kinds of faults`,
+      title: `${host} cannot run all of its health checks`,
       text: sentence(reason),
     }),
   },
@@ -148,8 +152,8 @@ export const MEMBERSHIP_FAULTS = {
       subject: "hosts",
       tone: "warn",
       title: `${host} has ${count} more faults`,
-      text:
-        "These faults are of the same kinds as the host's others, and show when those are mended.",
+      text: "They are of the same kinds as the host's other faults, and will be listed once " +
+        "those are fixed.",
     }),
   },
 
@@ -165,22 +169,21 @@ export const MEMBERSHIP_FAULTS = {
     notice: ({ host, subject, peer }) => ({
       subject: "addresses",
       tone: "warn",
-      title: `Packets of ${subject} travel in the clear between public addresses`,
-      text:
-        `${host} and the host at ${peer} are in one site, and the network is not encrypted. If you do not trust ` +
-        "all that is between them, use an encrypted network, or give one a site of its own: " +
-        "`agent node update HOST --new-site NAME`.",
+      title: `Traffic on ${subject} travels in the clear between public addresses`,
+      text: `${host} and the host at ${peer} are in the same site, and the network is not ` +
+        "encrypted. If you do not trust the path between them, use an encrypted network, or " +
+        "move one host to its own site: `agent node update HOST --new-site NAME`.",
     }),
   },
   "source-unchecked": {
     notice: ({ host, ssh }) => ({
       subject: "kernel",
       tone: "warn",
-      title: `If ${host} moves to a different LAN, its plain networks go there in the clear`,
-      text:
-        "Over IPv6 a kernel goes on sending from an address that it has lost. The rule against that needs the module " +
-        "nft_fib_inet. Install it, use encrypted networks, or give the host a site of its own: " +
-        "`agent node update HOST --new-site NAME`.",
+      title:
+        `If ${host} moves to another LAN, it will send plain network traffic there in the clear`,
+      text: "Over IPv6, the kernel keeps sending from an address that it has lost. Preventing " +
+        "this requires the nft_fib_inet module. Install it, use encrypted networks, or move " +
+        "the host to its own site: `agent node update HOST --new-site NAME`.",
       command: `${ssh}modprobe nft_fib_inet`,
     }),
   },
@@ -188,8 +191,8 @@ export const MEMBERSHIP_FAULTS = {
     notice: ({ host, reason, ssh }) => ({
       subject: "addresses",
       tone: "warn",
-      title: `${host} cannot listen for Prometheus`,
-      text: `${sentence(reason)} The agent keeps trying. Check the address that follows --metrics.`,
+      title: `${host} cannot serve Prometheus metrics`,
+      text: `${sentence(reason)} The agent keeps trying. Check the address given to --metrics.`,
       command: `${ssh}systemctl edit agent`,
     }),
   },

@@ -11,29 +11,30 @@ export const PACKET_FAULTS = {
       subject: "hosts",
       tone: "bad",
       title: `UDP is blocked between ${host} and the relays`,
-      text: `The host reaches the leader by TCP, but no relay answers its datagrams (${tried}). ` +
-        "No manager relays its packets by TCP either, so its workloads reach no other site. " +
-        `Let UDP port ${CARRIER_PORT} out of its network and into the relays, and see whether they run. ` +
-        "If its datagrams do arrive, agent doctor on a manager says so.",
+      text: `The host reaches the leader over TCP, but no relay responds over UDP (${tried}). ` +
+        "No manager relays its traffic over TCP either, so its workloads cannot reach other " +
+        `sites. Allow UDP port ${CARRIER_PORT} from its network to the relays, and check that ` +
+        "they are running. To see whether its datagrams arrive, run `agent doctor` on a manager.",
     }),
   },
   "by-tcp": {
     notice: ({ host, relays }) => ({
       subject: "hosts",
       tone: "warn",
-      title: `${host} sends its packets by TCP`,
-      text:
-        `No answer to its UDP comes from ${relays}. TCP is slower, and works only while the agents at both ends run. ` +
-        `Let UDP port ${CARRIER_PORT} out of its network and into the relays: it then goes back by itself.`,
+      title: `${host} has fallen back to TCP`,
+      text: `It gets no UDP response from ${relays}. TCP is slower, and works only while the ` +
+        `agents at both ends are running. Allow UDP port ${CARRIER_PORT} from its network to ` +
+        "the relays, and it will switch back automatically.",
     }),
   },
   "no-relay": {
     notice: ({ host }) => ({
       subject: "hosts",
       tone: "bad",
-      title: `${host} needs a relay, and the cluster has none`,
-      text: "The host has no direct path to a host of a different site. " +
-        `Make a host a relay that all sites reach on UDP port ${CARRIER_PORT}: agent node update HOST --relay`,
+      title: `${host} needs a relay, but the cluster has none`,
+      text: "The host has no direct path to a host in another site. Choose a host that all " +
+        `sites can reach on UDP port ${CARRIER_PORT}, and make it a relay: ` +
+        "`agent node update HOST --relay`.",
       command: "agent node ls",
     }),
   },
@@ -42,8 +43,9 @@ export const PACKET_FAULTS = {
       subject: "hosts",
       tone: "warn",
       title: `${host} has no path to ${subject}`,
-      text: "No answer comes, directly or by a relay. See whether the agent runs there, " +
-        `and whether both sites reach the same relay on UDP port ${CARRIER_PORT}.`,
+      text: "The peer does not respond, either directly or through a relay. Check that its " +
+        "agent is running, and that both sites can reach the same relay on UDP port " +
+        `${CARRIER_PORT}.`,
       command: "agent node ls",
     }),
   },
@@ -51,19 +53,19 @@ export const PACKET_FAULTS = {
     notice: ({ host, subject }) => ({
       subject: "hosts",
       tone: "bad",
-      title: `The answers of the relay ${host} do not reach ${subject}`,
-      text: `The pings of ${subject} arrive, so the way there is open. ` +
-        `Let UDP from port ${CARRIER_PORT} out of the network of ${host}, and answers into that of ${subject}.`,
+      title: `Replies from relay ${host} do not reach ${subject}`,
+      text: `Pings from ${subject} arrive, so only the return path is blocked. Allow UDP from ` +
+        `port ${CARRIER_PORT} to leave ${host}'s network and to enter ${subject}'s.`,
     }),
   },
   "packets-lost": {
     notice: ({ host, subject }) => ({
       subject: "hosts",
       tone: "bad",
-      title: `The packets of ${host} do not reach ${subject}, although its pings do`,
-      text:
-        `The host has tried each path that answers. A filter may drop VXLAN on UDP port ${CARRIER_PORT}, ` +
-        `or ${subject} may lack a key. agent network check NETWORK tells which.`,
+      title: `Traffic from ${host} does not reach ${subject}, although pings do`,
+      text: "The host has tried every path that responds. A firewall may be dropping VXLAN on " +
+        `UDP port ${CARRIER_PORT}, or ${subject} may be missing a key. Run ` +
+        "`agent network check NETWORK` to find out which.",
     }),
   },
   "no-pieces": {
@@ -71,8 +73,8 @@ export const PACKET_FAULTS = {
       subject: "mtu",
       tone: "warn",
       title: `QUIC from ${host} does not reach other sites on ${subject}`,
-      text: `The kernel has refused a table of the family bridge: ${reason}. Boot a kernel with ` +
-        "NF_TABLES_BRIDGE. Or raise site-mtu to 1462, if all paths between sites carry that.",
+      text: "The kernel rejected an nftables bridge table. Boot a kernel with NF_TABLES_BRIDGE, " +
+        `or raise site-mtu to 1462 if all paths between sites support it. Details: ${reason}.`,
     }),
   },
 
@@ -91,10 +93,11 @@ export const PACKET_FAULTS = {
     notice: ({ host, subject, ssh }) => ({
       subject: "hosts",
       tone: "warn",
-      title: `The route ${subject} of ${host} overlaps a network`,
-      text: "What programs of this host send to workloads there takes that route, in the clear. " +
-        "If it belongs to a bridge of Docker or Podman, the containers there are cut off once this host has one on the network. " +
-        "Remove the route or that bridge's network, or make the network again with a different subnet.",
+      title: `Route ${subject} on ${host} overlaps a network`,
+      text: "Traffic from this host's programs to workloads in that range follows the route, in " +
+        "the clear. If the route belongs to a Docker or Podman bridge, that bridge's containers " +
+        "lose connectivity once this host runs a container on the network. Remove the route or " +
+        "the bridge network, or recreate the network with a different subnet.",
       command: `${ssh}ip route show table all root ${subject}`,
     }),
   },
@@ -103,8 +106,8 @@ export const PACKET_FAULTS = {
       subject: "hosts",
       tone: "bad",
       title: `${host} routes ${subject}, but has no route to it`,
-      text: "A default route does not count, so the prefix stays blocked. " +
-        "Bring up the interface on that LAN and check its cable, or add a route by the router that leads there.",
+      text: "A default route does not count, so the prefix stays blocked. Bring up the " +
+        "interface on that LAN and check its cable, or add a route via the LAN's router.",
       command: `${ssh}ip route add ${subject} via ROUTER`,
     }),
   },
@@ -112,9 +115,9 @@ export const PACKET_FAULTS = {
     notice: ({ host, subject, to, ssh }) => ({
       subject: "hosts",
       tone: "bad",
-      title: `${host} maps ${subject} to ${to}, but has no route to that`,
-      text: "A default route does not count, so the route's prefix stays blocked. " +
-        "Bring up the interface on that LAN and check its cable, or add a route by the router that leads there.",
+      title: `${host} maps ${subject} to ${to}, but has no route to the target`,
+      text: "A default route does not count, so the route's prefix stays blocked. Bring up the " +
+        "interface on that LAN and check its cable, or add a route via the LAN's router.",
       command: `${ssh}ip route add ${to} via ROUTER`,
     }),
   },
@@ -122,10 +125,10 @@ export const PACKET_FAULTS = {
     notice: ({ host, subject, network }) => ({
       subject: "workloads",
       tone: "warn",
-      title: `The standby router on ${host} has taken ${subject} over`,
-      text:
-        "The route does not switch back by itself. Remove the router that should not be the active one with " +
-        `\`agent route rm ${network} ${subject} --node NODE\`, and add it again with --standby.`,
+      title: `The standby router on ${host} has taken over ${subject}`,
+      text: "The route does not switch back automatically. Remove the router that should not " +
+        `be active with \`agent route rm ${network} ${subject} --node NODE\`, and add it again ` +
+        "with --standby.",
       command: `agent route ls ${network}`,
     }),
   },
@@ -134,11 +137,8 @@ export const PACKET_FAULTS = {
       subject: "kernel",
       tone: "warn",
       title: `The peers of ${host} on ${subject} cannot tell whether it is alive`,
-      text:
-        `${
-          sentence(reason)
-        } The peers avoid the host as a router, and while they are offline they prefer other replicas. ` +
-        "The host's kernel needs the module nft_fwd_netdev.",
+      text: `${sentence(reason)} The peers avoid the host as a router, and while they are ` +
+        "offline they prefer other replicas. The host's kernel needs the nft_fwd_netdev module.",
       command: `${ssh}modprobe nft_fwd_netdev`,
     }),
   },
@@ -146,7 +146,7 @@ export const PACKET_FAULTS = {
     notice: ({ host, networks, ssh }) => ({
       subject: "hosts",
       tone: "warn",
-      title: `The kernel of ${host} has no IPv6`,
+      title: `IPv6 is unavailable on ${host}`,
       text:
         `The host's workloads on ${networks} have only IPv4, and clients that try their IPv6 addresses get no answer. ` +
         "Boot the host without ipv6.disable=1, or move the workloads.",
@@ -157,9 +157,9 @@ export const PACKET_FAULTS = {
     notice: ({ host, subject, ssh }) => ({
       subject: "kernel",
       tone: "bad",
-      title:
-        `Containers of ${host} reach each other on ${subject}, whatever their networks and rules`,
-      text: "To close that, load the module br_netfilter, and name it in /etc/modules-load.d.",
+      title: `Containers on ${host} can reach each other over ${subject}, regardless of ` +
+        "networks and rules",
+      text: "To prevent this, load the br_netfilter module and add it to /etc/modules-load.d.",
       command: `${ssh}modprobe br_netfilter`,
     }),
   },
@@ -167,9 +167,8 @@ export const PACKET_FAULTS = {
     notice: ({ host, ssh }) => ({
       subject: "kernel",
       tone: "bad",
-      title: `Pods of ${host} miss Services on their own node`,
-      text:
-        "kube-proxy needs the module br_netfilter. Load it, and name it in /etc/modules-load.d.",
+      title: `Pods on ${host} cannot reach Services on their own node`,
+      text: "kube-proxy needs the br_netfilter module. Load it and add it to /etc/modules-load.d.",
       command: `${ssh}modprobe br_netfilter`,
     }),
   },
@@ -177,7 +176,7 @@ export const PACKET_FAULTS = {
     notice: ({ host, reason }) => ({
       subject: "ports",
       tone: "bad",
-      title: `Connections of workloads fail on ${host}`,
+      title: `Workload connections are failing on ${host}`,
       text: sentence(reason),
     }),
   },
@@ -188,7 +187,7 @@ export const PACKET_FAULTS = {
     notice: ({ host, reason, ssh }) => ({
       subject: "kernel",
       tone: "bad",
-      title: `The kernel of ${host} lacks something`,
+      title: `The kernel configuration on ${host} is incomplete`,
       text: sentence(reason),
       command: `${ssh}agent plan`,
     }),
@@ -210,8 +209,9 @@ export const PACKET_FAULTS = {
       subject: "keys",
       tone: "warn",
       title: `The CPU of ${host} has no AES instructions`,
-      text: "Its encrypted traffic takes several times the instructions that ChaCha20 would. " +
-        "In a virtual machine, choose a CPU model with AES. Otherwise let its pairs use ChaCha20, from their next keys on.",
+      text: "On this CPU, AES takes several times as many instructions as ChaCha20. In a " +
+        "virtual machine, choose a CPU model with AES. Otherwise, allow ChaCha20 between this " +
+        "host and its peers, starting with their next keys.",
       command: "agent settings set cipher=auto",
     }),
   },
@@ -219,8 +219,9 @@ export const PACKET_FAULTS = {
     notice: ({ host, ssh }) => ({
       subject: "keys",
       tone: "warn",
-      title: `The kernel of ${host} has no ChaCha20 for IPsec`,
-      text: "All its pairs keep AES-GCM, which is slow on hosts without AES instructions.",
+      title: `The kernel on ${host} does not support ChaCha20 for IPsec`,
+      text: "The host and its peers keep using AES-GCM, which is slow on hosts without AES " +
+        "instructions.",
       command: `${ssh}modprobe chacha20poly1305`,
     }),
   },
@@ -228,10 +229,10 @@ export const PACKET_FAULTS = {
     notice: ({ host, ssh }) => ({
       subject: "kernel",
       tone: "warn",
-      title: `The kernel of ${host} has the offload of ESP`,
-      text:
-        "It joins packets before it checks their keys. So a different member can add data to a flow whose headers it knows. " +
-        "Unless a different program needs them, block the modules esp4_offload and esp6_offload in /etc/modprobe.d, and reboot.",
+      title: `ESP offload is enabled on ${host}`,
+      text: "The kernel merges packets before it checks their keys, so another cluster member " +
+        "can inject data into a flow whose headers it knows. Unless another program needs " +
+        "them, block the esp4_offload and esp6_offload modules in /etc/modprobe.d, and reboot.",
       command: `${ssh}grep _offload /proc/modules`,
     }),
   },

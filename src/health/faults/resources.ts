@@ -5,10 +5,10 @@ const ARP_TABLE_FULL: FaultRows["arp-table-full"] = {
   notice: ({ host, subject, ssh }) => ({
     subject: "limits",
     tone: "bad",
-    title: `The ${neighbourTableOf(subject).name} of ${host} is full`,
-    text:
-      "Within the last 5 minutes, the kernel had no room for a neighbour, and dropped the packets to it. The host " +
-      "and all its workloads share one limit. Raise it, and keep the setting in /etc/sysctl.d.",
+    title: `The ${neighbourTableOf(subject).name} on ${host} is full`,
+    text: "In the last 5 minutes, the kernel dropped packets because it had no room for a " +
+      "neighbour entry. The host and all its workloads share one limit. Raise it, and save the " +
+      "setting in /etc/sysctl.d.",
     command: `${ssh}sysctl ${neighbourTableOf(subject).limit}2=32768 ${
       neighbourTableOf(subject).limit
     }3=65536`,
@@ -20,7 +20,8 @@ const STATE_DIRECTORY_FULL: FaultRows["state-directory-full"] = {
     subject: "disk",
     tone: "warn",
     title: `${host} has only ${free} free in ${path}`,
-    text: "Without room, a manager pauses and no workload can be attached. Make room there.",
+    text: "When the disk is full, a manager pauses and workloads cannot be attached. Free up " +
+      "some space.",
     command: `${ssh}df -h ${path}`,
   }),
 };
@@ -41,7 +42,7 @@ export const RESOURCE_FAULTS = {
     notice: ({ host, reason }) => ({
       subject: "disk",
       tone: "warn",
-      title: `${host} may need a leader to bring its networks back`,
+      title: `${host} may need a leader to restore its networks`,
       text: sentence(reason),
     }),
   },
@@ -49,7 +50,7 @@ export const RESOURCE_FAULTS = {
     notice: ({ host, reason }) => ({
       subject: "versions",
       tone: "warn",
-      title: `${host} does not follow the rollout`,
+      title: `${host} is not following the rollout`,
       text: sentence(reason),
       command: "agent upgrade status",
     }),
@@ -58,7 +59,8 @@ export const RESOURCE_FAULTS = {
   "run-directory-full": {
     notice: (values) => ({
       ...STATE_DIRECTORY_FULL.notice(values),
-      text: "Without room, this host installs no new key of an encrypted network. Make room there.",
+      text: "When it is full, this host cannot install new keys for encrypted networks. Free up " +
+        "some space.",
     }),
   },
 
@@ -69,20 +71,19 @@ export const RESOURCE_FAULTS = {
     notice: (values) => ({
       ...ARP_TABLE_FULL.notice(values),
       tone: "warn",
-      title: `The ${neighbourTableOf(values.subject).name} of ${values.host} is filling up`,
-      text:
-        "Within the last 5 minutes, the kernel had to evict neighbours. When the table is full, it drops the " +
-        "packets to further ones. Raise the limit, and keep the setting in /etc/sysctl.d.",
+      title: `The ${neighbourTableOf(values.subject).name} on ${values.host} is filling up`,
+      text: "In the last 5 minutes, the kernel had to evict neighbour entries. When the table " +
+        "is full, packets to new neighbours are dropped. Raise the limit, and save the setting " +
+        "in /etc/sysctl.d.",
     }),
   },
   "connection-table-filling": {
     notice: ({ host, share, ssh }) => ({
       subject: "limits",
       tone: "warn",
-      title: `The connection table of ${host} is ${share} full`,
-      text:
-        "When it is full, the kernel drops new connections to published ports and to the outside. Raise the " +
-        "limit, for instance as below, and keep the setting in /etc/sysctl.d.",
+      title: `The connection table on ${host} is ${share} full`,
+      text: "When it is full, the kernel drops new connections to published ports and to the " +
+        "outside. Raise the limit, and save the setting in /etc/sysctl.d.",
       command: `${ssh}sysctl net.netfilter.nf_conntrack_max=1048576`,
     }),
   },
@@ -90,10 +91,9 @@ export const RESOURCE_FAULTS = {
     notice: ({ host, subject, share, ssh }) => ({
       subject: "limits",
       tone: "warn",
-      title: `The connection table of the network ${subject} on ${host} is ${share} full`,
-      text:
-        "The network's rules need an entry for each connection. When the table is full, the kernel drops new ones. Raise " +
-        "the limit, for instance as below, and keep the setting in /etc/sysctl.d.",
+      title: `The connection table for network ${subject} on ${host} is ${share} full`,
+      text: "The network's rules need an entry for each connection. When the table is full, " +
+        "the kernel drops new ones. Raise the limit, and save the setting in /etc/sysctl.d.",
       command: `${ssh}sysctl net.netfilter.nf_conntrack_max=1048576`,
     }),
   },
@@ -101,17 +101,17 @@ export const RESOURCE_FAULTS = {
     notice: ({ host, share }) => ({
       subject: "limits",
       tone: "warn",
-      title: `The leader ${host} has used ${share} of its thread for 5 minutes`,
-      text:
-        "When the thread is full, workloads start slowly, and the leader may lose an election. Further managers " +
-        "do not help. Upgrade all hosts, spread the workloads over smaller networks, or give the managers a faster CPU.",
+      title: `The leader ${host} has used ${share} of its main thread for 5 minutes`,
+      text: "When the thread is saturated, workloads start slowly, and the leader may lose an " +
+        "election. Adding managers does not help. Upgrade all hosts, spread the workloads over " +
+        "smaller networks, or give the managers a faster CPU.",
     }),
   },
   "few-descriptors": {
     notice: ({ host, share, ssh }) => ({
       subject: "limits",
       tone: "warn",
-      title: `The agent of ${host} uses ${share} of the files that it may open`,
+      title: `The agent on ${host} is at ${share} of its open file limit`,
       text: "At the limit, no workload can be attached. Raise LimitNOFILE, and restart the agent.",
       command: `${ssh}systemctl edit agent`,
     }),
@@ -123,6 +123,6 @@ function neighbourTableOf(
   subject: string | null,
 ): { readonly name: string; readonly limit: string } {
   return subject === "IPv6"
-    ? { name: "table of IPv6 neighbours", limit: "net.ipv6.neigh.default.gc_thresh" }
+    ? { name: "IPv6 neighbour table", limit: "net.ipv6.neigh.default.gc_thresh" }
     : { name: "ARP table", limit: "net.ipv4.neigh.default.gc_thresh" };
 }

@@ -6,9 +6,9 @@ export const SERVICE_FAULTS = {
     notice: ({ host, reason, ssh }) => ({
       subject: "kernel",
       tone: "warn",
-      title: `The kernel of ${host} cannot have virtual IPs`,
-      text:
-        `The host's workloads get the addresses of a service's replicas instead, and its own replicas do not answer at a published port. The kernel says: ${reason}`,
+      title: `The kernel on ${host} does not support virtual IPs`,
+      text: "The host's workloads resolve a service to its replicas' addresses instead, and " +
+        `replicas on this host cannot be reached through a published port. Details: ${reason}`,
       command: `${ssh}modprobe -a nft_ct nft_nat nft_chain_nat nft_hash`,
     }),
   },
@@ -16,7 +16,7 @@ export const SERVICE_FAULTS = {
     notice: ({ host }) => ({
       subject: "kernel",
       tone: "warn",
-      title: `On ${host}, a connection to a dead replica does not move to the next one`,
+      title: `On ${host}, connections to a dead replica do not fail over`,
       text:
         "Such connections fail until the replica is known to be dead. Boot a kernel with CONFIG_NF_CONNTRACK_TIMEOUT.",
     }),
@@ -26,8 +26,8 @@ export const SERVICE_FAULTS = {
       subject: "workloads",
       tone: "warn",
       title: `The replica ${subject} on ${host} is not ready`,
-      text:
-        `${reason}. It gets no new connections while a different replica is ready. Read its log, or restart it.`,
+      text: `${reason}. It gets no new connections while another replica is ready. Check its ` +
+        "log, or restart it.",
     }),
   },
 } satisfies Partial<FaultRows>;

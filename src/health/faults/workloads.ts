@@ -16,8 +16,10 @@ export const WORKLOAD_FAULTS = {
     notice: ({ host, subject, networks, netns, ssh }) => ({
       subject: "workloads",
       tone: "warn",
-      title: `The workload ${subject} forwards packets between ${listed(networks.split(", "))}`,
-      text: `These networks are not separate on ${host} until it stops.`,
+      title: `The workload ${subject} is forwarding packets between ${
+        listed(networks.split(", "))
+      }`,
+      text: `These networks are not isolated from each other on ${host} until it stops.`,
       command:
         `${ssh}nsenter --net=${netns} sysctl net.ipv4.ip_forward=0 net.ipv6.conf.all.forwarding=0`,
     }),
@@ -26,10 +28,10 @@ export const WORKLOAD_FAULTS = {
     notice: ({ host, subject, network, ip, sandbox, port, ssh }) => ({
       subject: "workloads",
       tone: "warn",
-      title: `The workload ${subject} on ${host} sends with a foreign source address`,
-      text:
-        `${network} has dropped such packets within the last 5 minutes. The workload may send only with ${ip} ` +
-        "and its own MAC address. Floating addresses and routed subnets do not work: use an alias, or masquerade.",
+      title: `The workload ${subject} on ${host} is sending from an address that is not its own`,
+      text: `${network} dropped such packets in the last 5 minutes. The workload may send ` +
+        `only from ${ip} and its own MAC address. Floating addresses and routed subnets do not ` +
+        "work: use an alias, or masquerade.",
       command: `${ssh}ip netns exec ${sandbox} tcpdump -neQ in -i ${port}`,
     }),
   },
@@ -38,11 +40,12 @@ export const WORKLOAD_FAULTS = {
       subject: "hosts",
       tone: "warn",
       title:
-        `${subject} keeps sending to ${host} with addresses of ${network} that are not its own`,
-      text: `${host} has dropped such frames several times within the last 5 minutes. ` +
-        "If one of the two hosts has no leader, it may not know that an address or a route has moved: connect it again. " +
-        `Otherwise a program with root's rights on ${subject} forges them: remove that host with agent node rm. ` +
-        "On a plain network, a different machine of the site may also pose as that host.",
+        `${subject} keeps sending to ${host} from addresses on ${network} that it does not own`,
+      text: `${host} dropped such frames several times in the last 5 minutes. If either host is ` +
+        "offline, it may not know that an address or route has moved: reconnect it to the " +
+        `leader. Otherwise, a program running as root on ${subject} is forging them: remove that ` +
+        "host with `agent node rm`. On a plain network, another machine in the site could also " +
+        "be impersonating it.",
       command: "agent node ls",
     }),
   },
@@ -50,10 +53,10 @@ export const WORKLOAD_FAULTS = {
     notice: ({ host, subject, network, rate }) => ({
       subject: "workloads",
       tone: "warn",
-      title: `The workload ${subject} on ${host} sends too much multicast`,
-      text:
-        `${network} has dropped some of it within the last 5 minutes. A workload may send ${rate} multicast and ` +
-        "broadcast packets a second. Slow it down, or raise the limit: each packet is copied to every host of the network.",
+      title: `The workload ${subject} on ${host} is sending too much multicast`,
+      text: `${network} dropped some of it in the last 5 minutes. A workload may send ${rate} ` +
+        "multicast and broadcast packets per second. Slow it down, or raise the limit: each " +
+        "packet is copied to every host on the network.",
       command: `agent network update ${network} --multicast-rate ${2 * Number(rate)}`,
     }),
   },
@@ -61,19 +64,19 @@ export const WORKLOAD_FAULTS = {
     notice: ({ host, subject, name, network, hidden }) => ({
       subject: "workloads",
       tone: "warn",
-      title: `The workload ${subject} has two networks with the name ${name}`,
-      text: `On ${host}, it gets ${name} of ${network}, and not the different one of ${hidden}. ` +
-        "Rename one of the two, or take the workload off one network.",
+      title: `The workload ${subject} sees the name ${name} on two networks`,
+      text: `On ${host}, ${name} resolves on ${network}, which hides the same name on ` +
+        `${hidden}. Rename one of the two, or disconnect the workload from one network.`,
     }),
   },
   "service-bypassed": {
     notice: ({ host, subject, network, other, client }) => ({
       subject: "workloads",
       tone: "warn",
-      title: `${client} gets round the service ${subject} of ${network}`,
-      text:
-        `It reaches the replica on ${host} by ${other}, where the name also leads to replicas that the service does not use. ` +
-        `Add the same service to ${other}, or connect ${client} to ${network}.`,
+      title: `${client} bypasses the service ${subject} on ${network}`,
+      text: `It reaches the replica on ${host} through ${other}, where the name also resolves ` +
+        `to replicas that the service does not use. Add the same service to ${other}, or ` +
+        `connect ${client} to ${network}.`,
       command: `agent service ls ${network}`,
     }),
   },
@@ -81,30 +84,28 @@ export const WORKLOAD_FAULTS = {
     notice: ({ host, subject, network, groups }) => ({
       subject: "workloads",
       tone: "warn",
-      title: `The name ${subject} on ${network} resolves to several jobs of Nomad`,
-      text:
-        `A client of ${subject} reaches any of the groups ${groups}, on ${host} or elsewhere. ` +
-        "Let clients use these names, and give the groups different names or networks.",
+      title: `The name ${subject} on ${network} resolves to several Nomad jobs`,
+      text: `A client of ${subject} may reach any of the groups ${groups}, on ${host} or ` +
+        "elsewhere. Point clients at these names, and give the groups different names or " +
+        "networks.",
     }),
   },
   "bridge-names": {
     notice: ({ host, subject, reason }) => ({
       subject: "workloads",
       tone: "warn",
-      title: `The container ${subject} on ${host} may miss the names of one of its networks`,
-      text: `Names of a bridge of Podman beside those of the cluster need Linux 5.13. ${
-        sentence(reason)
-      }`,
+      title: `The container ${subject} on ${host} may fail to resolve names on one of its networks`,
+      text: "Resolving names on both a Podman bridge and a cluster network requires Linux 5.13. " +
+        `${sentence(reason)}`,
     }),
   },
   "host-names": {
     notice: ({ host, subject, reason }) => ({
       subject: "workloads",
       tone: "warn",
-      title: `The programs of ${host} do not find the names behind its interface ${subject}`,
-      text: `${
-        sentence(reason)
-      } The agent tries again. See \`journalctl -u systemd-resolved\` there.`,
+      title: `Programs on ${host} cannot resolve names through interface ${subject}`,
+      text: `${sentence(reason)} The agent will retry. See \`journalctl -u systemd-resolved\` ` +
+        "on that host.",
     }),
   },
   "name-lost": {
@@ -112,9 +113,8 @@ export const WORKLOAD_FAULTS = {
       subject: "workloads",
       tone: "warn",
       title: `The workload ${subject} on ${host} has lost its name ${name} in ${network}`,
-      text:
-        "A replacement can take a name while its host is unreachable. End this workload, or end the " +
-        "replacement and start this one again.",
+      text: "A replacement can take over a name while the original's host is unreachable. " +
+        "Stop this workload, or stop the replacement and restart this one.",
       command: `agent endpoint ls ${network}`,
     }),
   },
@@ -122,20 +122,18 @@ export const WORKLOAD_FAULTS = {
     notice: ({ host, subject }) => ({
       subject: "workloads",
       tone: "bad",
-      title: `The workload ${subject} on ${host} runs without its endpoint`,
-      text:
-        "The endpoint was deleted, or its address went to a different workload, while this host was offline. " +
-        "Stop the workload. If it has no replacement, start it again.",
+      title: `The workload ${subject} on ${host} is running without its endpoint`,
+      text: "The endpoint was deleted, or its address was reassigned, while this host was " +
+        "offline. Stop the workload. If it has no replacement, start it again.",
     }),
   },
   "place-refused": {
     notice: ({ host, subject, reason }) => ({
       subject: "workloads",
       tone: "bad",
-      title: `The leader refuses the workload ${subject}, which has started on ${host} without it`,
-      text: `${
-        sentence(reason)
-      } Other hosts may not reach the workload. Its host asks again every minute.`,
+      title: `The leader rejected the workload ${subject}, which started while ${host} was offline`,
+      text: `${sentence(reason)} Other hosts may be unable to reach the workload. Its host ` +
+        "retries every minute.",
     }),
   },
   "port-lost": {
@@ -143,9 +141,8 @@ export const WORKLOAD_FAULTS = {
       subject: "workloads",
       tone: "warn",
       title: `The workload ${subject} on ${host} has lost its published port ${port}`,
-      text:
-        "The workload began without a leader, and the port was taken meanwhile. Free the port or choose " +
-        "a different one, and start the workload again.",
+      text: "The workload started while its host was offline, and the port was taken in the " +
+        "meantime. Free the port or choose another, and restart the workload.",
       command: "agent endpoint ls",
     }),
   },
@@ -153,9 +150,9 @@ export const WORKLOAD_FAULTS = {
     notice: ({ host, subject, ports, all, ssh }) => ({
       subject: "workloads",
       tone: "warn",
-      title: `A rule of ${subject} allows ${ports} of ${host}, which lacks --open`,
-      text:
-        "A port of a host needs both, so these connections are refused. Open it, or remove the rule.",
+      title: `A rule on ${subject} allows ${ports} on ${host}, but the host has no matching --open`,
+      text: "A host port needs both a rule and --open, so these connections are refused. Open " +
+        "the port, or remove the rule.",
       command: `${ssh}agent host attach ${subject} --open ${all.replaceAll("+", " --open ")}`,
     }),
   },
@@ -163,7 +160,7 @@ export const WORKLOAD_FAULTS = {
     notice: ({ host, reason }) => ({
       subject: "workloads",
       tone: "warn",
-      title: `Docker lacks something on ${host}`,
+      title: `Docker integration has a problem on ${host}`,
       text: sentence(reason),
     }),
   },
@@ -171,7 +168,7 @@ export const WORKLOAD_FAULTS = {
     notice: ({ host, reason }) => ({
       subject: "workloads",
       tone: "warn",
-      title: `The names of a container on ${host} may mislead its clients`,
+      title: `A container's names on ${host} may not resolve as its clients expect`,
       text: sentence(reason),
     }),
   },
@@ -179,7 +176,7 @@ export const WORKLOAD_FAULTS = {
     notice: ({ host, reason }) => ({
       subject: "workloads",
       tone: "bad",
-      title: `The pod network does not work on ${host}`,
+      title: `The pod network is not working on ${host}`,
       text: sentence(reason),
     }),
   },
@@ -187,7 +184,7 @@ export const WORKLOAD_FAULTS = {
     notice: ({ host, reason }) => ({
       subject: "workloads",
       tone: "warn",
-      title: `The pod network needs a look on ${host}`,
+      title: `The pod network needs attention on ${host}`,
       text: sentence(reason),
     }),
   },

@@ -58,8 +58,8 @@ Deno.test("a host whose UDP is blocked", (t) => {
     });
 
     await t.step("is shown as such", async () => {
-      await doctorFinds(manager, /^hotel1 sends its packets by TCP: .* from cloud1\./);
-      assert.match(await manager.must("node", "ls"), /hotel1 sends its packets by TCP/);
+      await doctorFinds(manager, /^hotel1 has fallen back to TCP: .* from cloud1\./);
+      assert.match(await manager.must("node", "ls"), /hotel1 has fallen back to TCP/);
       const checked = await manager.must("network", "check", "vault");
       assert.match(checked, /^home1 +hotel1 +ok +ok +relayed by cloud1 \(TCP\)/m);
       assert.match(checked, /^hotel1 +cloud1 +ok +ok +direct \(TCP\)/m);

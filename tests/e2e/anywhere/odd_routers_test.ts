@@ -60,7 +60,7 @@ Deno.test("hosts behind odd routers", (t) => {
         await world.takesWay(home.vault, shop.vault, "by cloud", wire);
         const mendRelayed = await internet.drop(`ip saddr ${site.prefix} ${IS_VXLAN}`);
         const pinging = home.plain.spawn(`ping -q -i 0.2 -w 60 ${shop.plain.ip} >/dev/null`);
-        await doctorFinds(host, /^The packets of home1 do not reach shop1, although its pings do/);
+        await doctorFinds(host, /^Traffic from home1 does not reach shop1, although pings do/);
         await mendDirect();
         await mendRelayed();
         await talk(home, shop);
@@ -105,7 +105,7 @@ Deno.test("hosts behind odd routers", (t) => {
       "the relay says that the pings of a host arrive, where only answers are lost",
       async () => {
         const mend = await internet.drop(`ip daddr ${site.prefix} udp sport ${CARRIER_PORT}`);
-        await doctorFinds(manager, /^The answers of the relay cloud1 do not reach home1/);
+        await doctorFinds(manager, /^Replies from relay cloud1 do not reach home1/);
         await mend();
         await talk(home, cloud);
       },

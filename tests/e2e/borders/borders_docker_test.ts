@@ -57,7 +57,7 @@ Deno.test("the border of a network holds for Docker's containers", (t) =>
     await t.step("doctor names a container on a bridge that the network ignores", async () => {
       await scene.change("network update shop --bridges ignore");
       await host.sh("docker network connect bridge job");
-      await scene.prints("doctor", /job on host1 has a way round the border/);
+      await scene.prints("doctor", /job on host1 can bypass its network's border/);
     });
 
     await t.step("a port that Docker makes while the agent is stopped passes nothing", async () => {

@@ -17,6 +17,6 @@ Deno.test("the border of a network holds for Podman's containers", (t) =>
     );
     await t.step("doctor names a container that is also on Podman's bridge", async () => {
       await runContainer(scene, "podman", "twice", "--network podman,shop");
-      await scene.prints("doctor", /twice on host1 has a way round the border/);
+      await scene.prints("doctor", /twice on host1 can bypass its network's border/);
     });
   }));

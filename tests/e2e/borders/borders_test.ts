@@ -77,7 +77,7 @@ Deno.test("the border of a network holds for processes", (t) =>
           talks.open(one, world, "203.0.113.10", 443)
         );
         await talks.expect({ pass, stop: [stopped] });
-        await scene.prints("doctor", /both on host1 has the egress that shop denies/);
+        await scene.prints("doctor", /both on host1 has egress although shop denies it/);
       },
     );
 

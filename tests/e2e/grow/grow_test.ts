@@ -13,7 +13,7 @@ Deno.test("an added subnet has the names, services, rules and guards of its netw
     for (let left = 3; left > 0; left--) await one.socket.post("/v1/networks/shop/endpoints", {});
     assert.match(
       (await one.agent("doctor")).stdout,
-      /5 of 5 addresses of shop[^]*agent network update shop --grow/,
+      /5 of 5 addresses on shop[^]*agent network update shop --grow/,
     );
     await assert.rejects(two.addWorkload("late", ["shop"]), /subnet-exhausted[^]*--grow/);
 

@@ -142,7 +142,7 @@ Deno.test(
         await waitFor(
           "the notice",
           async () =>
-            /do not find the names behind its interface ag-shop/.test(
+            /cannot resolve names through interface ag-shop/.test(
               (await one.agent("doctor")).stdout,
             ),
         );

@@ -142,6 +142,6 @@ Deno.test("IPv6 in container runtimes", (t) =>
 
     for (const host of cluster.hosts) {
       await waitFor(`an empty plan on ${host.name}`, async () => (await host.plan()).length === 0);
-      assert.doesNotMatch((await host.agent("doctor")).stdout, /foreign source/);
+      assert.doesNotMatch((await host.agent("doctor")).stdout, /address that is not its own/);
     }
   }));

@@ -151,7 +151,7 @@ Deno.test("multicast on a plain network", (t) =>
           const { stdout } = await one.agent("doctor");
           return stdout.includes("too much multicast") && stdout;
         });
-        assert.deepEqual(said.match(/\S+ on \S+(?= sends too much)/g), [`${b.ip} on host1`]);
+        assert.deepEqual(said.match(/\S+ on \S+(?= is sending too much)/g), [`${b.ip} on host1`]);
         assert.match(said, /agent network update lab --multicast-rate 40/);
       },
     );

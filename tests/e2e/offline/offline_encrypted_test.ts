@@ -116,7 +116,7 @@ Deno.test("encrypted pairs without a leader", (t) =>
           assert.deepEqual(leaksIn(await wire.packets()), []);
           const { stdout } = await back.agent("doctor");
           for (const name of ["vault", "plain"]) {
-            assert.match(stdout, RegExp(`lacks keys for ${name}: Only a leader`));
+            assert.match(stdout, RegExp(`is missing keys for ${name}: Only a leader`));
           }
         },
       );

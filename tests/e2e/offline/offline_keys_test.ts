@@ -112,9 +112,9 @@ Deno.test("an encrypted network works without its manager", (t) =>
         assert.deepEqual((await wire.packets(`udp and dst ${spare.address}`)).slice(asMember), []);
         assert.match(
           (await spare.agent("doctor")).stdout,
-          /lacks keys for vault: \S+ does not answer/,
+          /is missing keys for vault: \S+ does not answer/,
         );
-        assert.doesNotMatch((await back.agent("doctor")).stdout, /lacks keys/);
+        assert.doesNotMatch((await back.agent("doctor")).stdout, /is missing keys/);
         await spare.killAgent();
       });
 

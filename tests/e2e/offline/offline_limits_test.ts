@@ -56,7 +56,10 @@ Deno.test("a busy pair gets new keys without a leader", (t) =>
           await alone(back, front);
           const pinger = await Pinger.start(till, stock.ip);
           await wearOut(front, SOFT_PACKETS);
-          await doctorSays(front, RegExp(`soon have used up its key for ${back.address} on vault`));
+          await doctorSays(
+            front,
+            RegExp(`has almost used up its key for ${back.address} on vault`),
+          );
           await setLine(back, front);
           await waitFor("the key to go", () => sasOf(front).every((sa) => sa.spi !== spi));
           assert.deepEqual((await pinger.stop()).lost, []);

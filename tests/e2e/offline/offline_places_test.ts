@@ -52,10 +52,13 @@ Deno.test("stopped workloads keep their places", (t) =>
         "nft 'table ip wall { chain in { type filter hook input priority 0; udp dport 7443 drop; }; }'",
       );
       const { status, stdout } = await back.agent("doctor", "--offline");
-      assert.deepEqual([status, stdout.includes(`No agent answers by UDP at ${front.address}`)], [
-        5,
-        true,
-      ]);
+      assert.deepEqual(
+        [status, stdout.includes(`No agent responds over UDP at ${front.address}`)],
+        [
+          5,
+          true,
+        ],
+      );
       await front.sh("nft delete table ip wall");
     });
 
@@ -123,7 +126,7 @@ Deno.test("stopped workloads keep their places", (t) =>
       await setLine("up");
       await waitFor(
         "the fault",
-        async () => /scale on host3 runs without its endpoint/.test(await doctor(cloud)),
+        async () => /scale on host3 is running without its endpoint/.test(await doctor(cloud)),
       );
       assert.doesNotMatch(await scale.sh("ip link"), /eth0/);
       await front.must("netns", "rm", "scale");

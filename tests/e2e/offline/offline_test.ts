@@ -71,7 +71,7 @@ Deno.test("a shop works without its manager", (t) =>
       await server.status;
       await waitFor(
         "its endpoint to be held",
-        async () => /addresses are\s+held:\s+1/.test((await back.agent("doctor")).stdout),
+        async () => /still hold an address: 1/.test((await back.agent("doctor")).stdout),
       );
       await closed(till, stock);
       server = serve();

@@ -62,7 +62,7 @@ Deno.test("a till that was off over the weekend", (t) =>
         await addNamed(side, "scale", "vault");
         for (const name of ["stock", "scale"]) await reaches(till, name);
         assert.deepEqual(epochsOf(front).map(({ epoch }) => epoch), [1]);
-        assert.doesNotMatch((await front.agent("doctor")).stdout, /lacks keys/);
+        assert.doesNotMatch((await front.agent("doctor")).stdout, /is missing keys/);
         const shown = JSON.stringify(await front.socket.get("/v1/self/projection"));
         assert(!shown.includes(secret), "the API shows no secret");
       });

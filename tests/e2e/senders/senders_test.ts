@@ -133,7 +133,7 @@ const STEPS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     const timer = setInterval(() => inject(wayTo(scene, far), [forged]), 500);
     try {
       for (const host of [far.host, manager]) {
-        await doctorFinds(host, /^cloud2 keeps sending to home1 with addresses of vault /);
+        await doctorFinds(host, /^cloud2 keeps sending to home1 from addresses on vault /);
       }
     } finally {
       clearInterval(timer);

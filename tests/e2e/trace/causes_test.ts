@@ -322,13 +322,13 @@ const CAUSES: Cases = {
     for (const words of [["doctor"], ["network", "check", "shop"]]) {
       assert.match(
         (await one.agent(...words)).stdout,
-        /! .*The rules of shop have refused connections: .*from web to host:host2 port 8000\/tcp/,
+        /! .*Rules on shop have refused connections: .*from web to host:host2 port 8000\/tcp/,
       );
     }
     await serveAt(two, "admin", 9001);
     await change("rule add shop --from web --to host:host2 --port 9001");
     const lack =
-      /allows port 9001 of host2, which lacks --open.*→ (ssh -t host2 )?(agent host attach .*)/;
+      /allows port 9001 on host2, but the host has no matching --open.*→ (ssh -t host2 )?(agent host attach .*)/;
     const said = (host: ClusterHost) =>
       host.agent("doctor").then(({ stdout }) => lack.exec(stdout));
     await waitFor("the manager's doctor to name it", () => said(one));

@@ -273,7 +273,8 @@ const CASES: readonly Case[] = [
       ),
     },
     json: { ...SHOP, endpoints: [WEB] },
-    text: /^Way out +yes\n.*\n\n! No published ports and no egress on host2: no nf_nat\.\n/ms,
+    text:
+      /^Way out +yes\n.*\n\n! Published ports and egress are unavailable on host2: no nf_nat\.\n/ms,
   },
   {
     line: "network inspect shop",
@@ -491,13 +492,14 @@ const CASES: readonly Case[] = [
       "GET /v1/attachments": NO_ATTACHMENTS,
     },
     json: { ...STATUS, faults: [{ outcome: "route", text: "shop, host1 to host2: no route" }] },
-    text: /^✗ Packets do not arrive: shop, host1 to host2: no route\.\n/m,
+    text: /^✗ Packets are being lost: shop, host1 to host2: no route\.\n/m,
   },
   {
     line: "status",
     answers: { "GET /v1/self": STATUS, "GET /v1/attachments": { items: [JOINING] } },
     json: STATUS,
-    text: /\n! The workload \/run\/netns\/web forwards packets between shop and bank: .* → nsenter/,
+    text:
+      /\n! The workload \/run\/netns\/web is forwarding packets between shop and bank: .* → nsenter/,
   },
   {
     line: "plan",
@@ -562,8 +564,8 @@ Deno.test(
     );
     assert.deepEqual(reasons, [
       "host2: no room",
-      "! No encrypted networks on host1 and host3: no esp4.",
-      "! No published ports and no egress on host1 and host3: no nf_nat.",
+      "! Encryption is unavailable on host1 and host3: no esp4.",
+      "! Published ports and egress are unavailable on host1 and host3: no nf_nat.",
       "host2 does not guard shop, bank: no nf_tables\n",
     ]);
   },

@@ -13,12 +13,12 @@ const LOADING: Head = { headline: { tone: "neutral", text: "Looking…" }, lead:
 /** These replace the whole summary: an old "All is well." must not stay on the screen. */
 const WITHOUT_CONTACT: Partial<Record<Contact, Head>> = {
   lost: {
-    headline: { tone: "neutral", text: "The dashboard does not answer." },
-    lead: "`agent dashboard` or the ssh connection may have ended. This page keeps asking.",
+    headline: { tone: "neutral", text: "The dashboard is not responding." },
+    lead: "`agent dashboard` or the ssh connection may have ended. This page will keep retrying.",
   },
   refused: {
     headline: { tone: "neutral", text: "This link is no longer valid." },
-    lead: "A link works once. End `agent dashboard`, and run it again for a new one.",
+    lead: "Each link works only once. Restart `agent dashboard` to get a new one.",
   },
 };
 

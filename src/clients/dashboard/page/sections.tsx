@@ -41,13 +41,13 @@ export function Notices(notices: Excerpt<NoticeRow>) {
     </li>
   ));
   return (
-    <section aria-label="What needs a look" class="card notices">
+    <section aria-label="Needs attention" class="card notices">
       <ul class="rows">{rows.slice(0, OPEN_NOTICES)}</ul>
       {rows.length > OPEN_NOTICES && (
         <details>
           <summary>Show more</summary>
           <ul class="rows">{rows.slice(OPEN_NOTICES)}</ul>
-          <More list={notices} hint="`agent doctor --json` lists all." />
+          <More list={notices} hint="`agent doctor --json` lists them all." />
         </details>
       )}
     </section>
@@ -56,7 +56,7 @@ export function Notices(notices: Excerpt<NoticeRow>) {
 
 export function Hosts(hosts: Excerpt<HostRow>) {
   return (
-    <Section title="Hosts" total={hosts.total} empty="No host to show.">
+    <Section title="Hosts" total={hosts.total} empty="No hosts to show.">
       <table class="card" aria-label="Hosts">
         <thead>
           <tr>
@@ -99,7 +99,7 @@ export function Hosts(hosts: Excerpt<HostRow>) {
 
 export function Sites(sites: Excerpt<SiteRow>) {
   return (
-    <Section title="Sites" total={sites.total} empty="No site to show.">
+    <Section title="Sites" total={sites.total} empty="No sites to show.">
       <ul class="card rows">
         {sites.items.map(({ name, kind, state, lastContact }) => (
           <li key={name} class="dotted">
@@ -108,7 +108,7 @@ export function Sites(sites: Excerpt<SiteRow>) {
               <Name name={name} />{" "}
               <small>
                 {`${kind}, ${state.text}`}
-                {lastContact && ", last heard "}
+                {lastContact && ", last seen "}
                 {lastContact && <When {...lastContact} />}
               </small>
             </span>
@@ -122,7 +122,7 @@ export function Sites(sites: Excerpt<SiteRow>) {
 
 export function Paths(paths: Excerpt<PathRow>) {
   return (
-    <Section title="Between sites" total={paths.total} empty="No path to show.">
+    <Section title="Between sites" total={paths.total} empty="No paths to show.">
       <ul class="card rows">
         {paths.items.map(({ who, way, roundTrip }) => (
           <li key={who} class="dotted">
@@ -140,7 +140,7 @@ export function Paths(paths: Excerpt<PathRow>) {
 }
 
 export function Networks(networks: Excerpt<NetworkCard>) {
-  const empty = "No network to show. `agent network create NAME` makes one.";
+  const empty = "No networks to show. Create one with `agent network create NAME`.";
   return (
     <Section title="Networks" total={networks.total} empty={empty}>
       <div class="networks">
@@ -187,7 +187,7 @@ function Network({ name, colour, traits, endpoints, rules, remarks }: NetworkCar
 
 export function Events({ items, total }: Excerpt<EventRow>) {
   return (
-    <Section title="Lately" total={total} empty="No event to show.">
+    <Section title="Recent events" total={total} empty="No events to show.">
       <ol class="card rows">
         {items.map(({ revision, text, when }) => (
           <li key={revision} class="split">

@@ -37,7 +37,8 @@ export function Talks(map: TalkMap) {
       <More list={map.talks} />
       {map.talks.items.some(({ kind }) => kind === "shared") && (
         <p class="note">
-          Plain networks do not count by pair. Dotted lines join the hosts that are busy on one.
+          Plain networks have no per-pair counters. Dotted lines connect the hosts that are active
+          on the same plain network.
         </p>
       )}
     </Section>
@@ -71,7 +72,7 @@ function Ring({ hosts, talks }: TalkMap) {
     )
   );
   return (
-    <svg viewBox="-230 -160 460 320" role="img" aria-label="A drawing of the list that follows">
+    <svg viewBox="-230 -160 460 320" role="img" aria-label="Diagram of the list below">
       {lines.map(({ talk, path }) => (
         <path
           key={path}
