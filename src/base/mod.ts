@@ -46,6 +46,7 @@ export * from "./timing/refusal_log.ts";
 export * from "./timing/repeating_task.ts";
 export * from "./secret.ts";
 export * from "./shortage.ts";
+export * from "./timing/round_trip.ts";
 export * from "./timing/timeout.ts";
 export * from "./timing/slicer.ts";
 export * from "./timing/turn_budget.ts";

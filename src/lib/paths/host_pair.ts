@@ -44,6 +44,8 @@ interface Question {
   readonly atMs: number;
   /** Whether its answer replaces a place that still works. */
   readonly follows: boolean;
+  /** Whether it took the way in use while that worked. Searches and outages say nothing about loss. */
+  readonly isCounted: boolean;
 }
 
 /**
@@ -55,6 +57,7 @@ export class HostPair {
   /** Where the other host has last seen this one. */
   seenAs: UdpPlace | null = null;
   readonly deliveries = new Deliveries();
+  readonly pings = { answered: 0, lost: 0 };
   readonly #context: PairContext;
   /** That of the direct way. */
   #flow: UdpFlow | null;
@@ -189,8 +192,9 @@ export class HostPair {
 
   /** Sends what is due. */
   step(nowMs: number, pace: PairPace): void {
-    for (const [counter, { atMs }] of this.#questions) {
-      if (nowMs - atMs <= PathTiming.questionMs) break;
+    for (const [counter, { atMs, isCounted }] of this.#questions) {
+      if (nowMs - atMs <= PathTiming.lostMs) break;
+      if (isCounted) this.pings.lost++;
       this.#questions.delete(counter);
     }
     // A relay only answers the hosts that are not its peers.
@@ -261,26 +265,44 @@ export class HostPair {
   /** A new, authentic pong has come. `from` is where it came from, as this host or the relay has seen it. */
   onPong(leg: Leg, from: UdpPlace, pong: PathMessage & { kind: "pong" }, nowMs: number): void {
     const question = this.#questions.get(pong.echo);
-    if (question === undefined || nowMs - question.atMs > PathTiming.questionMs) return;
+    if (question === undefined || nowMs - question.atMs > PathTiming.lostMs) return;
     const asked = question.leg;
     // The routes may have changed their choice of this host's address since.
     if (
       typeof asked === "number" ? asked !== leg : typeof leg === "number" || asked.place !== from
     ) return;
     this.#questions.delete(pong.echo);
+    if (question.isCounted) this.pings.answered++;
     if (typeof asked !== "number" && !isTcp(asked)) {
       this.#unanswered = null;
       this.#tcp.udpHasAnswered();
     }
+    const roundTripMs = nowMs - question.atMs;
+    if (!this.#isFresh(roundTripMs)) return this.#wayOf(asked)?.answered(roundTripMs);
     const [flow, hop] = [this.#flow, this.#hop];
     if (hop !== null) {
       const told = { tally: decodeTally(pong.flags), askedAtMs: question.atMs };
       this.deliveries.told(told, { hop, others: () => this.#otherHops(nowMs) }, nowMs);
     }
-    if (typeof asked === "number") this.#answeredBy(asked, from, nowMs - question.atMs, nowMs);
+    if (typeof asked === "number") this.#answeredBy(asked, from, roundTripMs, nowMs);
     else this.#answeredAt(asked, question, pong, nowMs);
     if (hop !== this.#hop) this.deliveries.moved(nowMs);
     if (flow !== this.#flow || hop !== this.#hop) this.#context.moved(this);
+  }
+
+  /** A pair without a measurement goes by the quickest relay, since a queue on this host's line delays all of them. */
+  #isFresh(roundTripMs: number): boolean {
+    const excessMs = roundTripMs - PathTiming.questionMs;
+    if (excessMs <= (this.way?.timeoutMs ?? 0)) return true;
+    const timeouts = [...this.#context.relays.values()].map((relay) => relay.#direct.timeoutMs)
+      .filter((timeoutMs) => timeoutMs > 0);
+    return timeouts.length > 0 && excessMs <= Math.min(...timeouts);
+  }
+
+  /** Null: the leg is only a candidate. */
+  #wayOf(leg: Leg): PingedWay | null {
+    if (typeof leg === "number") return this.#by(leg);
+    return isSameLeg(leg, this.#flow) ? this.#direct : null;
   }
 
   #answeredAt(
@@ -469,8 +491,9 @@ export class HostPair {
     const isKept = via === null && this.leads && (isOwn || this.isTroubled(nowMs));
     const ping = { kind: "ping", via, flags: flags | (isKept ? Flag.follow : 0) } as const;
     const counter = this.#context.send(this, leg, ping, nowMs);
-    if (counter !== null) this.#questions.set(counter, { leg, atMs: nowMs, follows });
-    const way = via !== null ? this.#by(via) : isOwn ? this.#direct : null;
+    const way = this.#wayOf(leg);
+    const isCounted = way !== null && way === this.way && way.works(nowMs);
+    if (counter !== null) this.#questions.set(counter, { leg, atMs: nowMs, follows, isCounted });
     if (counter !== null) way?.asked(nowMs);
     if (way !== null && way === this.way) this.#pingedAtMs = nowMs;
   }

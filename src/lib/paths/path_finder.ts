@@ -43,6 +43,10 @@ export interface FoundPath extends PeerPath {
   readonly lostForMs: number;
   /** For how long its pings have been answered while no way has delivered its packets. */
   readonly losesPacketsForMs: number;
+  /** The average round trip, including the time in queues; null if the way is `none`. */
+  readonly smoothedRoundTripMs: number | null;
+  /** Totals of the pings on the way in use. A late answer is no loss, and pings during an outage are not counted. */
+  readonly pings: { readonly answered: number; readonly lost: number };
 }
 
 /** The node indexes of the hosts whose SAs have counted packets since the reading before. */
@@ -229,6 +233,8 @@ export class PathFinder {
           isIdle,
           lostForMs,
           losesPacketsForMs: 0,
+          smoothedRoundTripMs: null,
+          pings: { ...pair.pings },
         };
       }
       const relayId: Id | null = this.#relayOf(pair)?.host.nodeId ?? null;
@@ -243,6 +249,8 @@ export class PathFinder {
         isIdle,
         lostForMs: 0,
         losesPacketsForMs,
+        smoothedRoundTripMs: way.smoothedRoundTripMs,
+        pings: { ...pair.pings },
       };
       return way.isByTcp ? { ...found, isByTcp: true } : found;
     });

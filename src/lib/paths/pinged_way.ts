@@ -1,3 +1,4 @@
+import { RoundTripEstimator } from "../../base/mod.ts";
 import { PathTiming } from "./timing.ts";
 
 /** Number of round trips of which the shortest counts. A busy processor makes single ones long. */
@@ -13,10 +14,21 @@ export class PingedWay {
   /** When the first ping since the last answer was sent. */
   #askedAtMs: number | null = null;
   #samples: number[] = [];
+  readonly #estimator = new RoundTripEstimator();
 
   /** Null: it has never answered. */
   get roundTripMs(): number | null {
     return this.#samples.length === 0 ? null : Math.min(...this.#samples);
+  }
+
+  /** Includes the time in queues. Null: it has never answered. */
+  get smoothedRoundTripMs(): number | null {
+    return this.#estimator.smoothedMs;
+  }
+
+  /** How long an answer may take; 0 before the first one. */
+  get timeoutMs(): number {
+    return Math.max(this.#estimator.timeoutMs, 2 * (this.roundTripMs ?? 0));
   }
 
   asked(nowMs: number): void {
@@ -25,13 +37,14 @@ export class PingedWay {
 
   answered(roundTripMs: number): void {
     this.#askedAtMs = null;
+    this.#estimator.sample(roundTripMs);
     this.#samples = [...this.#samples.slice(1 - SAMPLES), roundTripMs];
   }
 
   /** For how long an answer is overdue; 0 or less: it is not. */
   overdueMs(nowMs: number): number {
     if (this.#askedAtMs === null) return 0;
-    return nowMs - this.#askedAtMs - 2 * (this.roundTripMs ?? 0);
+    return nowMs - this.#askedAtMs - this.timeoutMs;
   }
 
   get isAsked(): boolean {

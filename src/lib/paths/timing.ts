@@ -4,12 +4,14 @@ export const PathTiming = {
   busyPingMs: 500,
   /** What each busy pair adds to that on a host with very many. */
   pingCostMs: 5,
-  /** How long beyond two round trips a ping may be unanswered before other ways are tried. */
+  /** How long beyond the timeout of its way a ping may be unanswered before other ways are tried. */
   lateMs: 300,
-  /** How long beyond two round trips it may be unanswered before a relay's answer takes the pair. */
+  /** How long beyond that timeout it may be unanswered before a relay's answer takes the pair. */
   deadMs: 1_200,
-  /** How long an answer counts as fresh. */
+  /** How long an answer counts as fresh, beyond the measured timeout. Only a fresh answer moves a path. */
   questionMs: 4_000,
+  /** How long a late answer still shows that its way works. After that the ping is lost. */
+  lostMs: 15_000,
   /** Minimum time between two searches of a pair, and between two reactions to its datagrams. */
   searchMs: 250,
   /** Maximum time between two searches of a busy pair without a path. Also how often its host then pings the relays. */
