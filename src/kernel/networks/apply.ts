@@ -22,7 +22,14 @@ import {
 } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
 import { type GuardSupport, supportedSender } from "../filters/mod.ts";
-import { DETOUR_DEVICES, endpointAlias, FAR_VXLAN, maybePortName, VXLAN } from "../round/mod.ts";
+import {
+  DETOUR_DEVICES,
+  endpointAlias,
+  FAR_VXLAN,
+  isDetour,
+  maybePortName,
+  VXLAN,
+} from "../round/mod.ts";
 import { routeRequests } from "./endpoint_routes.ts";
 import { enableIpv6, ipv6AddressRequests, staleLinkLocalRequests } from "./ipv6.ts";
 import type { LiveSandbox } from "./live_sandbox.ts";
@@ -119,6 +126,7 @@ async function announce(
 ): Promise<void> {
   for (const [place, operation] of operations.entries()) {
     if (operation.kind !== "replace-neighbour" && operation.kind !== "attach") continue;
+    if (operation.kind === "replace-neighbour" && isDetour(operation.device)) continue;
     live.announce(operation);
     if (operation.kind === "attach" && operation.ip6 !== undefined) {
       live.announce({ ip: operation.ip6, mac: operation.mac }, operation.port.name);

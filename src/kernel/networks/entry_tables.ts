@@ -1,6 +1,6 @@
 import type { MacText } from "../../base/mod.ts";
 import type { FdbEntry, Neighbour } from "../../lib/netlink/mod.ts";
-import { isDetour } from "../round/mod.ts";
+import { DETOUR_DEVICES, isDetour } from "../round/mod.ts";
 import type { BridgeEntry, VxlanEntry } from "./model.ts";
 import { ANY_MAC } from "./plan_copies.ts";
 
@@ -16,6 +16,7 @@ export class EntryTables {
   readonly detourEntries: Map<number, Map<MacText, VxlanEntry>> = new Map();
   readonly #copies = new Map<number, Set<string>>();
   readonly #neighbours = new Map<string, MacText>();
+  readonly detourNeighbours: Map<string, MacText> = new Map();
 
   constructor(vxlanIndex: number | null, farIndex: number | null) {
     this.vxlanIndex = vxlanIndex;
@@ -93,14 +94,16 @@ export class EntryTables {
 
   /** The same for a neighbour. */
   recordNeighbour(neighbour: Neighbour, change: "set" | "removed"): boolean {
-    if (neighbour.index !== this.vxlanIndex) return false;
+    const isOnDetour = neighbour.index === DETOUR_DEVICES.near.index;
+    if (neighbour.index !== this.vxlanIndex && !isOnDetour) return false;
+    const table = isOnDetour ? this.detourNeighbours : this.#neighbours;
     const ip = neighbour.address.toString();
     const { mac, state } = neighbour;
     if (change === "removed" || state !== "permanent" || mac === null) {
-      return this.#neighbours.delete(ip);
+      return table.delete(ip);
     }
-    const before = this.#neighbours.get(ip);
-    this.#neighbours.set(ip, mac);
+    const before = table.get(ip);
+    table.set(ip, mac);
     return before !== mac;
   }
 }

@@ -25,7 +25,7 @@ import {
 import type { FrameSender, Host, Namespace } from "../access/mod.ts";
 import type { FarSide } from "../far/mod.ts";
 import { PortTables } from "../filters/mod.ts";
-import { BRIDGE, FAR_VXLAN, maybePortName, VXLAN } from "../round/mod.ts";
+import { BRIDGE, DETOUR_DEVICES, FAR_VXLAN, maybePortName, VXLAN } from "../round/mod.ts";
 import { type Announced, encodeAnnouncement } from "./announcement.ts";
 import { isEndpointRoute } from "./endpoint_routes.ts";
 import { EntryTables } from "./entry_tables.ts";
@@ -135,6 +135,7 @@ export class LiveSandbox {
       detourEntries: this.#tables.detourEntries,
       copies: this.#tables.copies,
       neighbours: this.#tables.neighbours,
+      detourNeighbours: this.#tables.detourNeighbours,
     };
   }
 
@@ -267,10 +268,13 @@ export class LiveSandbox {
     const found = index === null
       ? []
       : await this.connection.dumpNoting(neighboursOf(index), neighbours, pause);
+    const detour = this.#links.get(DETOUR_DEVICES.near.index);
+    const onDetour = detour && await this.connection.dumpInParts(neighboursOf(detour.index), pause);
     this.#tables = empty;
     for (const entry of entries) this.recordEntry(entry, "set");
-    for (const neighbour of found) this.recordNeighbour(neighbour, "set");
-    this.#asDumped = true;
+    for (const neighbour of found.concat(onDetour ?? [])) this.recordNeighbour(neighbour, "set");
+    // A detour is short-lived, so its neighbours have no digest.
+    this.#asDumped = detour === undefined;
   }
 
   /** Records that a forwarding entry is there now, or is gone; returns whether that is a change. */

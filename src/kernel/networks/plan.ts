@@ -71,6 +71,7 @@ export const SETTINGS: readonly (readonly [string, string])[] = [
 export const SETTING_NAMES: readonly string[] = [
   ...SETTINGS.map(([name]) => name),
   ipv6SwitchOf(VXLAN),
+  ipv6SwitchOf(DETOUR_DEVICES.near.name),
   LOCAL_PORT_RANGE,
 ];
 
@@ -208,6 +209,7 @@ class Planner {
     this.#planIpv6(vxlan);
     const far = this.#planFar(bridge);
     this.#planDetour(bridge);
+    if (switchover) this.#planIpv6(DETOUR_DEVICES.near);
     this.#planSenders(byPort);
     const keepsDevices = [...this.#removals, ...this.#devices].every(isOfPort);
     const known = keepsDevices && isSameJson(switchover, checked?.network.switchover)
@@ -319,7 +321,7 @@ class Planner {
   /** The kernel takes IPv6 neighbours only for a device with IPv6. A new device has none, and the switch of all links sets its own. */
   #planIpv6(vxlan: Device): void {
     if (this.#network.subnet6 === undefined) return;
-    const isOn = this.#sandbox.settings.get(ipv6SwitchOf(VXLAN)) === "0" &&
+    const isOn = this.#sandbox.settings.get(ipv6SwitchOf(vxlan.name)) === "0" &&
       !this.#devices.some(({ kind }) => kind === "make-vxlan" || kind === "set-setting");
     if (!isOn) this.#devices.push({ kind: "enable-ipv6", device: deviceOf(vxlan) });
   }

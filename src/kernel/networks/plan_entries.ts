@@ -33,6 +33,12 @@ interface Side {
   readonly found: ReadonlyMap<MacText, VxlanEntry>;
 }
 
+/** A VXLAN device that answers ARP and solicitations, with the neighbours that it has. */
+interface Responder {
+  readonly device: Device;
+  readonly found: ReadonlyMap<string, MacText>;
+}
+
 /** The part of a sandbox that a plan looks at, and the remote endpoints that belong in this part. */
 interface Scope {
   readonly near: readonly RemoteEndpoint[];
@@ -106,8 +112,11 @@ export function planEntries(
       if (!wanted.has(mac)) removals.push({ kind: "delete-vxlan-entry", mac, device });
     }
   }
-  for (const ip of sandbox.neighbours.keys()) {
-    if (!wantedNeighbours.has(ip)) removals.push({ kind: "delete-neighbour", ip, device: vxlan });
+  const responders = respondersOf(network, sandbox, vxlan);
+  for (const { device, found } of responders) {
+    for (const ip of found.keys()) {
+      if (!wantedNeighbours.has(ip)) removals.push({ kind: "delete-neighbour", ip, device });
+    }
   }
   const copies = sides.map((one) => {
     const { side, device } = one;
@@ -119,15 +128,31 @@ export function planEntries(
   return {
     removals: switchover ? removals : [...ended, ...removals],
     additions: [
-      ...sides.flatMap((side) => planRemotes(side, sandbox, sends(side) ? vxlan : null)),
+      ...sides.flatMap((side) => planRemotes(side, sandbox, sends(side) ? responders : null)),
       ...copies.flatMap((plan) => plan.additions),
       // Copies that move to a different device have no gap.
       ...switchover ? ended : [],
-      ...virtual.filter(({ ip, mac }) => sandbox.neighbours.get(ip) !== mac).map((
-        one,
-      ): Operation => ({ kind: "replace-neighbour", ...one, device: vxlan })),
+      ...virtual.flatMap(({ ip, mac }) => planNeighbour(ip, mac, responders)),
     ],
   };
+}
+
+/** A switchover replaces the network's own device, and the agent may die halfway. So the detour answers, too. */
+function respondersOf(
+  { switchover }: DesiredNetwork,
+  { links, neighbours, detourNeighbours }: Sandbox,
+  { index, name }: Device,
+): readonly Responder[] {
+  const own = { device: { index, name }, found: neighbours };
+  if (switchover === undefined) return [own];
+  const device = DETOUR_DEVICES.near;
+  const found = links.has(device.index) ? detourNeighbours : undefined;
+  return [own, { device, found: found ?? new Map() }];
+}
+
+function planNeighbour(ip: string, mac: MacText, responders: readonly Responder[]): Operation[] {
+  return responders.filter(({ found }) => found.get(ip) !== mac)
+    .map(({ device }) => ({ kind: "replace-neighbour", ip, mac, device }));
 }
 
 function detourOf({ side, remotes }: Side, { links, detourEntries }: Sandbox): Side {
@@ -172,6 +197,7 @@ function changedSince(checked: CheckedEntries, network: DesiredNetwork, sandbox:
         [...sandbox.detourEntries ?? []].map(([index, entries]) => [index, only(macs, entries)]),
       ),
       neighbours: only(ips, sandbox.neighbours),
+      detourNeighbours: only(ips, sandbox.detourNeighbours ?? new Map()),
     },
   };
 }
@@ -188,14 +214,13 @@ function only<Value>(
   return some;
 }
 
-/** @param vxlan the device with the neighbours; null: the bridge sends by a different device of this side */
+/** @param responders null: the bridge sends by a different device of this side */
 function planRemotes(
   { remotes, found, device: { index, name } }: Side,
   sandbox: Sandbox,
-  vxlan: Device | null,
+  responders: readonly Responder[] | null,
 ): Operation[] {
   const device = { index, name };
-  const answering = vxlan && { index: vxlan.index, name: vxlan.name };
   const additions: Operation[] = [];
   for (const remote of remotes) {
     const { mac, vtepAddress } = remote;
@@ -203,11 +228,8 @@ function planRemotes(
     if (entry?.vtepAddress !== vtepAddress || entry.state !== "permanent") {
       additions.push({ kind: "replace-vxlan-entry", mac, vtepAddress, device });
     }
-    if (answering === null) continue;
-    for (const ip of addressesOf(remote)) {
-      if (sandbox.neighbours.get(ip) === mac) continue;
-      additions.push({ kind: "replace-neighbour", ip, mac, device: answering });
-    }
+    if (responders === null) continue;
+    for (const ip of addressesOf(remote)) additions.push(...planNeighbour(ip, mac, responders));
     if (!isBridgeEntryRight(mac, sandbox, device)) {
       additions.push({ kind: "replace-bridge-entry", mac, device });
     }

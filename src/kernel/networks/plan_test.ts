@@ -694,3 +694,23 @@ Deno.test("within a step of a switchover, a plan reads only the endpoints that h
     last = before;
   }
 });
+
+Deno.test("a device answers ARP and solicitations after each operation of a switchover", () => {
+  const remotes = SHOP.remotes.map((one) => ({ ...one, ip6: "fd00::4" }));
+  const dualStack = { subnet6: "fd00::/64", remotes };
+  const kernel = shopKernel();
+  reconcile(kernel, { ...SHOP, ...dualStack }, []);
+  for (const step of ["receive", "connect", "test", "send", "close", "return", undefined]) {
+    const switchover = step && { step, vni: 4097, plainPort: SHOP.port };
+    const network = { ...BANK, ...dualStack, switchover };
+    const { removals, devices, entries } = plan(kernel, network, []);
+    for (const operation of [...removals, ...devices, ...entries]) {
+      kernel.apply([operation]);
+      const { neighbours, detourNeighbours } = kernel.sandbox;
+      for (const ip of [remotes[0].ip, "fd00::4"]) {
+        assert(neighbours.has(ip) || detourNeighbours?.has(ip), `${step}: ${text([operation])}`);
+      }
+    }
+    assert.deepEqual(reconcile(kernel, network, []), [], step);
+  }
+});

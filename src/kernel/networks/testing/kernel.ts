@@ -76,6 +76,7 @@ export class SimulatedKernel {
           bridgeEntries: new Map(),
           vxlanEntries: new Map(),
           neighbours: new Map(),
+          detourNeighbours: new Map(),
         };
         return;
       case "remove-sandbox":
@@ -179,6 +180,7 @@ export class SimulatedKernel {
     box.addresses.splice(0, Infinity, ...box.addresses.filter((one) => one.index !== device.index));
     forgetPort(box, device.index);
     box.copies.delete(device.index);
+    if (link.index === DETOUR_DEVICES.near.index) box.detourNeighbours.clear();
     if (isDetour(link)) box.detourEntries.delete(link.index);
     else if (link.name === FAR_VXLAN) box.farEntries.clear();
     else if (link.info?.kind === "vxlan") {
@@ -236,6 +238,7 @@ export interface MutableSandbox extends Sandbox {
   readonly detourEntries: Map<number, Map<string, VxlanEntry>>;
   readonly copies: Map<number, Set<string>>;
   readonly neighbours: Map<string, string>;
+  readonly detourNeighbours: Map<string, string>;
 }
 
 /** A workload that can change. */
@@ -335,6 +338,10 @@ function entriesOf(box: MutableSandbox, { name, index }: Device): Map<string, Vx
   return name === FAR_VXLAN ? box.farEntries : box.vxlanEntries;
 }
 
+function neighboursOf(box: MutableSandbox, device: Device): Map<string, string> {
+  return isDetour(device) ? box.detourNeighbours : box.neighbours;
+}
+
 function applyEntry(box: MutableSandbox, operation: Operation): void {
   switch (operation.kind) {
     case "replace-bridge-entry":
@@ -364,10 +371,10 @@ function applyEntry(box: MutableSandbox, operation: Operation): void {
       return;
     case "replace-neighbour":
       present(box, operation.device);
-      box.neighbours.set(operation.ip, operation.mac);
+      neighboursOf(box, operation.device).set(operation.ip, operation.mac);
       return;
     case "delete-neighbour":
-      box.neighbours.delete(operation.ip);
+      neighboursOf(box, operation.device).delete(operation.ip);
       return;
     default:
       assert(false, `${operation.kind} is known`);
