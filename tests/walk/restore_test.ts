@@ -11,7 +11,7 @@ import { newRequest, remove, start } from "./workloads.ts";
 /** Each host has one resident: a workload that stays for the whole round, and has streams. */
 const isResident = ({ name }) => name.startsWith("resident-");
 
-/** These could take a resident away, or need more than `agent init --restore` to undo. */
+/** Commands that could take a resident away, or need more than `agent init --restore` to undo. */
 const EXCLUDED = ["move", "evict", "rename", "removeNetwork", "allowNodes", "rotateRoot"];
 const changes = {
   ...Object.fromEntries(Object.entries(commands).filter(([name]) => !EXCLUDED.includes(name))),

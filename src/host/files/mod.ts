@@ -24,7 +24,7 @@ export {
   PATHS_FILE,
   pathsOf,
   PEER_PLACES_FILE,
-  PINS_FILE,
+  PINS_FILES,
   PROJECTION_FILE,
   PROXY_FILE,
   readIfThere,

@@ -22,8 +22,8 @@ export function pathsOf({ stateDir, runDir }: Directories) {
 /** The file of the state directory with the subnets that this host closes. */
 export const SUBNETS_FILE = "subnets.json";
 
-/** The file in the state directory that lists what this host must never send in the clear. */
-export const PINS_FILE = "encryption-pins.json";
+/** The file that lists what this host must never send in the clear, and its copy. After a restore, nothing else has that list. */
+export const PINS_FILES = ["encryption-pins.json", "encryption-pins.copy.json"] as const;
 
 /** The file of both directories with the last projection. */
 export const PROJECTION_FILE = "projection.json";
@@ -61,8 +61,7 @@ export const MEMBERSHIP_ENTRIES = [
   TRIALS_FILE,
   `${TRIALS_FILE}.new`,
   SUBNETS_FILE,
-  PINS_FILE,
-  `${PINS_FILE}.new`,
+  ...PINS_FILES.flatMap((name) => [name, `${name}.new`]),
   LAST_ADDRESSES_FILE,
   `${LAST_ADDRESSES_FILE}.new`,
   PROXY_FILE,

@@ -9,7 +9,7 @@ import {
   shortageOf,
 } from "../../../base/mod.ts";
 import type { KnownFault, Projection } from "../../../model/mod.ts";
-import { JsonFile, PINS_FILE } from "../../files/mod.ts";
+import { JsonFile, PINS_FILES } from "../../files/mod.ts";
 import type { NodeFiles } from "../../ports.ts";
 import {
   enforcePins,
@@ -45,23 +45,19 @@ export interface PinStoreOptions {
 
 /** Keeps a host's encryption pins in its state directory. No method throws. */
 export class PinStore {
-  readonly #file: JsonFile<StoredPins>;
+  readonly #files: NodeFiles;
   readonly #retry: RepeatingTask;
-  #pins = NO_PINS;
+  #pins: Pins;
   #fault: string | null = null;
 
   constructor({ files, clock, logger }: PinStoreOptions) {
-    this.#file = new JsonFile(files, PINS_FILE);
+    this.#files = files;
     this.#retry = new RepeatingTask(clock, () => this.#write());
-    try {
-      const stored = this.#file.read();
-      if (stored !== undefined) this.#pins = decodePins(stored);
-    } catch (error) {
-      // Refusing to start would strand the host, and its stored projection has the networks that it is on.
-      logger.warn(`Cannot read ${PINS_FILE}. Rebuilding it from this host's current networks`, {
-        reason: messageOf(error),
-      });
-    }
+    const [first, copy] = PINS_FILES.map((name) => readPins(files, name, logger));
+    // The first file is never older than the copy. Without either, the stored projection supplies the pins: refusing to
+    // start would strand the host.
+    this.#pins = first ?? copy ?? NO_PINS;
+    if (!isSameJson(first && encodePins(first), copy && encodePins(copy))) this.#write();
   }
 
   /** Why the disk lacks the current pins; null if it has them. */
@@ -118,15 +114,32 @@ export class PinStore {
 
   #write(): void {
     try {
-      const networks = [...this.#pins.networks];
-      this.#file.write({ v: 1, networks, ...encodePortsAndNames(this.#pins) });
+      const content = encodePins(this.#pins);
+      for (const name of PINS_FILES) new JsonFile(this.#files, name).write(content);
       this.#fault = null;
     } catch (error) {
       const reason = shortageOf(error) ?? messageOf(error);
-      this.#fault = `${PINS_FILE} in the state directory cannot be written: ${reason}`;
+      this.#fault = `the encryption pins in the state directory cannot be written: ${reason}`;
       this.#retry.later(RETRY_MS);
     }
   }
+}
+
+/** Null if the file is missing or damaged. */
+function readPins(files: NodeFiles, name: string, logger: Logger): Pins | null {
+  try {
+    const stored = new JsonFile<StoredPins>(files, name).read();
+    if (stored === undefined) return null;
+    requireFormat(name, stored.v, 1);
+    return decodePins(stored);
+  } catch (error) {
+    logger.warn(`Cannot read ${name}. Rebuilding it`, { reason: messageOf(error) });
+    return null;
+  }
+}
+
+function encodePins(pins: Pins): StoredPins {
+  return { v: 1, networks: [...pins.networks], ...encodePortsAndNames(pins) };
 }
 
 function encodePortsAndNames({ ports, last }: Pins): Pick<StoredPins, "ports" | "last"> {
@@ -136,8 +149,7 @@ function encodePortsAndNames({ ports, last }: Pins): Pick<StoredPins, "ports" | 
   };
 }
 
-function decodePins({ v, networks, ports, last }: StoredPins): Pins {
-  requireFormat(PINS_FILE, v, 1);
+function decodePins({ networks, ports, last }: StoredPins): Pins {
   return {
     networks: decodeSet(networks),
     ports: decodeSet(ports),

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { encodeUtf8 } from "../../../base/mod.ts";
 import { HandClock } from "../../../base/testing/clock.ts";
 import { keepingLogger } from "../../../base/testing/logger.ts";
+import { PINS_FILES } from "../../files/mod.ts";
 import { PinStore } from "./pin_store.ts";
 
 const PLAIN = { id: "n", name: "shop", encryption: null };
@@ -14,12 +15,13 @@ const before = (networks, ingress = []) => ({ incarnation: "old", networks, ingr
 const restored = (networks, ingress = []) => ({ incarnation: "new", networks, ingress });
 
 function newHost() {
-  const disk = { bytes: null, writes: 0, isFull: false };
+  const disk = { files: new Map(), writes: 0, isFull: false };
   const files = {
-    read: () => disk.bytes,
-    write(_name, bytes) {
+    read: (name) => disk.files.get(name) ?? null,
+    write(name, bytes) {
       if (disk.isFull) throw new Error("no room");
-      Object.assign(disk, { bytes, writes: disk.writes + 1 });
+      disk.files.set(name, bytes);
+      disk.writes++;
     },
   };
   const [clock, lines] = [new HandClock(), []];
@@ -81,12 +83,24 @@ Deno.test("a host that only forwards a port pins the port's network", () => {
 Deno.test("a stored projection adds pins, also in place of a damaged file, and removes none", () => {
   for (const content of [null, "", "{}", "null", '{"v":2}']) {
     const { disk, lines, start } = newHost();
-    disk.bytes = content === null ? null : encodeUtf8(content);
+    if (content !== null) disk.files.set(PINS_FILES[0], encodeUtf8(content));
     start().include(before([ENCRYPTED], [SEALED]));
     start().include(before([PLAIN], [PORT]));
     start().take(restored([PLAIN], [PORT]));
     assert.equal(start().faults(restored([PLAIN], [PORT])).length, 2);
     assert.equal(lines.length, content === null ? 0 : 1);
+  }
+});
+
+Deno.test("after a restore, a lost or damaged file of pins is repaired from the other one", () => {
+  const { disk, start } = newHost();
+  start().take(before([ENCRYPTED]));
+  start().take(restored([PLAIN]));
+  for (const content of [null, encodeUtf8("{")]) {
+    for (const name of PINS_FILES) {
+      disk.files.set(name, content);
+      assert.equal(start().faults(restored([PLAIN])).length, 1, name);
+    }
   }
 });
 
@@ -101,7 +115,7 @@ Deno.test("pins are written only when they change, and again after a failed writ
   disk.isFull = false;
   clock.pass(5_000);
   store.take(before([ENCRYPTED]));
-  assert.deepEqual([store.fault, disk.writes], [null, 1]);
+  assert.deepEqual([store.fault, disk.writes], [null, PINS_FILES.length]);
 });
 
 Deno.test("the limit on pins drops the oldest former networks, and never a current one", () => {
