@@ -157,7 +157,7 @@ Deno.test("operators", (t) =>
     });
 
     await t.step("a command about one host says that a login does not serve it", async () => {
-      assert.match((await vera.agent("status")).stderr, /A login serves only commands about/);
+      assert.match((await vera.agent("status")).stderr, /login works only for cluster-wide/);
     });
 
     await t.step("events tell all of it, once each", async () => {

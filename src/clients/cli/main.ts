@@ -2,6 +2,7 @@ import { oneLine, shortageOf } from "../../base/mod.ts";
 import { mayHaveLogin } from "./api/cluster_client.ts";
 import { CommandError, isDefect, NotRunningError } from "./errors.ts";
 import { EXIT_CODES } from "./exit.ts";
+import { formatError } from "./layout.ts";
 import { pluginMain } from "./plugin.ts";
 import type { Ports } from "./ports.ts";
 import { parseCommandLine } from "./usage/parse.ts";
@@ -18,9 +19,10 @@ export async function main(args: readonly string[], ports: Ports): Promise<numbe
     return await parseCommandLine(args)(ports);
   } catch (error) {
     const hint = error instanceof NotRunningError && mayHaveLogin(ports)
-      ? ". A login serves only commands about the whole cluster, such as `agent doctor`"
+      ? ". An operator login works only for cluster-wide commands, such as `agent doctor`"
       : "";
-    ports.process.stderr.write(`agent: ${withoutTokens(describe(error))}${hint}\n`);
+    const { stderr } = ports.process;
+    stderr.write(formatError(withoutTokens(describe(error)) + hint, stderr.columns));
     return exitCodeOf(error);
   }
 }

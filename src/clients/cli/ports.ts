@@ -190,6 +190,8 @@ export interface TextOutput {
   write(text: string): void;
   /** True after a write has found that the reader has closed the stream. */
   readonly isClosed?: boolean;
+  /** Width of the terminal; undefined if the stream is a pipe or a file. */
+  readonly columns?: number | undefined;
 }
 
 /** The process that the command line runs in. */
@@ -206,8 +208,6 @@ export interface Process {
   readonly stdout: TextOutput;
   /** For everything else. */
   readonly stderr: TextOutput;
-  /** Width of the terminal; infinite without one. */
-  columns(): number;
   /** Reads a text file; for `-`, standard input. It may have 1 MB by default. */
   readText(path: string, maxBytes?: number): string;
   /** Reads standard input. A terminal shows the prompt, takes one line, and does not show it. */

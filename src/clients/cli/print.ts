@@ -2,10 +2,15 @@ import { EXIT_CODES } from "./exit.ts";
 import type { Format } from "./options.ts";
 import type { Ports } from "./ports.ts";
 
-/** Prints a result, as JSON or as text. */
-export function print(ports: Ports, format: Format, value: unknown, text: () => string): void {
+/** Prints a result, as JSON or as text. `text` gets the width of the terminal, if there is one. */
+export function print(
+  ports: Ports,
+  format: Format,
+  value: unknown,
+  text: (columns?: number) => string,
+): void {
   const { stdout } = ports.process;
-  stdout.write(format === "json" ? `${JSON.stringify(value, null, 2)}\n` : text());
+  stdout.write(format === "json" ? `${JSON.stringify(value, null, 2)}\n` : text(stdout.columns));
 }
 
 /** Prints a line for the user on stderr. */

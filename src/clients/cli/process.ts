@@ -10,13 +10,6 @@ export const systemProcess: Process = {
   environment: () => Deno.env.toObject(),
   stdout: outputTo(Deno.stdout),
   stderr: outputTo(Deno.stderr),
-  columns: () => {
-    try {
-      return Deno.consoleSize().columns || Infinity;
-    } catch {
-      return Infinity;
-    }
-  },
   readText: (path, maxBytes) => {
     if (path === "-") return readShortText(Deno.stdin, maxBytes);
     using file = Deno.openSync(path);
@@ -56,9 +49,20 @@ export const systemProcess: Process = {
   },
 };
 
+/** Assumed width of a terminal that reports none, such as a serial console. */
+const DEFAULT_COLUMNS = 80;
+
 function outputTo(stream: typeof Deno.stdout): TextOutput {
   const output = {
     isClosed: false,
+    get columns(): number | undefined {
+      if (!stream.isTerminal()) return undefined;
+      try {
+        return Deno.consoleSize().columns || DEFAULT_COLUMNS;
+      } catch {
+        return DEFAULT_COLUMNS;
+      }
+    },
     write(text: string) {
       let rest = new TextEncoder().encode(visible(text));
       try {

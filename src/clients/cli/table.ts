@@ -1,3 +1,5 @@
+import { hangingIndent, wrapMessage } from "./layout.ts";
+
 /** A table as text: columns as wide as their content, two spaces apart, without lines. */
 export function formatTable(
   headings: readonly string[],
@@ -12,10 +14,18 @@ export function formatTable(
   return lines.map(formatLine).join("");
 }
 
-/** Names and values, one line each. */
-export function formatFacts(facts: readonly (readonly [name: string, value: string])[]): string {
+/** Names and values, one line each. With `columns`, long values are wrapped. */
+export function formatFacts(
+  facts: readonly (readonly [name: string, value: string])[],
+  columns?: number,
+): string {
   const width = Math.max(...facts.map(([name]) => name.length));
-  return facts.map(([name, value]) => `${name.padEnd(width)}  ${inOneCell(value)}\n`).join("");
+  return facts.flatMap(([name, value]) => {
+    const heading = `${name.padEnd(width)}  `;
+    const cell = inOneCell(value);
+    const lines = columns === undefined ? [cell] : wrapMessage(cell, columns - heading.length);
+    return hangingIndent(heading, lines);
+  }).map((line) => `${line}\n`).join("");
 }
 
 /** `zone=a,tier=web`, or `-`. A value that could pass for more than one value is in quotes. */
@@ -27,6 +37,6 @@ export function formatLabels(labels: Readonly<Record<string, string>>): string {
 }
 
 /** No text of a user or of a different host may begin a row or a column. */
-function inOneCell(text: string): string {
+export function inOneCell(text: string): string {
   return text.replaceAll("\n", "\\n").replaceAll("\t", "\\t");
 }

@@ -3,6 +3,7 @@ import { encodeSpi, SA_KEY_BYTES } from "../../lib/esp/mod.ts";
 import {
   Connection,
   findLinkAt,
+  NetlinkError,
   type Request,
   setLink,
   throwIfRefused,
@@ -49,8 +50,8 @@ const LOOKS = 1_000;
  */
 export async function probeEncryption(host: Host): Promise<string> {
   const refusal = (reason: string, remedy: string): string =>
-    `this kernel cannot encrypt networks: ${reason} (Linux ${host.kernelRelease()}). ${remedy}, ` +
-    "or create networks without encryption";
+    `this kernel cannot encrypt networks. ${remedy}, or use unencrypted networks. ` +
+    `Details: ${reason} (Linux ${host.kernelRelease()})`;
   try {
     const arrived = await countArrivals(host, "aes-gcm");
     return arrived === TRIAL_FLOWS ? "ok" : refusal(
@@ -59,11 +60,17 @@ export async function probeEncryption(host: Host): Promise<string> {
     );
   } catch (error) {
     return refusal(
-      messageOf(error),
-      "Install its modules xfrm_user, esp4, gcm, ctr, ghash-generic and seqiv " +
-        "(on Ubuntu: the package linux-modules-extra of this kernel)",
+      describeFailure(error),
+      "Install the modules xfrm_user, esp4, gcm, ctr, ghash-generic and seqiv " +
+        "(Ubuntu: linux-modules-extra)",
     );
   }
+}
+
+/** Omits the request, because its addresses and SPI exist only in the probe. */
+function describeFailure(error: unknown): string {
+  if (!(error instanceof NetlinkError) || error.code === "unknown") return messageOf(error);
+  return [error.code, error.extendedAck?.message].filter(Boolean).join(", ");
 }
 
 /** Whether the same works with ChaCha20-Poly1305. */

@@ -40,7 +40,6 @@ export function portsOf(given: Given): { ports: Ports; said: { stdout: string; s
       environment: () => given.environment ?? {},
       stdout: { write: (text) => void (said.stdout += text) },
       stderr: { write: (text) => void (said.stderr += text) },
-      columns: () => Infinity,
       run: () => Promise.resolve(null),
       readText: (path) => {
         const text = given.files?.[path];

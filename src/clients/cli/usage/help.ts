@@ -1,5 +1,6 @@
 import type { Command, Parameter } from "../command.ts";
 import { EXIT_CODE_TEXTS } from "../exit.ts";
+import { hangingIndent, wrap } from "../layout.ts";
 
 /** Maximum width of a line, except for examples, which must stay easy to copy. */
 const MAX_COLUMNS = 80;
@@ -111,17 +112,5 @@ function formatLists(lists: readonly List[], width: number): string[][] {
 
 /** Words after a heading, with all lines below the first word. */
 function indented(heading: string, words: readonly string[], width: number): string[] {
-  return wrap(words, width - heading.length)
-    .map((line, index) => `${index === 0 ? heading : " ".repeat(heading.length)}${line}`);
-}
-
-/** Lines of words, none longer than `width` unless it is a single word. */
-function wrap(words: readonly string[], width: number): string[] {
-  const lines: string[] = [];
-  for (const word of words) {
-    const line = lines.at(-1);
-    if (line === undefined || line.length + 1 + word.length > width) lines.push(word);
-    else lines[lines.length - 1] = `${line} ${word}`;
-  }
-  return lines.length === 0 ? [""] : lines;
+  return hangingIndent(heading, wrap(words, width - heading.length));
 }

@@ -24,7 +24,7 @@ export function parseCommandLine(typed: readonly string[]): Action {
   const rest = command.name === "exec" ? withCommandSeparated(command, given) : given;
   const ownArgs = rest.includes("--") ? rest.slice(0, rest.indexOf("--")) : rest;
   if (ownArgs.includes("--help") || ownArgs.includes("-h")) {
-    return show(({ process }) => formatHelp(command, words, process.columns()));
+    return show(({ process }) => formatHelp(command, words, process.stdout.columns ?? Infinity));
   }
   if (ownArgs.includes("--version")) return show(versionLine);
   try {

@@ -38,7 +38,7 @@ const ls = command("ls", {
   run: async (ports, { runDir, format }) => {
     const agent = await clusterClient(ports, runDir);
     const nodes = await agent.nodes();
-    print(ports, format, { items: nodes, next: null }, () => formatNodes(nodes));
+    print(ports, format, { items: nodes, next: null }, (columns) => formatNodes(nodes, columns));
     return EXIT_CODES.ok;
   },
 });
@@ -50,7 +50,7 @@ const inspect = command("inspect", {
   run: async (ports, { runDir, format, node }) => {
     const agent = await clusterClient(ports, runDir);
     const view = await agent.node(node);
-    print(ports, format, view, () => formatNode(view));
+    print(ports, format, view, (columns) => formatNode(view, columns));
     return EXIT_CODES.ok;
   },
 });
@@ -141,7 +141,7 @@ const update = command("update", {
     const view = await repeatOnConflict(() =>
       agent.updateNode(node, { labels: { ...labels, ...gone }, ...moved })
     );
-    print(ports, format, view, () => formatNode(view));
+    print(ports, format, view, (columns) => formatNode(view, columns));
     if (newSite !== undefined && !view.isSpoke) {
       // The move is done, so the command must not fail now.
       const made = (await agent.sites().catch(() => [])).find(({ name }) => name === newSite);
@@ -161,7 +161,7 @@ const promote = command("promote", {
   run: async (ports, { runDir, format, node }) => {
     const agent = await clusterClient(ports, runDir);
     const view = await agent.updateNode(node, { role: "manager" });
-    print(ports, format, view, () => formatNode(view));
+    print(ports, format, view, (columns) => formatNode(view, columns));
     if (format === "text") {
       note(ports, "It has a vote as soon as it has caught up; agent status shows that.");
     }
@@ -181,7 +181,7 @@ const demote = command("demote", {
     const wasManager = (await readIfAllowed(agent, node))?.role === "manager";
     const view = await agent.updateNode(node, { role: "worker" }, { keepRoot });
     if (wasManager) noteDeparture(ports, node, { keepRoot });
-    print(ports, format, view, () => formatNode(view));
+    print(ports, format, view, (columns) => formatNode(view, columns));
     return EXIT_CODES.ok;
   },
 });
@@ -203,7 +203,7 @@ async function readIfAllowed(agent: AgentClient, node: string): Promise<NodeView
   }
 }
 
-function formatNodes(nodes: readonly NodeView[]): string {
+function formatNodes(nodes: readonly NodeView[], columns?: number): string {
   const table = formatTable(
     [
       "ID",
@@ -235,10 +235,13 @@ function formatNodes(nodes: readonly NodeView[]): string {
   const faults = nodes.flatMap(({ hostname, lastError }) =>
     lastError === null ? [] : [`\n${hostname}: ${lastError}\n`]
   );
-  return table + faults.join("") + formatNotices(lackingNotices("encryption", nodes)) +
-    formatNotices(lackingNotices("gateway", nodes)) + formatNotices(upgradeNotices(nodes)) +
-    formatNotices(tcpNotices(nodes)) +
-    nodes.map(formatUnguarded).join("");
+  const notices = [
+    lackingNotices("encryption", nodes),
+    lackingNotices("gateway", nodes),
+    upgradeNotices(nodes),
+    tcpNotices(nodes),
+  ].map((group) => formatNotices(group, columns));
+  return table + faults.join("") + notices.join("") + nodes.map(formatUnguarded).join("");
 }
 
 function formatNodeLabels({ labels, claimedLabels }: NodeView): string {
@@ -246,7 +249,7 @@ function formatNodeLabels({ labels, claimedLabels }: NodeView): string {
     (claimedLabels ? ` (only claimed: ${claimedLabels.join(", ")})` : "");
 }
 
-function formatNode(node: NodeView): string {
+function formatNode(node: NodeView, columns?: number): string {
   return formatFacts([
     ["Node", node.hostname],
     ["Id", node.id],
@@ -272,5 +275,6 @@ function formatNode(node: NodeView): string {
     ...(node.machine?.serialNumber === undefined
       ? []
       : [["Claimed serial number", node.machine.serialNumber] as const]),
-  ]) + formatIpsec(node.ipsec) + formatUnguarded(node) + formatNotices(nodeFaultNotices(node));
+  ], columns) + formatIpsec(node.ipsec) + formatUnguarded(node) +
+    formatNotices(nodeFaultNotices(node), columns);
 }

@@ -21,7 +21,7 @@ const MAX_SHOWN = 10;
 export const doctor = command("doctor", {
   brief: "Diagnose problems and suggest fixes.",
   description:
-    "Checks this host or, on a manager, the whole cluster. Prints one line per subject, and " +
+    "Checks this host or, on a manager, the whole cluster. Reports on each subject, and " +
     "changes nothing. Exits with status 5 if something is broken, and 0 if there are only " +
     "warnings.",
   examples: ["agent doctor", "agent doctor --json", "agent doctor --offline"],
@@ -37,7 +37,7 @@ export const doctor = command("doctor", {
       ? await lookAhead(new AgentClient(runDir))
       : checkupOf(await observeWithCounts(await clusterClient(ports, runDir)));
     const headline = headlineOf(items.flatMap(({ notices }) => notices));
-    const text = () => `${formatFacts(items.flatMap(rowsOf))}\n${headline}\n`;
+    const text = (columns?: number) => `${formatCheckup(items, columns)}\n${headline}\n`;
     print(ports, format, { headline, items }, text);
     return items.some(({ state }) => state === "bad") ? EXIT_CODES.notAsWanted : EXIT_CODES.ok;
   },
@@ -52,10 +52,17 @@ async function lookAhead(agent: AgentClient): Promise<readonly CheckupLine[]> {
   return offlineCheckupOf(outlook, typeof autolock?.lockKey === "string");
 }
 
-function rowsOf({ subject, state, summary, notices }: CheckupLine): [string, string][] {
-  if (notices.length === 0) return [[`${MARKS[state]} ${subject}`, summary ?? "Not known"]];
-  const rows = notices.slice(0, MAX_SHOWN)
-    .map((one): [string, string] => [`${MARKS[one.tone]} ${subject}`, formatNotice(one)]);
-  const more = notices.length - rows.length;
-  return more === 0 ? rows : [...rows, ["", `and ${more} more: --json has all`]];
+function formatCheckup(items: readonly CheckupLine[], columns?: number): string {
+  const width = Math.max(...items.map(({ subject }) => subject.length));
+  return items.flatMap(({ subject, state, summary, notices }) => {
+    const label = (mark: string) => `${mark} ${subject.padEnd(width)}`;
+    if (notices.length === 0) {
+      return formatFacts([[label(MARKS[state]), summary ?? "Not known"]], columns);
+    }
+    const shown = notices.slice(0, MAX_SHOWN)
+      .map((one) => formatNotice(`${label(MARKS[one.tone])}  `, one, columns));
+    const more = notices.length - shown.length;
+    if (more === 0) return shown;
+    return [...shown, `  ${" ".repeat(width)}  and ${more} more: use --json to see them all\n`];
+  }).join("");
 }

@@ -33,7 +33,9 @@ export const status = command("status", {
       ports,
       format,
       view.manager === null ? view : { ...view, managers },
-      () => formatStatus(view) + formatManagers(managers) + formatNotices(noticesOf(observation)),
+      (columns) =>
+        formatStatus(view, columns) + formatManagers(managers) +
+        formatNotices(noticesOf(observation), columns),
     );
     return view.ready && view.connected ? EXIT_CODES.ok : EXIT_CODES.notAsWanted;
   },
@@ -54,7 +56,7 @@ export const plan = command("plan", {
   },
 });
 
-function formatStatus(view: HostStatus): string {
+function formatStatus(view: HostStatus, columns?: number): string {
   return formatFacts([
     ["Node", `${view.hostname} (${view.nodeId})`],
     ["Cluster", view.clusterId],
@@ -71,7 +73,7 @@ function formatStatus(view: HostStatus): string {
     ["Agent version", view.agentVersion],
     ...(view.spares === undefined ? [] : [["Spare endpoints", formatSpares(view.spares)] as const]),
     ...(view.proxy === undefined ? [] : [["Proxy", formatProxy(view.proxy)] as const]),
-  ]) + formatPaths(view.paths) + formatIpsec(view.ipsec) +
+  ], columns) + formatPaths(view.paths) + formatIpsec(view.ipsec) +
     (view.interfaces?.length ? `\n${formatInterfaces(view.interfaces)}` : "") +
     (view.docker === undefined ? "" : `\n${formatDocker({ ...view.docker, problems: [] })}`);
 }
