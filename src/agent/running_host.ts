@@ -225,6 +225,8 @@ export async function startHost(
     version: AGENT_VERSION,
     isService: options.isService ?? false,
     look: () => ({ status: agent.status(), attachments: agent.workloads.attachments() }),
+    projection: () => agent.projection(),
+    socket: pathsOf(options).socket,
     stop,
     get: (path) => agent.fetchFromAny(path),
     isManager: () => agent.role === "manager",

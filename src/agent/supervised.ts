@@ -13,6 +13,7 @@ export async function runAgentOrJudge(
   const client = new AgentClient(options.runDir);
   const verdict = await judge({
     stateDir: options.stateDir,
+    socket: pathsOf(options).socket,
     version: AGENT_VERSION,
     logger: createLogger({ level: options.logLevel, files: pathsOf(options) }),
     look: async () => ({ status: await client.status(), attachments: await client.attachments() }),

@@ -37,6 +37,7 @@ export * from "./tables/grouping.ts";
 export { continueTable, type ITEM, itemOf, type Table, tableOf, walk } from "./tables/table.ts";
 export * from "./tables/view.ts";
 export * from "./text/closest.ts";
+export * from "./text/log_lines.ts";
 export * from "./text/protections.ts";
 export * from "./text/pasted.ts";
 export * from "./text/plain_time.ts";

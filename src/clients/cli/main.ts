@@ -1,4 +1,4 @@
-import { oneLine, shortageOf } from "../../base/mod.ts";
+import { oneLine, shortageOf, withoutTokens } from "../../base/mod.ts";
 import { mayHaveLogin } from "./api/cluster_client.ts";
 import { CommandError, isDefect, NotRunningError } from "./errors.ts";
 import { EXIT_CODES } from "./exit.ts";
@@ -40,9 +40,4 @@ function describe(error: unknown): string {
   return isDefect(error)
     ? `A defect of the agent: ${error.stack ?? error.message}`
     : oneLine(shortageOf(error) ?? error.message).trim();
-}
-
-/** Removes secrets that an error quotes, for example after the mistake `agent join ADDRESS AGTKN-1-…`. */
-function withoutTokens(text: string): string {
-  return text.replace(/(AGTKN|AGTBAK|AGTOP|AGTKEY)-[\w-]+/g, "$1-…");
 }

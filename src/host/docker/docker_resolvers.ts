@@ -6,7 +6,7 @@ import { DockerNames } from "./docker_names.ts";
 import type { ContainerResolvers } from "./host.ts";
 
 /** A container of Docker asks dockerd at this address. A driver cannot name a different server. */
-const DOCKERD = "127.0.0.11";
+export const DOCKERD = "127.0.0.11";
 
 /**
  * How often to look for the namespace of a container that starts. Docker before version 28 makes it after its last

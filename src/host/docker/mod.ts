@@ -32,8 +32,9 @@
  * @module
  */
 export { ContainerView } from "./container_view.ts";
-export type { ContainerResolvers, DockerHost } from "./host.ts";
+export { CONTAINER_PREFIX, type ContainerResolvers, type DockerHost } from "./host.ts";
+export { PLUGIN_SOCKET } from "./protocol.ts";
 export { DockerPlugin, type DockerPluginOptions, removeFromDocker } from "./plugin.ts";
-export { DockerResolvers } from "./docker_resolvers.ts";
+export { DOCKERD, DockerResolvers } from "./docker_resolvers.ts";
 export { disableDocker, DockerSetting } from "./docker_setting.ts";
 export { DockerHealth } from "./health.ts";

@@ -4,7 +4,7 @@ import { DRIVER } from "./host.ts";
 
 const PLUGINS = "/run/docker/plugins";
 /** dockerd looks here when a network names the driver. */
-export const PLUGIN_SOCKET = `${PLUGINS}/${DRIVER}.sock`;
+export const PLUGIN_SOCKET: string = `${PLUGINS}/${DRIVER}.sock`;
 
 /** Answers a call. Docker shows its user the message of what it throws. */
 type Method = (body: unknown, signal: AbortSignal) => JsonObject | Promise<JsonObject>;

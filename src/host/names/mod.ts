@@ -53,5 +53,12 @@ export { MachineNameService } from "./name_service.ts";
 export { PodmanResolvers } from "./podman_resolvers.ts";
 export { Resolved } from "./resolved.ts";
 export { ResolvConfWatch } from "./resolv_conf_watch.ts";
-export { resolveName, type ResolverFiles, type StubPorts } from "./stub_resolver.ts";
+export { TYPE_A } from "./server/constants.ts";
+export {
+  decodeAddresses,
+  encodeQuery,
+  resolveName,
+  type ResolverFiles,
+  type StubPorts,
+} from "./stub_resolver.ts";
 export { releaseHeldQueries } from "./holding.ts";

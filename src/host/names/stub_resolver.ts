@@ -111,14 +111,15 @@ async function askServers(
   return { by: "dns", server: last, addresses: [], silentServers };
 }
 
-function encodeQuery(name: string, type: number, random: Random): Bytes {
+/** A recursive query with a random id. */
+export function encodeQuery(name: string, type: number, random: Random): Bytes {
   const words = (...values: number[]) => Uint8Array.from(values.flatMap((one) => [one >> 8, one]));
   const header = words(random.below(0x10000), FLAG_RECURSION_DESIRED, 1, 0, 0, 0);
   return concatBytes(header, encodeName(name.split(".")), words(type, CLASS_IN));
 }
 
 /** RFC 1035, section 4.1. A damaged reply gives the addresses before the damage. */
-function decodeAddresses(reply: Bytes): readonly string[] {
+export function decodeAddresses(reply: Bytes): readonly string[] {
   const word = (at: number) => (reply[at] ?? 0) << 8 | (reply[at + 1] ?? 0);
   const afterName = (at: number): number => {
     for (let length; (length = reply[at] ?? 0) > 0 && length < 0xc0;) at += 1 + length;

@@ -9,27 +9,23 @@ import {
   onStopSignal,
   systemClock,
 } from "../../lib/sys/mod.ts";
-import { isThere, StateFiles } from "../files/mod.ts";
+import { StateFiles } from "../files/mod.ts";
 import { CandidateProcess, signalGroup } from "./candidate_process.ts";
 import { installedProgram, stagedProgram } from "./machine.ts";
+import { probeName } from "./probes/probe_watch.ts";
 import { candidateIn, type OpenTrial, RESTART_CODE, TrialLog, trialOfProcess } from "./trial.ts";
-import { type AgentSight, complaintAbout, TrialClock, type TrialOutcome } from "./verdict.ts";
+import { TrialClock, type TrialOutcome } from "./verdict.ts";
+import { watchCandidate, type WatchOptions } from "./watch.ts";
 
-/** Time between two looks at the new program. */
-const LOOK_MS = 1_000;
-/** How long it may take to answer one. */
-const ANSWER_MS = 5_000;
 /** The start of an agent takes up to this many times as long as that of the judge. */
 const START_FACTOR = 10;
 
 /** What {@linkcode judge} needs. */
-export interface JudgeOptions {
+export interface JudgeOptions extends WatchOptions {
   readonly stateDir: string;
   /** That of this program. */
   readonly version: string;
   readonly logger: Logger;
-  /** Asks the agent that has the socket. */
-  readonly look: () => Promise<AgentSight>;
   readonly onBegin: (version: string) => void;
 }
 
@@ -47,7 +43,10 @@ export async function judge(options: JudgeOptions): Promise<number | null> {
   const isDue = trial.judge.pid === Deno.pid && isRunning(trial.judge) && !trial.child &&
     !trial.end;
   if (!isDue) return null;
-  logger.info("The trial of a new program begins", { version: trial.version });
+  logger.info("The trial of a new program begins", {
+    version: trial.version,
+    probes: trial.probes?.map(probeName).join(", "),
+  });
   options.onBegin(trial.version);
   let isStopped = false;
   onStopSignal(() => isStopped = true);
@@ -81,7 +80,7 @@ async function conduct(
   log: TrialLog,
   isStopped: () => boolean,
 ): Promise<TrialOutcome | "passed"> {
-  const { stateDir, version, look } = options;
+  const { stateDir, version } = options;
   const clock = new TrialClock(trial.trialMs, START_FACTOR * performance.now());
   const [store, keys] = [new ProgramStore(stateDir), new ReleaseKeys(stateDir)];
   const verified = async (): Promise<string> => {
@@ -90,32 +89,14 @@ async function conduct(
     return store.pathOf(sha256);
   };
   const installed = stampOfProgram();
-  const child = new CandidateProcess(await verified(), trial.rolloutId, "inherit");
+  const child = new CandidateProcess(await verified(), trial.rolloutId);
   try {
     log.setOpen({
       ...trial,
       child: identifyProcess(child.pid) ?? { pid: child.pid, startTicks: 0 },
     });
     child.begin("now");
-    const ended = child.ended.then(({ code, reason }): TrialOutcome =>
-      code === RESTART_CODE
-        ? { kind: "withdrawn", reason: "The rollout was stopped" }
-        : { kind: "failed", reason }
-    );
-    let end: TrialOutcome | "passed" | null = null;
-    while (end === null) {
-      const beganMs = systemClock.monotonicMs();
-      end = await Promise.race([ended, pause(systemClock, LOOK_MS).then(() => null)]);
-      if (isStopped()) {
-        return { kind: "withdrawn", reason: "The service was stopped during the trial" };
-      }
-      if (end !== null) return end;
-      const sight = await Promise.race([
-        look().catch(() => null),
-        pause(systemClock, ANSWER_MS).then(() => null),
-      ]);
-      end = clock.count(systemClock.monotonicMs() - beganMs, complaintAbout(sight, trial, isThere));
-    }
+    const end = await watchCandidate(options, { trial, child, clock, isStopped });
     if (end !== "passed") return end;
     if (stampOfProgram() !== installed) {
       return { kind: "withdrawn", reason: "A person has replaced the program" };

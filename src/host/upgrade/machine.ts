@@ -61,7 +61,7 @@ export class ThisMachine implements UpgradeMachine {
     store.requireRoom(sizeBytes, dirname(installedProgram()));
     await store.verify(sha256);
     try {
-      const child = new CandidateProcess(store.pathOf(sha256), rolloutId, "piped");
+      const child = new CandidateProcess(store.pathOf(sha256), rolloutId);
       let isLate = false;
       const timer = setTimeout(() => {
         isLate = true;

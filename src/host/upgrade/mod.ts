@@ -7,7 +7,14 @@
  * 4. One rename replaces the program after a passed trial. Until then, any other start runs the old program as the agent.
  *
  * Later releases must keep what a judge uses: `run --begin-on stdin`, the variables and the exit code of
- * `trial.ts`, `GET /v1/self` and `GET /v1/attachments`.
+ * `trial.ts`, `GET /v1/self` and `GET /v1/attachments`. Its probes also need:
+ *
+ * - attachments to keep their ids, and `POST /v1/attachments` with `netns` and `lease`;
+ * - an A record for `NAME.NETWORK.agent.internal`, where `NAME` is `10-64-0-7` for a workload without a name;
+ * - pings between workloads, on a network without rules;
+ * - `Plugin.Activate` on Docker's plugin socket.
+ *
+ * A release that detects more problems must report them with new fault codes: those in `regressions.ts` fail its trial.
  *
  * @module
  */

@@ -5,6 +5,7 @@ import type { ProcessIdentity } from "../../lib/sys/mod.ts";
 import type { SignedText } from "../../model/mod.ts";
 import { JsonFile, TRIALS_FILE } from "../files/mod.ts";
 import type { NodeFiles } from "../mod.ts";
+import type { TrialProbe } from "./probes/probe.ts";
 import type { Baseline, TrialOutcome } from "./verdict.ts";
 
 /** With this code, an agent asks for a start of the installed program: to judge a trial, or to end its own. */
@@ -44,6 +45,8 @@ export interface TrialTerms extends TrialProgram {
   readonly rolloutId: Id;
   readonly release: SignedText;
   readonly trialMs: number;
+  /** The probes that the old program has passed, and that the new one must pass. */
+  readonly probes?: readonly TrialProbe[] | undefined;
 }
 
 /** A trial whose end no agent has counted yet. */

@@ -24,6 +24,7 @@ import type {
 import { faultIf } from "../../protocol/mod.ts";
 import type { NodeFiles } from "../mod.ts";
 import { download, type DownloadPorts } from "./download.ts";
+import type { TrialProbe } from "./probes/probe.ts";
 import {
   candidateIn,
   INTERRUPTED,
@@ -62,6 +63,8 @@ export interface UpgradesOptions extends DownloadPorts {
   readonly keys: ReleaseKeys;
   readonly store: DownloadPorts["store"] & Pick<ProgramStore, "prune">;
   readonly machine: UpgradeMachine;
+  /** Finds out what works on this host before a trial. Absent: the trial has no probes. */
+  readonly findProbes?: (terms: TrialTerms, log: TrialLog) => Promise<readonly TrialProbe[]>;
   readonly logger: Logger;
   readonly isManager: () => boolean;
   /** The leader should get a report. */
@@ -259,7 +262,10 @@ export class Upgrades {
     const trialMs = Math.min(Math.max(askedMs, TRIAL_MS.least), TRIAL_MS.most);
     const terms = { ...candidate, rolloutId, release, trialMs };
     if (this.#prepared === sha256) {
-      machine.begin(terms, this.#log);
+      const probes = await this.#options.findProbes?.(terms, this.#log);
+      // The leader may have changed its mind meanwhile.
+      if (!this.#isOrdered(rolloutId) || !this.#order.offer?.mayTry) return;
+      machine.begin({ ...terms, probes }, this.#log);
       return this.close();
     }
     const reason = await this.#log.asInterrupted(terms, () => machine.prepare(terms));

@@ -1,5 +1,6 @@
 /** Decides a trial from what the judge sees; pure. */
 import type { Attachment, HostStatus } from "../../model/mod.ts";
+import { faultKey, Regressions } from "./regressions.ts";
 
 /** Minimum and maximum time for which a program may be unwell, over its whole trial. Between them, it is the length of the trial. */
 const PATIENCE_MS = { least: 30_000, most: 180_000 };
@@ -18,6 +19,8 @@ export interface TrialOutcome {
 export interface Baseline {
   /** Null: the host was ready. Otherwise its faults, each with its subject. */
   readonly faults: readonly string[] | null;
+  /** The faults of the host itself, even if it was ready. Absent in a trial that 0.6.0 has noted. */
+  readonly hostFaults?: readonly string[];
   /** By network, the paths of the workloads' namespaces. */
   readonly workloads: Readonly<Record<string, readonly string[]>>;
 }
@@ -33,12 +36,18 @@ export interface AgentSight {
 
 export function baselineOf({ status, attachments }: AgentSight): Baseline {
   const workloads: Record<string, string[]> = Object.create(null);
-  for (const { netns, pid, interfaces } of attachments) {
-    for (const { networkName } of interfaces) {
-      (workloads[networkName] ??= []).push(netns ?? `/proc/${pid}/ns/net`);
+  for (const attachment of attachments) {
+    for (const { networkName } of attachment.interfaces) {
+      (workloads[networkName] ??= []).push(namespaceOf(attachment));
     }
   }
-  return { faults: status.ready ? null : faultCodesOf(status), workloads };
+  const hostFaults = status.hostFaults?.map(faultKey) ?? [];
+  return { faults: status.ready ? null : faultCodesOf(status), hostFaults, workloads };
+}
+
+/** The path of a workload's network namespace. */
+export function namespaceOf({ netns, pid }: Attachment): string {
+  return netns ?? `/proc/${pid}/ns/net`;
 }
 
 /** What is wrong at one look, as the end that it leads to if it lasts; null: nothing. @param sight null: no answer */
@@ -85,16 +94,31 @@ export class TrialClock {
   readonly #patienceMs: number;
   /** By kind, so that an outage of the line does not count against the program. */
   readonly #badMs = new Map<TrialOutcome["kind"], number>();
+  readonly #regressions: Regressions;
 
   /** @param startMs what the start of an agent takes on this host */
   constructor(trialMs: number, startMs: number) {
     this.#goodLeftMs = trialMs;
     this.#patienceMs = patienceMsOf(trialMs) + startMs;
+    this.#regressions = new Regressions(this.#patienceMs);
   }
 
-  /** Counts the time since the look before. Null: the trial goes on. */
-  count(elapsedMs: number, complaint: TrialOutcome | null): TrialOutcome | "passed" | null {
-    if (complaint === null) return (this.#goodLeftMs -= elapsedMs) <= 0 ? "passed" : null;
+  /**
+   * Counts the time since the look before. Null: the trial goes on.
+   *
+   * @param failures failing probes and new faults, by name. They count only while there is no complaint.
+   */
+  count(
+    elapsedMs: number,
+    complaint: TrialOutcome | null,
+    failures: ReadonlyMap<string, TrialOutcome> = new Map(),
+  ): TrialOutcome | "passed" | null {
+    if (complaint === null) {
+      this.#goodLeftMs -= elapsedMs;
+      return this.#regressions.count(elapsedMs, failures) ??
+        (this.#goodLeftMs <= 0 && this.#regressions.haveRecovered() ? "passed" : null);
+    }
+    if (complaint.kind === "unheard") this.#regressions.excuse();
     const badMs = (this.#badMs.get(complaint.kind) ?? 0) + elapsedMs;
     this.#badMs.set(complaint.kind, badMs);
     return badMs >= this.#patienceMs ? complaint : null;
@@ -113,7 +137,7 @@ function hasLost(running: readonly string[], attached: readonly string[] = []): 
 
 function faultCodesOf({ hostFaults = [], faults }: AgentSight["status"]): string[] {
   return [
-    ...hostFaults.map(({ code, subject }) => subject ? `${code} ${subject}` : code),
+    ...hostFaults.map(faultKey),
     ...faults.map((_, at) => `peer ${at}`),
   ];
 }

@@ -97,7 +97,8 @@ class LineSink {
   }
 }
 
-function writeToStderr(line: Bytes): void {
+/** Writes all of the bytes, or throws. */
+export function writeToStderr(line: Bytes): void {
   let rest = line;
   while (rest.length > 0) rest = rest.subarray(Deno.stderr.writeSync(rest));
 }

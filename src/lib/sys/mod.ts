@@ -65,8 +65,14 @@ export type {
 } from "./sockets/raw_udp_socket.ts";
 export type { TappedPort } from "./sockets/udp_tap.ts";
 export type { LogFiles } from "./log_rotation.ts";
-export { createLogger, type LoggerOptions } from "./logger.ts";
-export { type OwnHeap, ownHeap, returnFreeMemory } from "./processes/memory.ts";
+export { createLogger, type LoggerOptions, writeToStderr } from "./logger.ts";
+export {
+  oomKillCount,
+  type OwnHeap,
+  ownHeap,
+  preferForOomKill,
+  returnFreeMemory,
+} from "./processes/memory.ts";
 export {
   createNamedNamespace,
   deleteNamedNamespace,

@@ -88,5 +88,13 @@ Deno.test("a rollout strands no host, and loses no packet", (t) =>
       await waitFor("the next level", async () => await level() === OWN_LEVEL + 1);
       for (const host of hosts) assert.match(await host.sh(`${INSTALLED} --version`), /9\.0\.2/);
     });
+    await t.step("each trial had all its probes, and they left nothing behind", async () => {
+      for (const host of hosts) {
+        assert.match(host.log(1000), /"9.0.2","probes":"dns shop, peer shop, attach shop"/);
+        assert.doesNotMatch(await host.sh("ls /run/netns"), /probe/);
+      }
+      assert.equal((await leader.list("endpoints")).length, 2);
+      assert.deepEqual((await leader.socket.get("/v1/endpoints?kept=true")).items, []);
+    });
     assert.deepEqual((await pinger.stop()).lost, []);
   }));

@@ -39,3 +39,21 @@ function collect(options: Readonly<Record<string, string>>): void {
   const gc: unknown = Reflect.get(globalThis, "gc");
   if (typeof gc === "function") gc({ ...options, execution: "sync" });
 }
+
+/** Number of processes that the OOM killer has killed since boot, in any cgroup; 0 if the kernel does not say. */
+export function oomKillCount(): number {
+  try {
+    return Number(/^oom_kill (\d+)$/m.exec(Deno.readTextFileSync("/proc/vmstat"))?.[1] ?? 0);
+  } catch {
+    return 0;
+  }
+}
+
+/** Makes a process the OOM killer's first choice, if possible: proc_pid_oom_score_adj(5). */
+export function preferForOomKill(pid: number): void {
+  try {
+    Deno.writeTextFileSync(`/proc/${pid}/oom_score_adj`, "1000");
+  } catch {
+    // It has ended already, or /proc is read-only.
+  }
+}

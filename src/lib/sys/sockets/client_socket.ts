@@ -2,6 +2,7 @@ import type { Bytes, IpAddress } from "../../../base/mod.ts";
 import {
   EAGAIN,
   EINPROGRESS,
+  IPPROTO_ICMP,
   IPPROTO_TCP,
   MSG_NOSIGNAL,
   SHUT_WR,
@@ -9,6 +10,7 @@ import {
   SOCK_CLOEXEC,
   SOCK_DGRAM,
   SOCK_NONBLOCK,
+  SOCK_RAW,
   SOCK_STREAM,
   SOL_SOCKET,
   TCP_ESTABLISHED,
@@ -28,15 +30,17 @@ import { setSocketOption } from "./socket_options.ts";
 
 /** Where a {@linkcode ClientSocket} connects to. */
 export interface ClientTarget {
-  /** The transport. */
-  readonly protocol: "tcp" | "udp";
+  /** The transport. `icmp` opens a raw IPv4 socket, which receives packets with their IP header. */
+  readonly protocol: "tcp" | "udp" | "icmp";
   /** Of either family. */
   readonly address: IpAddress;
-  /** 1 … 65535. */
+  /** 1 … 65535; 0 for ICMP. */
   readonly port: number;
   /** The sequence number of the SYN, not 0. It needs `CAP_NET_ADMIN`. Absent: the kernel chooses it. */
   readonly firstSequence?: number;
 }
+
+const SOCKET_TYPES = { tcp: SOCK_STREAM, udp: SOCK_DGRAM, icmp: SOCK_RAW } as const;
 
 /** Maximum number of bytes that one call receives. */
 const RECEIVED_BYTES = 16_384;
@@ -50,11 +54,16 @@ export class ClientSocket implements Disposable {
     namespace: NetworkNamespace,
     { protocol, address, port, firstSequence }: ClientTarget,
   ) {
-    const type = (protocol === "tcp" ? SOCK_STREAM : SOCK_DGRAM) | SOCK_CLOEXEC | SOCK_NONBLOCK;
+    const type = SOCKET_TYPES[protocol] | SOCK_CLOEXEC | SOCK_NONBLOCK;
     const { domain } = SOCKADDRS[address.family];
     this.#fd = inNamespace(
       namespace,
-      () => check(libc.socket(domain, type, 0), "socket", protocol),
+      () =>
+        check(
+          libc.socket(domain, type, protocol === "icmp" ? IPPROTO_ICMP : 0),
+          "socket",
+          protocol,
+        ),
     );
     try {
       if (firstSequence !== undefined) this.#beginAt(firstSequence);
