@@ -150,11 +150,13 @@ agent_unpack() {
   { sync "$tmp/agent" "$tmp"/program/* "$tmp/program" "$tmp" && mv -T "$tmp" "$base/@HASH@" && sync "$base"; } ||
     agent_fail "could not complete $base/@HASH@"
   trap - EXIT
-  # The previous version stays, so that it can be used again; older ones go. Running processes keep their
-  # open files. shellcheck disable=SC2012,SC2035 # names are hexadecimal
+  # The previous version stays, so that it can be used again; older ones go, unless they are in use.
+  # shellcheck disable=SC2012,SC2035 # names are hexadecimal
   (cd "$base" && ls -1td [0-9a-f]*[0-9a-f]/ | tail -n +3 | while read -r old; do
-    # The judge of a trial names its own runtime.
-    [ "$old" = "${AGENT_KEPT_RUNTIME:-}/" ] || rm -rf "./$old"
+    # shellcheck disable=SC3013 # dash, bash and BusyBox have -ef
+    for exe in /proc/[0-9]*/exe; do [ ! "$exe" -ef "${old}agent" ] || continue 2; done
+    # The judge of a trial names its own runtime. A half-deleted runtime must not keep its name.
+    [ "$old" = "${AGENT_KEPT_RUNTIME:-}/" ] || { mv "$old" "$tmp" && rm -rf "$tmp"; }
   done)
 }
 

@@ -147,6 +147,19 @@ Deno.test(
   },
 );
 
+Deno.test("an old runtime stays while a process runs it", sanitized, async () => {
+  using place = await Place.make();
+  const base = `${place.state}/runtime`;
+  for (const name of ["aaaa", "bbbb"]) {
+    Deno.mkdirSync(`${base}/${name}`, { mode: 0o700, recursive: true });
+  }
+  Deno.copyFileSync("/bin/sleep", `${base}/aaaa/agent`);
+  Deno.utimeSync(`${base}/aaaa`, 1, 1);
+  await using _running = new Deno.Command(`${base}/aaaa/agent`, { args: ["600"] }).spawn();
+  await start([place.agent, "--state-dir", place.state]);
+  assert(place.unpacked().includes("aaaa"));
+});
+
 Deno.test("it refuses a runtime that other users may have changed", sanitized, async (t) => {
   using place = await Place.make();
   await start([place.agent, "--state-dir", place.state]);

@@ -10,8 +10,9 @@
  *
  * @module
  */
-export { MAX_PART_BYTES, MAX_PROGRAM_BYTES, ProgramStore } from "./program_store.ts";
+export { hashOfFile, MAX_PART_BYTES, MAX_PROGRAM_BYTES, ProgramStore } from "./program_store.ts";
 export { parseRelease, type Release } from "./release.ts";
 export { ReleaseError } from "./release_error.ts";
 export { type KeyList, parseKeyList, parseStatement, ReleaseKeys } from "./release_keys.ts";
+export { touchOwnRuntime } from "./runtimes.ts";
 export { signerOf } from "./ssh_signature.ts";

@@ -1,9 +1,11 @@
 import { createHash } from "node:crypto";
 import { existsSync, readdirSync, rmSync, statSync } from "node:fs";
+import { dirname } from "node:path";
 import { assert, type Bytes, plainBytes } from "../../base/mod.ts";
 import type { ReleaseProgram } from "../../model/mod.ts";
 import { freeBytes } from "../sys/mod.ts";
 import { ReleaseError } from "./release_error.ts";
+import { removeUnusedRuntimes } from "./runtimes.ts";
 
 /** Maximum size of a program. */
 export const MAX_PROGRAM_BYTES = 256_000_000;
@@ -74,9 +76,11 @@ export class ProgramStore {
     return requireHash(this.pathOf(sha256), sha256);
   }
 
-  /** Checks the free space. @throws {ReleaseError} unless this many bytes more leave the reserve */
+  /** Checks the free space, after removing unused runtimes if it is short. @throws {ReleaseError} unless this many bytes more leave the reserve */
   requireRoom(bytes: number, directory: string = this.directory): void {
-    const [needed, free] = [bytes + RESERVE_BYTES, freeBytes(directory)];
+    const needed = bytes + RESERVE_BYTES;
+    if (freeBytes(directory) < needed) removeUnusedRuntimes(dirname(this.directory));
+    const free = freeBytes(directory);
     if (free >= needed) return;
     throw new ReleaseError(
       `${directory} needs ${plainBytes(needed)} of room, and has ${plainBytes(free)}`,
@@ -105,10 +109,15 @@ async function writeAt(path: string, offset: number, bytes: Uint8Array): Promise
   await file.syncData();
 }
 
-async function requireHash(path: string, sha256: string): Promise<void> {
+/** The SHA-256 of a file, in hexadecimal. */
+export async function hashOfFile(path: string): Promise<string> {
   const hash = createHash("sha256");
   for await (const part of (await Deno.open(path)).readable) hash.update(part);
-  if (hash.digest("hex") === sha256) return;
+  return hash.digest("hex");
+}
+
+async function requireHash(path: string, sha256: string): Promise<void> {
+  if (await hashOfFile(path) === sha256) return;
   await Deno.remove(path);
   throw new ReleaseError("The program does not have the hash of the signed list");
 }
