@@ -101,7 +101,8 @@ export const allowed: Readonly<Record<string, string>> = {
     "host:type host/counters host/files host/machine host/names kernel kernel/far kernel/gateway protocol protocol/schema protocol/trace lib/netlink lib/sys",
   "host/service": "host/files lib/sys",
 
-  "host/upgrade": "host:type host/docker host/files host/names protocol lib/releases lib/sys",
+  "host/upgrade":
+    "host:type host/docker host/files host/names host/service protocol lib/releases lib/sys",
   "clients/cni": "",
   "clients/login": "protocol protocol/trust lib/ca lib/tls lib/sys",
   "clients/dashboard": "health protocol protocol/schema:type lib/sys",

@@ -31,6 +31,8 @@ export interface DaemonOptions extends Directories {
   readonly isService?: boolean;
   /** Where to serve metrics by plain HTTP. */
   readonly metrics?: string | undefined;
+  /** Called when the agent answers on its socket. */
+  readonly onStarted?: () => void;
   /** Called once, when the kernel has the newest projection for the first time. */
   readonly onReady: () => void;
   /** Called when readiness depends on a person who has to unlock a manager, or on a leader that does not answer. */
@@ -120,6 +122,7 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   agent.addFaults(() => faultIf("no-metrics", scrapes?.fault()));
   agent.addFaults(proxyFaults);
   started.resolve({ host, app });
+  options.onStarted?.();
   host.agent.ready.then(options.onReady);
   host.agent.startedAlone.then(() => {
     if (host.agent.worksAlone) options.onWaiting?.("This host is offline, and waits for a manager");

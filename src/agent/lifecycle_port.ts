@@ -88,7 +88,7 @@ async function runAndTell({ mayBegin, ...options }: RunOptions): Promise<number>
         tell(`READY=1\nSTATUS=${READY_STATUS}`);
         options.onReady();
       },
-    }, socket);
+    }, { socket, tell });
   } catch (error) {
     const reason = messageOf(error);
     tell(`STATUS=${reason.replaceAll("\n", " ")}`);

@@ -54,7 +54,7 @@ import {
   PathWatch,
   publicCleartextFaults,
 } from "../host/underlay/mod.ts";
-import { type Upgrades, upgradesIn } from "../host/upgrade/mod.ts";
+import { fallbackOf, type Upgrades, upgradesIn } from "../host/upgrade/mod.ts";
 import { UNTRIED } from "../kernel/access/mod.ts";
 import { FAR_NAMESPACE } from "../kernel/far/mod.ts";
 import { probeGateway } from "../kernel/gateway/mod.ts";
@@ -220,8 +220,10 @@ export async function startHost(
     kernelFaults: () => overlay.status.faults,
     agent: () => agent,
   });
+  const fallback = fallbackOf({ ...options, version: AGENT_VERSION, logger, stop });
   const upgrades: Upgrades = upgradesIn(options.stateDir, {
     ...ports,
+    fallback,
     version: AGENT_VERSION,
     isService: options.isService ?? false,
     look: () => ({ status: agent.status(), attachments: agent.workloads.attachments() }),
@@ -234,6 +236,7 @@ export async function startHost(
   });
   const agent: HostAgent = new HostAgent({
     upgrades,
+    onPinsNeeded: () => fallback.requirePins(),
     files,
     datagrams,
     farDatagrams: farPaths.datagrams,

@@ -46,6 +46,8 @@ export interface HostAgentOptions {
     report(): ReportedUpgrade | undefined;
     obey(order: UpgradeOrder | undefined): void;
   };
+  /** Called before it stores a projection that its encryption pins overrule. */
+  readonly onPinsNeeded?: () => void;
   /** Small files of the state directory. */
   readonly files: NodeFiles;
   /** Files that a reboot removes; absent: the host keeps no projection. */

@@ -16,6 +16,9 @@ export { JsonFile, jsonLine } from "./json_file.ts";
 export { forgetMembership } from "./membership.ts";
 export {
   BORDER_FILE,
+  FAILURES_FILE,
+  FALLBACK_DIRECTORY,
+  GUARD_FILE,
   isThere,
   LAST_ADDRESSES_FILE,
   LIVENESS_FILE,

@@ -42,6 +42,15 @@ export const PROXY_FILE = "proxy.json";
 /** The file of the state directory with the trials of new programs. */
 export const TRIALS_FILE = "trials.json";
 
+/** The directory, in the state directory, with a worker's previous program. */
+export const FALLBACK_DIRECTORY = "fallback";
+
+/** The script that restores that program. */
+export const GUARD_FILE: string = `${FALLBACK_DIRECTORY}/guard`;
+
+/** The file in the run directory in which that script counts the agent's failures. */
+export const FAILURES_FILE = "failures";
+
 /** Entries of the state directory that belong to a membership. `forgetMembership` deletes them. */
 export const MEMBERSHIP_ENTRIES = [
   "node.json",
@@ -58,6 +67,7 @@ export const MEMBERSHIP_ENTRIES = [
   "agent.log.old",
   "encryption",
   "programs",
+  FALLBACK_DIRECTORY,
   TRIALS_FILE,
   `${TRIALS_FILE}.new`,
   SUBNETS_FILE,
@@ -115,6 +125,7 @@ export const RUN_ENTRIES = [
   "boot.id",
   "boot.key",
   "journal",
+  FAILURES_FILE,
   BORDER_FILE,
   NAMES_FILE,
   editsOf(NAMES_FILE),

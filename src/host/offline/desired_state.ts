@@ -138,6 +138,7 @@ export class DesiredState {
   /** Takes a projection of the leader. The copies have it before the kernel does. */
   take(projection: LeaderProjection, revision: number): void {
     this.pins.take(projection);
+    if (this.pins.enforce(projection) !== projection) this.#options.onPinsNeeded?.();
     this.kept.keep(projection, revision);
     this.leader.set(projection, revision);
     this.connection.projected();

@@ -1,4 +1,5 @@
 import type { Directories } from "../../model/mod.ts";
+import { isSameFile } from "./program_files.ts";
 import { ServiceError, type ServiceMachine, statusText } from "./service.ts";
 import {
   parseUnit,
@@ -7,6 +8,7 @@ import {
   UNIT,
   type UnitCommand,
   unitTextOf,
+  withGuard,
 } from "./service_unit.ts";
 
 /** The service that `init` or `join` of any version has installed, while its program is replaced or removed. */
@@ -23,6 +25,12 @@ export class InstalledService {
   static find(machine: ServiceMachine): InstalledService | null {
     const command = parseUnit(machine.readUnit() ?? "");
     return command === null ? null : new InstalledService(machine, command);
+  }
+
+  /** The same, but null as well when the unit runs a different file. */
+  static running(machine: ServiceMachine, program: string): InstalledService | null {
+    const service = InstalledService.find(machine);
+    return service !== null && isSameFile(service.program, program) ? service : null;
   }
 
   /** Path of the program that it runs. */
@@ -47,6 +55,16 @@ export class InstalledService {
     this.#machine.setSuspension(null);
     await this.#systemctl("daemon-reload");
     return hasChanged;
+  }
+
+  /** Replaces the unit with that of this version, unless it is current. */
+  update(): Promise<void> {
+    return this.#change(() => unitTextOf(this.#command));
+  }
+
+  /** Makes an older unit run the fallback script. All else stays, because the older program may still need it. */
+  addGuard(): Promise<void> {
+    return this.#change((text) => withGuard(text, this.directories.stateDir));
   }
 
   /** Whether its agent runs, or would run if {@linkcode suspend} had not stopped it. */
@@ -77,6 +95,13 @@ export class InstalledService {
     this.#machine.setSuspension(suspensionText(this.program));
     await this.#systemctl("daemon-reload");
     await this.#systemctl("stop", UNIT);
+  }
+
+  async #change(edit: (text: string) => string): Promise<void> {
+    const text = this.#machine.readUnit();
+    if (text === null || edit(text) === text) return;
+    this.#machine.writeUnit(edit(text));
+    await this.#systemctl("daemon-reload");
   }
 
   /** Does nothing where systemd does not run, such as in the image of a machine. */

@@ -8,7 +8,7 @@ export { BackgroundAgent, ownCommand } from "./background.ts";
 export { isSameFile, ProgramFiles } from "./program_files.ts";
 export { InstalledService } from "./installed_service.ts";
 export { RunningAgent } from "./running_agent.ts";
-export { Service } from "./service.ts";
+export { Service, type ServiceMachine } from "./service.ts";
 export { READY_STATUS } from "./service_unit.ts";
 export { systemd, UNIT_PATH } from "./systemd.ts";
 export { mayRestart, POLICY_PATH } from "./restart_policy.ts";

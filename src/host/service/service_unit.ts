@@ -1,4 +1,5 @@
 import type { Directories } from "../../model/mod.ts";
+import { GUARD_FILE } from "../files/mod.ts";
 
 /** The unit's name, for `systemctl` and `journalctl -u`. */
 export const UNIT = "agent.service";
@@ -54,15 +55,15 @@ export interface UnitCommand {
  */
 export function unitText(command: readonly string[], { stateDir, runDir }: Directories): string {
   const line = [...command, "run", "--state-dir", stateDir, "--run-dir", runDir];
-  return textAround(line.map(quoted).join(" "));
+  return textAround(line.map(quoted).join(" "), stateDir);
 }
 
 /** The same for the command line of an existing unit. */
-export function unitTextOf({ program, rest }: UnitCommand): string {
-  return textAround(`${quoted(program, 0)}${rest}`);
+export function unitTextOf({ program, rest, directories }: UnitCommand): string {
+  return textAround(`${quoted(program, 0)}${rest}`, directories.stateDir);
 }
 
-function textAround(commandLine: string): string {
+function textAround(commandLine: string, stateDir: string): string {
   return `${MARK}
 [Unit]
 Description=Overlay networks of this host (agent)
@@ -77,6 +78,7 @@ StartLimitIntervalSec=0
 Type=notify
 NotifyAccess=main
 ExecStart=${commandLine}
+${guardLines(stateDir)}
 # An agent that was removed from its cluster, or was told to stop, ends well and stays away.
 Restart=on-failure
 RestartSec=1
@@ -89,6 +91,23 @@ CapabilityBoundingSet=${CAPABILITIES.join(" ")}
 [Install]
 WantedBy=multi-user.target
 `;
+}
+
+/** The script exists only after a rollout. With `-+`, it cannot fail the service, and no restriction of the unit applies to it. */
+function guardLines(stateDir: string): string {
+  const script = quoted(`${stateDir}/${GUARD_FILE}`, 1);
+  const guard = `-+/bin/sh -c 'test ! -e "$$0" || exec /bin/sh "$$0" "$$1"' ${script}`;
+  return `# After a rollout, restore the previous program if the new one keeps failing.
+ExecStartPre=${guard} start
+ExecStopPost=${guard} stopped
+# The default, SIGABRT, would write keys to a core dump.
+WatchdogSignal=SIGKILL`;
+}
+
+/** Adds the lines that run the fallback script to a unit that lacks them. */
+export function withGuard(text: string, stateDir: string): string {
+  if (text.includes(`/${GUARD_FILE}`)) return text;
+  return text.replace(EXEC_START, (line) => `${line}\n${guardLines(stateDir)}`);
 }
 
 /** A drop-in that keeps systemd from starting a program that is missing, once a second and for ever. */

@@ -1,22 +1,24 @@
 import { dirname } from "node:path";
 import { messageOf, present } from "../../base/mod.ts";
-import type { ProgramStore } from "../../lib/releases/mod.ts";
+import { type ProgramStore, touchOwnRuntime } from "../../lib/releases/mod.ts";
 import { becomeProgram, bootId, identifyProcess } from "../../lib/sys/mod.ts";
 import { CandidateProcess, notStarted } from "./candidate_process.ts";
+import type { Fallback } from "./fallback/fallback.ts";
 import { RESTART_CODE, type TrialLog, trialOfProcess, type TrialTerms } from "./trial.ts";
 import type { UpgradeMachine } from "./upgrades.ts";
 import { type AgentSight, baselineOf, patienceMsOf } from "./verdict.ts";
 
 /** Where package managers keep their files. */
 const PACKAGED = /^\/(usr\/(?!local\/)|s?bin\/|nix\/|snap\/)|\/node_modules\//;
-/** The room that a program takes when it is unpacked and installed, as a multiple of its size. */
-const ROOM_FACTOR = 4;
+/** The room that a program takes when it is unpacked, as a multiple of its size. The brief copy that installs it fits in the reserve. */
+const ROOM_FACTOR = 3;
 /** How long a program may take to unpack, beside the patience of its trial. */
 const UNPACK_MS = 120_000;
 
 /** What {@linkcode ThisMachine} needs. */
 export interface ThisMachineOptions {
   readonly store: ProgramStore;
+  readonly fallback: Fallback;
   /** Whether a service manager has started this process, and starts it again. */
   readonly isService: boolean;
   readonly look: () => AgentSight;
@@ -54,7 +56,13 @@ export class ThisMachine implements UpgradeMachine {
   }
 
   /** Resolves with the program's failure, or null. @throws when the host cannot try it now */
-  async prepare({ sha256, rolloutId, trialMs }: TrialTerms): Promise<string | null> {
+  async prepare(terms: TrialTerms): Promise<string | null> {
+    const failure = await this.#load(terms).finally(touchOwnRuntime);
+    if (failure === null) await this.#options.fallback.prepareFor(terms, installedProgram());
+    return failure;
+  }
+
+  async #load({ sha256, rolloutId, trialMs }: TrialTerms): Promise<string | null> {
     const { store } = this.#options;
     const sizeBytes = store.sizeOf(sha256) ?? 0;
     store.requireRoom(ROOM_FACTOR * sizeBytes);

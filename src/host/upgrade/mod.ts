@@ -5,6 +5,7 @@
  * 2. In its turn, the agent notes the trial on the disk, and starts its own program again, in the same process.
  * 3. That start is the {@linkcode judge}. It runs the new program as its child, and watches it.
  * 4. One rename replaces the program after a passed trial. Until then, any other start runs the old program as the agent.
+ * 5. A worker can still return to its previous program afterwards: see `fallback/fallback.ts`.
  *
  * Later releases must keep what a judge uses: `run --begin-on stdin`, the variables and the exit code of
  * `trial.ts`, `GET /v1/self` and `GET /v1/attachments`. Its probes also need:
@@ -18,8 +19,6 @@
  *
  * @module
  */
-export { upgradesIn } from "./assembly.ts";
+export { fallbackOf, guarded, restartIfAsked, upgradesIn } from "./assembly.ts";
 export { judge } from "./judge.ts";
-export { becomeInstalled } from "./machine.ts";
-export { RESTART_CODE, trialOfProcess } from "./trial.ts";
 export { Upgrades } from "./upgrades.ts";

@@ -67,6 +67,8 @@ export interface FileTrials extends TrialProgram {
   readonly ends: readonly TrialOutcome["kind"][];
   readonly hasFailed: boolean;
   readonly reason: string;
+  /** The file passed its trial, and the host fell back later. */
+  readonly isFallback?: true;
 }
 
 /** The trial that this process is on; null: it is the installed program. */
@@ -120,6 +122,21 @@ export class TrialLog {
     return this.#content.files.at(-1);
   }
 
+  /** The file from which this host last fell back. */
+  get lastFallback(): FileTrials | undefined {
+    return this.#content.files.findLast(({ isFallback }) => isFallback);
+  }
+
+  /** The text of this log after a fallback. Every release since 0.6.0 then reports the reason, and refuses the file. */
+  textAfterFallback({ version, sha256, rolloutId }: TrialTerms, reason: string): string {
+    const end = { ends: ["failed"], hasFailed: true, isFallback: true, reason } as const;
+    const files = [
+      ...this.#content.files.filter((one) => one.sha256 !== sha256),
+      { version, sha256, rolloutId, trials: 1, failures: MAX_FAILURES, ...end },
+    ];
+    return JSON.stringify({ v: 1, open: null, files } satisfies Content);
+  }
+
   /** @throws when the disk does not have it */
   setOpen(open: OpenTrial): void {
     this.#file.write({ ...this.#content, open });
@@ -164,7 +181,8 @@ export class TrialLog {
 
   /** @throws {ReleaseError} when this host has given the file up */
   requireTries(sha256: string): void {
-    const { failures = 0, trials = 0, reason } = this.#of(sha256) ?? {};
+    const { failures = 0, trials = 0, reason, isFallback } = this.#of(sha256) ?? {};
+    if (isFallback) throw new ReleaseError(`This host does not retry this file. ${reason}`);
     if (failures < MAX_FAILURES && trials < MAX_TRIALS) return;
     throw new ReleaseError(
       `This host has tried the file ${trials} times, and takes it no more. ${reason}`,

@@ -1,0 +1,122 @@
+/**
+ * Lets a worker return to its previous program after a trial has passed.
+ *
+ * 1. Before a trial, the outgoing program makes a restore point for the candidate, and installs `guard.sh`.
+ * 2. systemd runs that script around every run of the agent. During the new program's probation, repeated failures
+ *    make it restore the program and the unit.
+ * 3. The previous program finds a failed trial in its log. So even 0.6.0 reports the reason, and refuses the file.
+ *
+ * No state is rolled back. The key journal, the cached projection and the release keys stay as they are, so the previous
+ * program installs no key twice and regains no right. {@linkcode Fallback} discards a program that could not honour them.
+ */
+import { compareVersions, messageOf } from "../../../base/mod.ts";
+import { Level, OWN_LEVEL } from "../../../protocol/mod.ts";
+import { FAILURES_FILE, RunDirectory, StateFiles } from "../../files/mod.ts";
+import {
+  type FileTrials,
+  RESTART_CODE,
+  TrialLog,
+  type TrialProgram,
+  type TrialTerms,
+} from "../trial.ts";
+import { restoreNow } from "./guard.ts";
+import { type FallbackHost, hasStore, keepPrevious } from "./keep.ts";
+import { RestorePoint, type RestoreRecord } from "./restore_point.ts";
+
+/**
+ * Minimum format level of a program that can take over this release's files on a worker. Raise it when a worker stores something
+ * that earlier releases would misread, or a restriction that they would ignore.
+ */
+const OLDEST_READER = Level.fleets;
+
+/** What rollouts need to know about the previous program. */
+export interface FallbackPort {
+  /** The program to which this host can return, or why there is none. */
+  previous(): TrialProgram | { readonly obstacle: string };
+  /** Restores that program and its unit, and restarts the agent. Not for a program on trial. @throws with the cause */
+  returnToPrevious(reason: string): Promise<void>;
+  /** The release from which this host last fell back, until it runs that version or a later one. */
+  lastFallback(): Pick<FileTrials, "version" | "sha256" | "rolloutId" | "reason"> | null;
+  /** The previous program was withdrawn, so no crash may bring it back. */
+  discardPrevious(): void;
+}
+
+/** What {@linkcode Fallback} needs. */
+export interface FallbackOptions extends FallbackHost {
+  /** That of this program. */
+  readonly version: string;
+  /** Ends the agent with an exit code. */
+  readonly stop: (code: number) => void;
+}
+
+/** The running agent's side of a fallback. It discards a previous program as soon as that could not safely take over. */
+export class Fallback implements FallbackPort {
+  readonly #options: FallbackOptions;
+  readonly #point: RestorePoint | undefined;
+  readonly #last: FileTrials | undefined;
+
+  constructor(options: FallbackOptions) {
+    const { stateDir, version } = this.#options = options;
+    this.#point = RestorePoint.find(stateDir, version);
+    this.#last = new TrialLog(new StateFiles(stateDir)).lastFallback;
+    this.#discardIf(({ level }) => level < OLDEST_READER, "cannot read this host's state");
+    if (Deno.lstatSync(stateDir).isSymlink) {
+      const cause = "does not start if the state directory is a symbolic link";
+      this.#discardIf(({ level }) => level < Level.unattended, cause);
+    }
+  }
+
+  previous(): ReturnType<FallbackPort["previous"]> {
+    if (hasStore(this.#options)) return { obstacle: "A manager cannot fall back" };
+    if (this.#point === undefined) return { obstacle: "This host has no previous program" };
+    const { obstacle, record: { previous: { version, sha256 } } } = this.#point;
+    return obstacle === null ? { version, sha256 } : { obstacle };
+  }
+
+  async returnToPrevious(reason: string): Promise<void> {
+    const previous = this.previous();
+    if ("obstacle" in previous) throw new Error(previous.obstacle);
+    await restoreNow(this.#options.stateDir, reason);
+    this.#options.stop(RESTART_CODE);
+  }
+
+  lastFallback(): ReturnType<FallbackPort["lastFallback"]> {
+    const last = this.#last;
+    return last && compareVersions(last.version, this.#options.version) > 0 ? last : null;
+  }
+
+  discardPrevious(): void {
+    const withdrawn = this.#point?.record.previous.version;
+    this.#discardIf(({ version }) => version === withdrawn, "was withdrawn");
+  }
+
+  /** Only the encryption pins keep a projection from causing cleartext. Call this before the projection is stored. */
+  requirePins(): void {
+    const cause = "would send cleartext on a network that was encrypted";
+    this.#discardIf(({ level }) => level < Level.unattended, cause);
+  }
+
+  /** As {@linkcode keepPrevious}. Failures are counted afresh, so trials that kill the judge never add up to a fallback. */
+  async prepareFor(candidate: TrialTerms, path: string): Promise<void> {
+    const { version } = this.#options;
+    await keepPrevious(this.#options, { path, version, level: OWN_LEVEL }, candidate);
+    new RunDirectory(this.#options.runDir).remove(FAILURES_FILE);
+  }
+
+  /** A candidate's restore point may hold the same program. */
+  #discardIf(isUnsafe: (previous: RestoreRecord["previous"]) => boolean, cause: string): void {
+    const { stateDir, logger } = this.#options;
+    try {
+      for (const point of RestorePoint.list(stateDir)) {
+        const { previous } = point.record;
+        if (!isUnsafe(previous) || point.obstacle !== null) continue;
+        const reason = `The previous version, ${previous.version}, ${cause}`;
+        point.discard(reason);
+        logger.warn("This host can no longer fall back", { reason });
+      }
+    } catch (error) {
+      // A disk that refuses this also refuses the writes of a fallback.
+      logger.error("Cannot remove the previous program", { reason: messageOf(error) });
+    }
+  }
+}

@@ -1,0 +1,287 @@
+import assert from "node:assert/strict";
+import { existsSync, readdirSync, rmSync } from "node:fs";
+import { HandClock } from "../../../base/testing/clock.ts";
+import { keepingLogger } from "../../../base/testing/logger.ts";
+import { hashOf } from "../../../lib/releases/testing/signer.ts";
+import { Level, OWN_LEVEL } from "../../../protocol/mod.ts";
+import { StateFiles } from "../../files/mod.ts";
+import { RESTART_CODE, TrialLog } from "../trial.ts";
+import { Fallback } from "./fallback.ts";
+import { keepPrevious } from "./keep.ts";
+import { startInstalled, startOnTrial } from "./startup.ts";
+
+const HOUR_MS = 3_600_000;
+const [read, write] = [Deno.readTextFileSync, Deno.writeTextFileSync];
+const programOf = (version) => `#!/bin/sh\n# ${version} ${hashOf(version)}\n`;
+const termsOf = (version) => ({ version, sha256: hashOf(programOf(version)), rolloutId: "one" });
+
+/** A worker with 0.6.0, real files and the real script. Its programs do nothing. */
+class Box {
+  root = Deno.realPathSync(Deno.makeTempDirSync({ prefix: "fallback" }));
+  stateDir = `${this.root}/it's state`;
+  runDir = `${this.root}/run`;
+  unitPath = `${this.root}/agent.service`;
+  program = `${this.root}/agent`;
+  bootId = "first";
+  clock = new HandClock();
+  logger = keepingLogger([]);
+  told = [];
+  notify = (state) => this.told.push(state);
+  stop = (code) => this.told.push(code);
+  systemd = {
+    hasSystemd: () => false,
+    readUnit: () => read(this.unitPath),
+    writeUnit: (text) => write(this.unitPath, text),
+  };
+  oldUnit = "# Written by `agent`: change it with `systemctl edit agent`, not here.\n" +
+    `ExecStart=${this.program} run --state-dir "${this.stateDir}" --run-dir ${this.runDir}\n`;
+
+  constructor() {
+    for (const path of [this.stateDir, `${this.root}/bin`]) Deno.mkdirSync(path);
+    for (const name of ["systemctl", "sync", "journalctl"]) this.fake(name, "");
+    write(this.unitPath, this.oldUnit);
+    this.install("0.6.0");
+  }
+
+  static async upgraded() {
+    const box = new Box();
+    await box.upgrade("0.7.0");
+    return box;
+  }
+
+  get version() {
+    return /# (\S+)/.exec(read(this.program))[1];
+  }
+
+  get log() {
+    return new TrialLog(new StateFiles(this.stateDir));
+  }
+
+  get fallback() {
+    return new Fallback({ ...this, version: this.version });
+  }
+
+  fake(name, script) {
+    write(`${this.root}/bin/${name}`, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  }
+
+  install(version) {
+    rmSync(this.program, { force: true });
+    write(this.program, programOf(version), { mode: 0o755 });
+    Deno.mkdirSync(`${this.stateDir}/runtime/${hashOf(version)}`, { recursive: true });
+  }
+
+  async upgrade(version) {
+    const level = this.version === "0.6.0" ? Level.fleets : OWN_LEVEL;
+    await keepPrevious(
+      this,
+      { path: this.program, version: this.version, level },
+      termsOf(version),
+    );
+    this.log.setOpen(termsOf(version));
+    this.install(version);
+    await this.start();
+  }
+
+  start() {
+    return startInstalled(this, { path: () => this.program, version: this.version });
+  }
+
+  boot() {
+    this.bootId = crypto.randomUUID();
+    rmSync(this.runDir, { recursive: true, force: true });
+    this.hook("ExecStartPre");
+  }
+
+  /** Runs a line of the unit. Returns its error output. */
+  hook(key, env = {}) {
+    const [, line = ""] = new RegExp(`^${key}=-\\+(.*)`, "m").exec(read(this.unitPath)) ?? [];
+    const { stderr } = new Deno.Command("/bin/sh", {
+      args: ["-c", line.replaceAll("$$", "$")],
+      env: { PATH: `${this.root}/bin`, INVOCATION_ID: "1", EXIT_STATUS: "1", ...env },
+    }).outputSync();
+    return new TextDecoder().decode(stderr);
+  }
+
+  /** The agent ends with this result, and starts again after some seconds. */
+  end(result, times, seconds = 10) {
+    const path = `${this.runDir}/failures`;
+    return Array.from({ length: times }, () => {
+      this.hook("ExecStopPost", { SERVICE_RESULT: result });
+      if (existsSync(path)) write(path, read(path).replace(/^-?\d+/gm, (at) => at - seconds));
+      return this.hook("ExecStartPre");
+    }).join("");
+  }
+
+  [Symbol.dispose]() {
+    rmSync(this.root, { recursive: true });
+  }
+}
+
+Deno.test("five crashes restore the program and its unit, and the host says why and refuses the file", async () => {
+  using box = await Box.upgraded();
+  assert.match(read(box.unitPath), /^LimitNOFILE/m, "the rollout has updated the unit");
+  box.fake(
+    "journalctl",
+    String.raw`printf '\033[31merror\033[0m: "C:\\x" \033$(no) {reason}\n  at main.js\n'`,
+  );
+  box.end("exit-code", 4, 20);
+  assert.equal(box.version, "0.7.0");
+  assert.equal(box.end("exit-code", 1), "");
+  assert.deepEqual([box.version, read(box.unitPath)], ["0.6.0", box.oldUnit]);
+  assert.equal(
+    box.fallback.lastFallback().reason,
+    "Fell back to 0.6.0. The new program failed 5 times after its trial. " +
+      "The last time, it exited with status 1: 'C:/x' $(no) {reason}",
+  );
+  assert.throws(() => box.log.requireTries(termsOf("0.7.0").sha256), /does not retry/);
+  assert.deepEqual(readdirSync(`${box.stateDir}/runtime`), [hashOf("0.6.0")]);
+  assert.match(box.fallback.previous().obstacle, /no previous program/);
+});
+
+Deno.test("no fallback follows from", async (t) => {
+  const cases = {
+    "power cuts": (box) => [1, 2, 3, 4, 5, 6].forEach(() => box.boot()),
+    "restarts": (box) => box.end("success", 6),
+    "rare crashes": (box) => box.end("signal", 6, 1000),
+    "a burst of crashes": (box) => {
+      Deno.mkdirSync(box.runDir);
+      write(`${box.runDir}/failures`, `${Deno.osUptime()} crash it exited\n`.repeat(20));
+      box.hook("ExecStartPre");
+    },
+    "one slow start in each boot": (box) =>
+      [1, 2].forEach(() => (box.boot(), box.end("timeout", 1))),
+    "trials that take the service down": async (box) => {
+      for (const _ of [1, 2]) {
+        await box.fallback.prepareFor(termsOf("0.8.0"), box.program);
+        box.end("timeout", 1);
+      }
+    },
+    "an agent that runs by hand": (box) => {
+      using lock = Deno.createSync(`${box.stateDir}/lock`);
+      lock.lockSync(true);
+      box.end("exit-code", 5);
+    },
+  };
+  for (const [name, happen] of Object.entries(cases)) {
+    await t.step(name, async () => {
+      using box = await Box.upgraded();
+      await happen(box);
+      assert.equal(box.version, "0.7.0");
+      box.end("watchdog", 2);
+      assert.equal(box.version, "0.6.0");
+    });
+  }
+});
+
+Deno.test("neither failures nor a withdrawal bring back a program that", async (t) => {
+  const kept = (box) => `${box.stateDir}/fallback/${termsOf("0.7.0").sha256}`;
+  const cases = [
+    ["ignores pins that the host needs", /cleartext/, (box) => box.fallback.requirePins()],
+    ["was withdrawn", /withdrawn/, (box) => box.fallback.discardPrevious()],
+    ["may not read a manager's store", /manager/, (box) => Deno.mkdirSync(`${box.stateDir}/store`)],
+    ["is damaged", /damaged/, (box) => write(`${kept(box)}/program`, programOf("0.6.1"))],
+    ["does not start", /not start/, (box) => Deno.chmodSync(`${kept(box)}/program`, 0o600)],
+    [
+      "would replace a file installed by hand",
+      /No previous/,
+      (box) => write(box.program, "#", { append: true }),
+    ],
+  ];
+  for (const [name, message, happen] of cases) {
+    await t.step(name, async () => {
+      using box = await Box.upgraded();
+      happen(box);
+      box.end("watchdog", 2);
+      assert.equal(box.version, "0.7.0");
+      await assert.rejects(box.fallback.returnToPrevious("Withdrawn"), message);
+    });
+  }
+});
+
+Deno.test("a worker keeps the last program that survived a boot, also across a failed trial", async () => {
+  using box = await Box.upgraded();
+  await box.upgrade("0.7.1");
+  assert.equal(box.fallback.previous().version, "0.6.0");
+  box.boot();
+  await box.fallback.prepareFor(termsOf("0.7.2"), box.program);
+  await box.start();
+  assert.equal(box.fallback.previous().version, "0.6.0");
+  await box.upgrade("0.7.3");
+  assert.equal(readdirSync(`${box.stateDir}/fallback`).length, 2, "the guard and one program");
+  box.fallback.requirePins();
+  await box.fallback.returnToPrevious("It was withdrawn");
+  assert.deepEqual([box.version, box.told.at(-1)], ["0.7.1", RESTART_CODE]);
+  assert.equal(box.log.last.reason, "Fell back to 0.7.1. It was withdrawn");
+});
+
+Deno.test("a discarded program does not return by way of a later release", async () => {
+  using box = await Box.upgraded();
+  await box.fallback.prepareFor(termsOf("0.7.1"), box.program);
+  box.fallback.requirePins();
+  box.install("0.7.1");
+  assert.match(box.fallback.previous().obstacle, /cleartext/);
+  await box.upgrade("0.7.2");
+  assert.equal(box.fallback.previous().version, "0.7.1");
+});
+
+Deno.test("after a trial under 0.6.0, a program that never starts again is replaced", async () => {
+  using box = new Box();
+  const options = { args: ["-c", "echo; read _"], stdin: "piped", stdout: "piped" };
+  const env = { AGENT_EXECUTABLE: box.program };
+  await using judge = new Deno.Command("/bin/sh", { ...options, env }).spawn();
+  for await (const _ of judge.stdout) break;
+  box.log.setOpen({ ...termsOf("0.7.0"), judge: { pid: judge.pid } });
+  await startOnTrial(box, Level.fleets);
+  await judge.stdin.close();
+  box.install("0.7.0");
+  box.boot();
+  box.end("timeout", 2);
+  assert.deepEqual([box.version, read(box.unitPath)], ["0.6.0", box.oldUnit]);
+});
+
+Deno.test("the next boot completes a fallback that was interrupted at any write", async () => {
+  // The decision is on the disk from the second sync on.
+  for (let nth = 2;; nth++) {
+    using box = await Box.upgraded();
+    box.fake("sync", `echo >>"$0.calls"; [ $(wc -l <"$0.calls") != ${nth} ] || kill -KILL $PPID`);
+    box.end("timeout", 2);
+    if (read(`${box.root}/bin/sync.calls`).length < nth) return assert.equal(nth, 9);
+    box.boot();
+    assert.deepEqual([box.version, read(box.unitPath)], ["0.6.0", box.oldUnit], `sync ${nth}`);
+    assert.match(box.log.last.reason, /stopped responding/);
+  }
+});
+
+Deno.test("the watchdog is fed only once the agent has started, and not by the next program", async () => {
+  using box = await Box.upgraded();
+  box.told.length = 0;
+  const probation = await box.start();
+  box.clock.pass(HOUR_MS);
+  assert.deepEqual(box.told.splice(0), ["WATCHDOG_USEC=120000000"]);
+  probation.started();
+  box.clock.pass(120_000);
+  assert(box.told.filter((state) => state === "WATCHDOG=1").length >= 4);
+  probation.close();
+  assert.match(box.told.at(-1), /^WATCHDOG_USEC=\d{16}$/);
+  assert.equal(box.clock.timers, 0);
+});
+
+Deno.test("probation lasts for a boot and a week, and the previous program stays after it", async () => {
+  for (const [before, after] of [[200, 0], [100, 67]]) {
+    using box = await Box.upgraded();
+    const run = async (hours) => {
+      const probation = await box.start();
+      probation.started();
+      box.clock.pass((hours + 0.5) * HOUR_MS);
+      probation.close();
+    };
+    await run(before);
+    box.boot();
+    await run(after);
+    await run(1);
+    assert.equal(await box.start(), null);
+    box.end("watchdog", 2);
+    assert.deepEqual([box.version, box.fallback.previous().version], ["0.7.0", "0.6.0"]);
+  }
+});

@@ -1,0 +1,149 @@
+#!/bin/sh
+# Brings back the previous program of a worker whose new program keeps failing. agent.service runs this script around every
+# run of the agent. It needs nothing of the new program, and it is safe to interrupt at any point.
+#
+#   guard stopped         counts the run that has just ended, if it failed
+#   guard start           falls back after too many failures, or completes an interrupted fallback
+#   guard return REASON   falls back now
+set -u
+umask 077
+PATH=${PATH:+$PATH:}/usr/bin:/bin
+
+state=@STATE@
+program=@PROGRAM@
+unit=@UNIT@
+# In the run directory, so a full disk does not stop the count, and a boot resets it.
+failures=@FAILURES@
+home=$state/fallback
+
+MAX_HANGS=2
+MAX_FAILURES=5
+# systemd restarts the agent every second, so a brief problem at boot could otherwise use up the limit.
+MIN_SECONDS=30
+# Older failures do not count.
+WINDOW_SECONDS=3600
+
+fail() {
+  echo "$*" >&2
+  return 1
+}
+
+hash_of() {
+  sha256sum <"$1" | cut -c 1-64
+}
+
+# Renames $1 to $2 durably.
+commit() {
+  sync "$1" && mv -f "$1" "$2" && sync "${2%/*}"
+}
+
+# Makes its input safe for a JSON string and for a terminal.
+sanitize() {
+  tr '\n"\134' " '/" | tr -cd ' -~' | head -c 400
+}
+
+# The runtime colours an uncaught error, even without a terminal.
+last_error() {
+  [ -n "${INVOCATION_ID:-}" ] || return 0
+  timeout 5 journalctl --quiet --all --output cat --lines 50 "_SYSTEMD_INVOCATION_ID=$INVOCATION_ID" |
+    sed -n 's/[[:cntrl:]]\[[0-9;]*m//g; s/^error: //p; s/^agent: //p' | tail -n 1 | tr -d '\n' | sanitize
+}
+
+# A power cut runs no ExecStopPost, so it never counts.
+count_failure() {
+  case ${SERVICE_RESULT:-} in
+    success) return ;;
+    timeout | watchdog) kind=hang cause='it stopped responding' ;;
+    oom-kill) kind=crash cause='it ran out of memory' ;;
+    signal | core-dump) kind=crash cause="it was killed by SIG${EXIT_STATUS:-}" ;;
+    *) kind=crash cause="it exited${EXIT_STATUS:+ with status $EXIT_STATUS}" ;;
+  esac
+  # The service cannot start while someone runs the agent by hand.
+  flock -n "$state/lock" true || [ $? != 1 ] || return 0
+  error=$(last_error)
+  mkdir -p "${failures%/*}" && echo "$now $kind $cause${error:+: $error}" >>"$failures"
+}
+
+# Succeeds if the program has failed too often, and sets $reason.
+is_failing() {
+  [ -e "$failures" ] || return 1
+  count=0 hangs=0 first=''
+  while read -r at kind cause; do
+    [ $((now - at)) -le $WINDOW_SECONDS ] || continue
+    count=$((count + 1)) first=${first:-$at} last=$at
+    [ "$kind" != hang ] || hangs=$((hangs + 1))
+    reason="The new program failed $count times after its trial. The last time, $cause"
+  done <"$failures"
+  [ $hangs -ge $MAX_HANGS ] || { [ $count -ge $MAX_FAILURES ] && [ $((last - first)) -ge $MIN_SECONDS ]; }
+}
+
+# Removes downloads, and all runtimes but that of the previous program, whose stub names it.
+free_space() {
+  rm -rf "$state/programs"
+  [ ! -L "$state/runtime" ] || return 0
+  for runtime in "$state"/runtime/[0-9a-f]*; do
+    [ -d "$runtime" ] && ! head -c 8192 "$kept/program" | grep -qF "${runtime##*/}" || continue
+    # The stub would trust a half-deleted runtime that still had its name.
+    mv "$runtime" "$state/runtime/tmp.$$" && rm -rf "$state/runtime/tmp.$$"
+  done
+}
+
+# Replaces the installed program with the one in $kept. $1 is the reason.
+restore_program() {
+  [ ! -d "$state/store" ] || fail 'A manager cannot fall back' || return
+  [ ! -L "$program" ] && [ -e "$kept/program" ] || fail "No previous program is kept for $program" || return
+  [ "$(hash_of "$kept/program")" = "$(cat "$kept/sha256")" ] || fail 'The previous program is damaged' || return
+  # On a full disk, the runtime of the failed program makes room for that of the previous one.
+  [ $(($(stat -f -c '%a * %S' "$state"))) -ge $((4 * $(stat -c %s "$kept/program"))) ] || free_space
+  "$kept/program" --state-dir "$state" --version >/dev/null || fail 'The previous program does not start' || return
+  reason=$(printf %s "$1" | sanitize) trials=$(cat "$kept/trials") staged=$program.fallback
+  printf %s "$reason" >"$kept/reason.new" && commit "$kept/reason.new" "$kept/reason" &&
+    printf %s "${trials%'{reason}'*}$reason${trials##*'{reason}'}" >"$state/trials.json.new" &&
+    commit "$state/trials.json.new" "$state/trials.json" &&
+    rm -f "$staged" && { ln "$kept/program" "$staged" 2>/dev/null || cp -p "$kept/program" "$staged"; } &&
+    commit "$staged" "$program"
+}
+
+# The unit comes last, because the previous one may not run this script.
+finish() {
+  if [ -e "$kept/unit" ] && [ -e "$unit" ] && [ "$(hash_of "$kept/unit")" != "$(hash_of "$unit")" ]; then
+    cp "$kept/unit" "$unit.new" && chmod 644 "$unit.new" && commit "$unit.new" "$unit" && systemctl daemon-reload
+  fi
+  # 0.6.0 would never do this, and would lack the space for the next release.
+  free_space
+  echo "Restored the previous program. $(cat "$kept/reason")"
+  rm -rf "$failures" "$home"
+}
+
+fall_back() {
+  if restore_program "$1"; then finish; else
+    rm -f "$kept/reason" "$program.fallback"
+    return 1
+  fi
+}
+
+before_start() {
+  for decision in "$home"/*/reason; do
+    [ -e "$decision" ] || continue
+    kept=${decision%/reason}
+    case $(hash_of "$program") in
+      "${kept##*/}") fall_back "$(cat "$decision")" ;;
+      "$(cat "$kept/sha256")") finish ;;
+    esac
+    return
+  done
+  is_failing || return 0
+  kept=$home/$(hash_of "$program")
+  [ ! -e "$kept/probation" ] || fall_back "$reason"
+  rm -f "$failures"
+}
+
+# Seconds since the boot: the wall clock may jump.
+IFS=. read -r now _ </proc/uptime
+exec 8<"$home"
+flock 8
+case $1 in
+  stopped) count_failure ;;
+  start) before_start ;;
+  return) kept=$home/$(hash_of "$program") && fall_back "$2" ;;
+esac

@@ -1,0 +1,51 @@
+/** What a program does about fallbacks before it becomes the agent. */
+import { messageOf, present } from "../../../base/mod.ts";
+import { Level } from "../../../protocol/mod.ts";
+import { StateFiles } from "../../files/mod.ts";
+import { InstalledService } from "../../service/mod.ts";
+import { TrialLog } from "../trial.ts";
+import { type FallbackHost, hasStore, keepPrevious } from "./keep.ts";
+import { Probation, type ProbationOptions } from "./probation.ts";
+import { RestorePoint } from "./restore_point.ts";
+
+/** The only release that runs trials, but keeps no program. */
+const OLD_JUDGE = { version: "0.6.0", level: Level.fleets } as const;
+
+/** On trial under 0.6.0, the candidate makes its own restore point while the old file is still installed. Never rejects. */
+export async function startOnTrial(host: FallbackHost, judgeLevel: number): Promise<void> {
+  const { open } = new TrialLog(new StateFiles(host.stateDir));
+  if (judgeLevel > OLD_JUDGE.level || open === null) return;
+  try {
+    await keepPrevious(host, { ...OLD_JUDGE, path: programOfProcess(open.judge.pid) }, open);
+  } catch (error) {
+    host.logger.warn("Cannot keep the previous program", { reason: messageOf(error) });
+  }
+}
+
+/** The installed program drops what failed trials have left, and writes its unit after a rollout. Never rejects. */
+export async function startInstalled(
+  host: FallbackHost & ProbationOptions,
+  { path, version }: { readonly path: () => string; readonly version: string },
+): Promise<Probation | null> {
+  const { stateDir, systemd, logger } = host;
+  let probation: Probation | null = null;
+  try {
+    const point = hasStore(host) ? undefined : RestorePoint.find(stateDir, version);
+    if (point !== undefined) probation = Probation.resume(point, host);
+    RestorePoint.prune(stateDir, point);
+    // A passed trial stays open until the new agent has heard from the leader.
+    if (new TrialLog(new StateFiles(stateDir)).open?.version === version) {
+      await InstalledService.running(systemd, path())?.update();
+    }
+  } catch (error) {
+    logger.warn("Cannot complete the last upgrade", { reason: messageOf(error) });
+  }
+  return probation;
+}
+
+/** A judge has inherited this variable from the agent that it replaced. */
+function programOfProcess(pid: number): string {
+  const environment = Deno.readTextFileSync(`/proc/${pid}/environ`);
+  const [, path] = /(?:^|\0)AGENT_EXECUTABLE=([^\0]+)/.exec(environment) ?? [];
+  return Deno.realPathSync(present(path, "The path of the judge's program"));
+}
