@@ -8,9 +8,16 @@ const RUNTIME_NAME = /^[0-9a-f]{64}$/;
 export function removeUnusedRuntimes(stateDir: string): void {
   const base = `${stateDir}/runtime`;
   if (!lstatSync(base, { throwIfNoEntry: false })?.isDirectory()) return;
-  using lock = Deno.openSync(`${base}/lock`, { write: true, create: true, mode: 0o600 });
-  // A stub is unpacking.
-  if (!lock.tryLockSync(true)) return;
+  const lock = Deno.openSync(`${base}/lock`, { write: true, create: true, mode: 0o600 });
+  try {
+    // A stub holds this lock while it unpacks.
+    if (lock.tryLockSync(true)) removeUnusedIn(base);
+  } finally {
+    lock.close();
+  }
+}
+
+function removeUnusedIn(base: string): void {
   const used = new Set(readdirSync("/proc").filter((name) => /^\d+$/.test(name)).map(runtimeOf));
   const remove = (name: string): void => rmSync(`${base}/${name}`, { recursive: true });
   const names = readdirSync(base);
