@@ -1,6 +1,6 @@
 import type { LogLevel } from "../base/mod.ts";
 import { type HostApp, listenForScrapes } from "../host/api/mod.ts";
-import { pathsOf, serveOnSocket, StateFiles } from "../host/files/mod.ts";
+import { forgetJoin, pathsOf, serveOnSocket, StateFiles } from "../host/files/mod.ts";
 import {
   checkAttachments,
   checkCredentials,
@@ -64,6 +64,7 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   const record = readCheckedRecord(options, files);
   checkAttachments(options, record);
   protectDirectory(options);
+  forgetJoin(options);
   logger.info("The agent starts", {
     version: AGENT_VERSION,
     node: record.nodeId,

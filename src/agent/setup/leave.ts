@@ -3,6 +3,7 @@ import type { Say } from "../../clients/cli/mod.ts";
 import { CniFiles } from "../../clients/cni/mod.ts";
 import { disableDocker } from "../../host/docker/mod.ts";
 import {
+  forgetJoin,
   forgetMembership,
   pathsOf,
   removeIfEmpty,
@@ -13,7 +14,7 @@ import {
 import { removePodNetwork } from "../../host/kubernetes/mod.ts";
 import { holdsMembership } from "../../host/mod.ts";
 import { releaseHeldQueries } from "../../host/names/mod.ts";
-import { Service, systemd } from "../../host/service/mod.ts";
+import { PendingService, RunningAgent, Service, systemd } from "../../host/service/mod.ts";
 import { describeCutOffPorts } from "../../kernel/mod.ts";
 import { ReleaseKeys } from "../../lib/releases/mod.ts";
 import { type FileLock, lockFile, systemClock } from "../../lib/sys/mod.ts";
@@ -30,20 +31,27 @@ const LOOK_AGAIN_MS = 20;
  * @throws {LifecycleError} when this host is not a member, or something cannot be removed
  */
 export async function leaveHost(directories: Directories, say: Say): Promise<void> {
+  const [service, files] = [
+    new Service(systemd, directories),
+    new StateFiles(directories.stateDir),
+  ];
   if (!holdsMembership(directories)) {
-    if (await removeLeftGateway(say)) return;
+    // A running join holds the lock, and relies on its service.
+    const wasJoining = RunningAgent.find(directories) === null &&
+      await new PendingService(service, files).remove();
+    if (wasJoining) say("Removed the service of an unfinished join");
+    if (await removeLeftGateway(say) || wasJoining) return;
     throw new LifecycleError(
       `This host is not a member of a cluster: ${directories.stateDir} holds no membership`,
     );
   }
   say("Stopping the agent");
   // Remove the service before the process ends: systemd would start it again.
-  await new Service(systemd, directories).remove();
+  await service.remove();
   const lock = await stopAgent(directories);
   try {
     say("Removing its networks from this host");
     releaseHeldQueries();
-    const files = new StateFiles(directories.stateDir);
     for (const problem of await disableDocker(files)) say(problem);
     await withHost((host) => removePodNetwork({ host, files, runDir: directories.runDir }));
     await clearKernel();
@@ -51,6 +59,7 @@ export async function leaveHost(directories: Directories, say: Say): Promise<voi
     if (advice !== null) say(advice);
     new CniFiles(directories).removeAll();
     forgetMembership(directories);
+    forgetJoin(directories);
     removeIfThere(new ReleaseKeys(directories.stateDir).path);
     Deno.removeSync(pathsOf(directories).lock);
   } finally {

@@ -1,4 +1,4 @@
-import { decodeBase64url, isNamedAddress } from "../../base/mod.ts";
+import { decodeBase64url, isNamedAddress, messageOf } from "../../base/mod.ts";
 import type {
   BeginOptions,
   InitOptions,
@@ -66,9 +66,10 @@ type Place = Pick<NodePlace, "site" | "publicAddresses">;
 
 /** Founds a cluster with this host as its first manager. */
 export function initCluster(options: InitOptions, say: Say): Promise<Membership> {
-  return becomeMember(options, say, async (store) => {
+  return becomeMember(options, say, async (store, prepare) => {
     const facts = await describeHost(options, null, say);
     const place = await describePlace(options, facts, say);
+    await prepare();
     say("Making the cluster's certificate authority and this host's certificate");
     const { privateKey, csr } = createKeyAndCsr();
     // Loaded here because a host that joins does not need it.
@@ -93,6 +94,7 @@ export function initCluster(options: InitOptions, say: Say): Promise<Membership>
       ...pool,
       ...recordedPlace(place),
     };
+    await options.pinReleaseKeys?.();
     return writeOnlyManager(store, privateKey, facts, about);
   });
 }
@@ -132,7 +134,7 @@ export function writeOnlyManager(
 
 /** Makes this host a node of the cluster that a manager and a token name. */
 export function joinExisting(options: JoinOptions, say: Say): Promise<Membership> {
-  return becomeMember(options, say, async (store) => {
+  return becomeMember(options, say, async (store, prepare) => {
     const machine = readMachineClaims();
     // One key for all attempts: a leader may have taken this host in without answering.
     const key = new JoinKey(
@@ -143,7 +145,7 @@ export function joinExisting(options: JoinOptions, say: Say): Promise<Membership
     let place: Place | undefined;
     const patience = {
       waitMs: options.waitMs,
-      isEndless: () => key.isKept,
+      isEndless: () => key.hasWaited,
       clock: systemClock,
       onStep: say,
     };
@@ -159,7 +161,9 @@ export function joinExisting(options: JoinOptions, say: Say): Promise<Membership
         key: key.key,
         facts,
         machine,
-        onWaiting: () => key.keep(),
+        beforeRequest: () => prepare().then(() => key.keep()),
+        onWaiting: () => key.noteWaiting(),
+        onAdmitted: options.pinReleaseKeys,
         hasMoved: () =>
           describeHost(options, host, () => {}).then(
             (now) => !sameAddresses(now, facts),
@@ -179,7 +183,7 @@ export function joinExisting(options: JoinOptions, say: Say): Promise<Membership
           removeIfThere(directory);
           createStore({ directory, incarnation, random: systemRandom });
         },
-      });
+      }).catch((error) => key.failWith(error));
     });
     key.remove();
     return record;
@@ -214,7 +218,8 @@ export async function clearKernel(): Promise<void> {
 }
 
 /**
- * Makes this host a member, by `become`, and starts the agent.
+ * Makes this host a member, by `become`, and starts the agent. `become` calls `prepare` before it uses a token, and writes the
+ * node's record last: from then on, a reboot is enough to finish.
  *
  * @throws {LifecycleError} when this host is already a member. Errors of `become` are passed on; then nothing
  * is left behind
@@ -222,7 +227,7 @@ export async function clearKernel(): Promise<void> {
 export async function becomeMember(
   options: BeginOptions,
   say: Say,
-  become: (store: IdentityStore) => Promise<Joined>,
+  become: (store: IdentityStore, prepare: () => Promise<void>) => Promise<Joined>,
 ): Promise<Membership> {
   const problem = privilegeProblem();
   if (problem !== null) throw new LifecycleError(problem);
@@ -247,10 +252,10 @@ export async function becomeMember(
     files.remove(AUTOLOCK_FILE);
     keepProxy({ environment: Deno.env, files, clock: systemClock, warn: say });
     await removeLeftGateway(say);
-    joined = await become(store);
+    joined = await become(store, () => agent.prepare(say));
   } catch (error) {
-    await agent.dismiss();
     forgetMembership(options);
+    await agent.dismiss().catch((failure) => say(messageOf(failure)));
     Deno.removeSync(pathsOf(options).lock);
     throw error;
   } finally {

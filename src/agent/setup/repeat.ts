@@ -80,6 +80,7 @@ async function confirm(
   if (replaceProxy({ environment: Deno.env, files, clock, warn: say })) {
     say("This host uses the new HTTPS_PROXY and NO_PROXY from now on");
   }
+  await options.pinReleaseKeys?.();
   const { clusterId, nodeId, controlAddress } = record;
   const { lock, log: logPath } = pathsOf(options);
   const member = { clusterId, nodeId, controlAddress, logPath };

@@ -24,11 +24,12 @@ export function restoreBackup(
   say: Say,
   tell: (report: RecoveryReport) => void,
 ): Promise<Membership> {
-  return becomeMember(options, say, async (store) => {
+  return becomeMember(options, say, async (store, prepare) => {
     const key = parseRecoveryKey(options.key);
     const backup = readBackup(options.file);
     const facts = await describeHost(options, null, say);
     const given = await describePlace(options, facts, say);
+    await prepare();
     say("Opening the backup, and making this host its cluster's only manager");
     const { privateKey, csr } = createKeyAndCsr();
     const { store: directory } = pathsOf(options);

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
-import { pathsOf } from "../../host/files/mod.ts";
+import { pathsOf, StateFiles } from "../../host/files/mod.ts";
 import type { BeginOptions, Membership, Say } from "../../clients/cli/mod.ts";
-import { BackgroundAgent, Service, systemd } from "../../host/service/mod.ts";
+import { BackgroundAgent, PendingService, Service, systemd } from "../../host/service/mod.ts";
 import type { Directories } from "../../model/mod.ts";
 
 /** How to start an agent. */
@@ -11,18 +11,32 @@ export type StartOptions = Directories & Pick<BeginOptions, "start" | "service">
 export class AgentStart {
   readonly #options: StartOptions;
   readonly #service: Service;
+  readonly #pending: PendingService;
   readonly #wasManager: boolean;
   #process: BackgroundAgent | null;
+  #isPrepared = false;
 
   /** Loads the agent in the background. It changes nothing before {@linkcode AgentStart.begin}. */
   constructor(options: StartOptions) {
     this.#options = options;
     this.#service = new Service(systemd, options);
+    this.#pending = new PendingService(this.#service, new StateFiles(options.stateDir));
     this.#wasManager = this.#isManager();
     const asService = options.service === "if-available" && this.#service.isPossible();
     this.#process = options.start === "background" && !asService
       ? BackgroundAgent.load(options)
       : null;
+  }
+
+  /** Installs the service, if the agent will run as one. Call this before the host becomes a member. */
+  async prepare(say: Say): Promise<void> {
+    if (this.#isPrepared) return;
+    if (this.#options.start === "background" && this.#process === null) {
+      const command = (await import("./install.ts")).lastingCommand(say);
+      say("Installing agent.service");
+      await this.#pending.install(command);
+    } else await this.#pending.remove();
+    this.#isPrepared = true;
   }
 
   /**
@@ -33,9 +47,9 @@ export class AgentStart {
   async begin(say: Say): Promise<Membership["runs"]> {
     if (this.#options.start === "none") return "not";
     if (this.#process === null) {
-      const command = (await import("./install.ts")).lastingCommand(say);
-      say("Installing and starting agent.service");
-      await this.#service.start(command);
+      await this.prepare(say);
+      say("Starting agent.service");
+      await this.#service.start();
       return "as-service";
     }
     say("Starting the agent");
@@ -70,8 +84,9 @@ export class AgentStart {
     return "as-service";
   }
 
-  /** Ends the loaded agent, because there is nothing to run. */
+  /** Ends the loaded agent and undoes {@linkcode prepare}, because the host has not become a member. */
   async dismiss(): Promise<void> {
     await this.#process?.dismiss();
+    await this.#pending.undo();
   }
 }

@@ -15,6 +15,8 @@ export interface BeginOptions extends Directories {
   readonly start: "background" | "none";
   /** Whether to install the agent as a service, if there is a service manager, so that it starts after a reboot. */
   readonly service: "if-available" | "never";
+  /** Called just before the host becomes a member, or once an existing membership is confirmed. */
+  readonly pinReleaseKeys?: () => Promise<void> | void;
 }
 
 /** Options for founding a cluster. */

@@ -1,12 +1,15 @@
+import { shortageOf } from "../../base/mod.ts";
 import { RESOLV_CONF_DIRECTORY } from "../../lib/sys/mod.ts";
 import type { Directories } from "../../model/mod.ts";
 import {
+  JOINING_FILE,
   MEMBERSHIP_ENTRIES,
   pathsOf,
   removeIfEmpty,
   removeIfThere,
   removeStore,
   RUN_ENTRIES,
+  WAITING_FILE,
 } from "./paths.ts";
 import { RunDirectory } from "./run_files.ts";
 
@@ -21,4 +24,16 @@ export function forgetMembership({ stateDir, runDir }: Directories): void {
   for (const entry of RUN_ENTRIES) run.remove(entry);
   removeIfThere(`${runDir}/${RESOLV_CONF_DIRECTORY}`);
   removeIfEmpty(runDir);
+}
+
+/** Deletes the files that let an interrupted join resume, including the unsealed copy of the host's key. */
+export function forgetJoin({ stateDir }: Directories): void {
+  for (const name of [WAITING_FILE, JOINING_FILE]) {
+    try {
+      removeIfThere(`${stateDir}/${name}`);
+    } catch (error) {
+      // A member must start on a read-only disk, too. Its next start tries again.
+      if (shortageOf(error) === null) throw error;
+    }
+  }
 }

@@ -13,13 +13,14 @@
 export { DamagedFileError, EditedFile } from "./edited_file.ts";
 export { StateFiles } from "./files.ts";
 export { JsonFile, jsonLine } from "./json_file.ts";
-export { forgetMembership } from "./membership.ts";
+export { forgetJoin, forgetMembership } from "./membership.ts";
 export {
   BORDER_FILE,
   FAILURES_FILE,
   FALLBACK_DIRECTORY,
   GUARD_FILE,
   isThere,
+  JOINING_FILE,
   LAST_ADDRESSES_FILE,
   LIVENESS_FILE,
   NAMES_FILE,

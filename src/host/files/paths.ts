@@ -84,8 +84,11 @@ export const MEMBERSHIP_ENTRIES = [
 /** The files in a manager's store. */
 const STORE_FILES = ["data.key", "floor", "log.db", "log.db-wal", "log.db-shm"] as const;
 
-/** The file of the state directory with the key of a host that waits for an approval. It outlasts a join that has failed. */
+/** The file in the state directory that holds a joining host's key. It survives an interrupted join. */
 export const WAITING_FILE = "waiting.json";
+
+/** An empty file in the state directory. It exists from the installation of a new host's service until its agent first starts. */
+export const JOINING_FILE = "joining";
 
 /** The file of the run directory with the workloads that are not ready. */
 export const READINESS_FILE = "readiness.json";

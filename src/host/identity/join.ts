@@ -86,6 +86,10 @@ export interface JoinClusterOptions extends ApprovalHooks {
   readonly random: Random;
   /** Called before each step, with a description for a person. */
   readonly onStep: (step: string) => void;
+  /** Called once the manager's root matches the token, before the token is used. */
+  readonly beforeRequest?: () => Promise<void>;
+  /** Called once the certificate is verified, before the membership is written. */
+  readonly onAdmitted?: (() => Promise<void> | void) | undefined;
   /**
    * Called if the host joins as a manager: creates the files that only a manager has, for this incarnation.
    * It runs before the membership is on disk, because from then on the host counts as a manager.
@@ -120,6 +124,7 @@ export async function joinCluster(options: JoinClusterOptions): Promise<NodeReco
         "Upgrade its managers, or join without --label and run `agent node update` on a manager",
     );
   }
+  await options.beforeRequest?.();
   options.onStep("Asking for a certificate");
   const { privateKey, csr } = options.key ?? createKeyAndCsr();
   const probe = options.random.bytes(16);
@@ -353,6 +358,7 @@ async function keep(
     throw new JoinError("not-verified", error.message, { cause: error });
   }
   if (record.role === "manager") await options.becomeManager(reply.incarnation);
+  await options.onAdmitted?.();
   store.writeRecord(record);
   if (reply.isUnconfirmedHub === true) options.onStep(hubWarning(siteOf(reply)));
   return record;

@@ -79,7 +79,10 @@ function hasSameCards(before: readonly string[], { cards, serialNumber }: Hardwa
   return fewer.every((card) => more.includes(card));
 }
 
-/** The key with which a host joins. It is on the disk only from the first wait until the end of the join. */
+/**
+ * The key with which a host joins. It is on disk from before the first request until the end of the join: if the answer is
+ * lost, only the same key gets it again without another use of the token.
+ */
 export class JoinKey {
   readonly key: ReturnType<typeof createKeyAndCsr>;
   readonly #files: NodeFiles;
@@ -88,7 +91,10 @@ export class JoinKey {
   readonly #owner: string;
   /** The machine's identity without its network devices. */
   readonly #machine: string;
-  #isKept: boolean;
+  /** The previous file. A join with a wrong token must not destroy a key that awaits approval. */
+  #replaced: Uint8Array | null = null;
+  /** `sent`: only the current attempt has used the key. `unanswered`: an earlier attempt may have been admitted. */
+  #stage: "unused" | "sent" | "unanswered" | "waiting";
 
   /** A different token, or a copy of the disk in a different machine, gets a key of its own. */
   constructor(files: NodeFiles, token: string, marks: HardwareMarks) {
@@ -98,29 +104,50 @@ export class JoinKey {
     this.#machine = jsonDigest(machine);
     this.#owner = jsonDigest([...machine, ...marks.allAddresses]);
     const kept = this.#read();
-    this.#isKept = kept !== null;
-    this.key = kept ?? createKeyAndCsr();
+    this.#stage = kept?.stage ?? "unused";
+    this.key = kept?.key ?? createKeyAndCsr();
   }
 
   /** Whether the host has waited with this key. */
-  get isKept(): boolean {
-    return this.#isKept;
+  get hasWaited(): boolean {
+    return this.#stage === "waiting";
   }
 
   /** Durable when it returns. */
   keep(): void {
-    if (this.#isKept) return;
+    if (this.#stage !== "unused") return;
+    this.#replaced = this.#files.read(WAITING_FILE);
+    this.#write("sent");
+  }
+
+  /** Records that the leader has told the host to wait for an approval. */
+  noteWaiting(): void {
+    if (!this.hasWaited) this.#write("waiting");
+  }
+
+  /** Rethrows the error of an attempt. Deletes the key only if no request with it can have been admitted. */
+  failWith(error: unknown): never {
+    if (this.#stage !== "sent") throw error;
+    const isRefusal = error instanceof JoinError && error.code !== "no-answer";
+    if (isRefusal && this.#replaced !== null) this.#files.write(WAITING_FILE, this.#replaced);
+    else if (isRefusal) this.remove();
+    this.#stage = isRefusal ? "unused" : "unanswered";
+    throw error;
+  }
+
+  #write(stage: "sent" | "waiting"): void {
     const { privateKey, csr } = this.key;
     const file = {
       v: 1,
       owner: this.#owner,
       machine: this.#machine,
       cards: this.#marks.cards,
+      hasWaited: stage === "waiting",
       privateKey,
       csr: encodeBase64url(csr),
     };
     this.#files.write(WAITING_FILE, encodeUtf8(JSON.stringify(file)));
-    this.#isKept = true;
+    this.#stage = stage;
   }
 
   remove(): void {
@@ -128,15 +155,17 @@ export class JoinKey {
   }
 
   /** A damaged file costs only the fingerprint. */
-  #read(): JoinKey["key"] | null {
+  #read(): { readonly key: JoinKey["key"]; readonly stage: "unanswered" | "waiting" } | null {
     try {
       const file = JSON.parse(decodeUtf8(this.#files.read(WAITING_FILE) ?? new Uint8Array()));
       const csr = decodeBase64url(file.csr);
       checkCsr(csr);
       const isOwn = file.owner === this.#owner ||
         (file.machine === this.#machine && hasSameCards(file.cards, this.#marks));
+      // 0.6.0 lacks the field, and stores a key only when it waits.
+      const stage = file.hasWaited === false ? "unanswered" : "waiting";
       return isOwn && typeof file.privateKey === "string"
-        ? { privateKey: file.privateKey, csr }
+        ? { key: { privateKey: file.privateKey, csr }, stage }
         : null;
     } catch {
       return null;

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { decodeUtf8, encodeUtf8, jsonDigest } from "../../base/mod.ts";
+import { JoinError } from "../../protocol/trust/mod.ts";
 import { JoinKey } from "./join_approval.ts";
 
 function memoryFiles() {
@@ -21,17 +22,17 @@ Deno.test("a waiting host keeps its key, but a copy of its disk in another machi
   const keyOf = (token, serial) => new JoinKey(files, token, marksOf(serial));
   const first = keyOf("token", "serial 1");
   assert.equal(disk.size, 0);
-  first.keep();
-  assert.deepEqual([keyOf("token", "serial 1").key, keyOf("token", "serial 1").isKept], [
+  first.noteWaiting();
+  assert.deepEqual([keyOf("token", "serial 1").key, keyOf("token", "serial 1").hasWaited], [
     first.key,
     true,
   ]);
   for (const other of [keyOf("token", "serial 2"), keyOf("next token", "serial 1")]) {
     assert.notEqual(other.key.privateKey, first.key.privateKey);
-    assert.equal(other.isKept, false);
+    assert.equal(other.hasWaited, false);
   }
   disk.set("waiting.json", encodeUtf8("{"));
-  assert.equal(keyOf("token", "serial 1").isKept, false);
+  assert.equal(keyOf("token", "serial 1").hasWaited, false);
 });
 
 Deno.test("devices that come and go do not change the key, but different cards do", () => {
@@ -51,17 +52,43 @@ Deno.test("devices that come and go do not change the key, but different cards d
   ];
   for (const [name, before, after, isKept] of rows) {
     const { files } = memoryFiles();
-    new JoinKey(files, "token", before).keep();
-    assert.equal(new JoinKey(files, "token", after).isKept, isKept, name);
+    new JoinKey(files, "token", before).noteWaiting();
+    assert.equal(new JoinKey(files, "token", after).hasWaited, isKept, name);
   }
 });
 
 Deno.test("a key that 0.6.0 has saved is kept", () => {
   const { files } = memoryFiles();
   const marks = marksOf("serial", ["a"], ["00:00"]);
-  new JoinKey(files, "token", marks).keep();
+  new JoinKey(files, "token", marks).noteWaiting();
   const { privateKey, csr } = JSON.parse(decodeUtf8(files.read("waiting.json")));
   const owner = jsonDigest(["token", "id", "serial", "00:00", "a"]);
   files.write("waiting.json", encodeUtf8(JSON.stringify({ v: 1, owner, privateKey, csr })));
   assert.equal(new JoinKey(files, "token", marks).key.privateKey, privateKey);
+});
+
+function attempt(key, code) {
+  key.keep();
+  assert.throws(() => key.failWith(new JoinError(code, "failed")), /failed/);
+}
+
+Deno.test("a key that may have been admitted survives a reboot and a later refusal", () => {
+  for (const interrupt of [(key) => key.keep(), (key) => attempt(key, "no-answer")]) {
+    const { files } = memoryFiles();
+    const boot = () => new JoinKey(files, "token", marksOf("1"));
+    const first = boot();
+    interrupt(first);
+    attempt(boot(), "refused");
+    assert.deepEqual([boot().key, boot().hasWaited], [first.key, false]);
+  }
+});
+
+Deno.test("a refused first attempt leaves the disk as it was", () => {
+  const { disk, files } = memoryFiles();
+  const keyOf = (token) => new JoinKey(files, token, marksOf("1"));
+  attempt(keyOf("wrong"), "refused");
+  assert.equal(disk.size, 0);
+  keyOf("right").noteWaiting();
+  attempt(keyOf("wrong"), "refused");
+  assert.ok(keyOf("right").hasWaited);
 });

@@ -7,6 +7,7 @@
 export { BackgroundAgent, ownCommand } from "./background.ts";
 export { isSameFile, ProgramFiles } from "./program_files.ts";
 export { InstalledService } from "./installed_service.ts";
+export { PendingService } from "./pending_service.ts";
 export { RunningAgent } from "./running_agent.ts";
 export { Service, type ServiceMachine } from "./service.ts";
 export { READY_STATUS } from "./service_unit.ts";

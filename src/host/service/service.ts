@@ -1,4 +1,5 @@
 import { resolve } from "node:path";
+import { messageOf } from "../../base/mod.ts";
 import type { Directories } from "../../model/mod.ts";
 import { isUnitOf, READY_STATUS, UNIT, unitText } from "./service_unit.ts";
 
@@ -23,6 +24,8 @@ export interface ServiceMachine {
   readUnit(): string | null;
   /** Replaces the unit's file. */
   writeUnit(text: string): void;
+  /** Makes the link durable that `systemctl enable` has created. */
+  syncEnabled(): void;
   /** Does nothing if the file does not exist. */
   removeUnit(): void;
   /** Whether the drop-in of a removed package exists. */
@@ -65,20 +68,44 @@ export class Service {
   }
 
   /**
-   * Installs the service, enables it, starts it, and waits until the agent is ready.
+   * Installs and enables the service, durably. An identical unit is left alone, so that a read-only image can include it.
    *
    * @param command command line that starts this program
-   * @throws {ServiceError} when it does not become ready; then there is no service
+   * @throws {ServiceError}
    */
-  async start(command: readonly string[]): Promise<void> {
-    this.#machine.writeUnit(unitText(command, this.#directories));
+  async install(command: readonly string[]): Promise<void> {
+    const text = unitText(command, this.#directories);
     try {
-      await this.#must("daemon-reload");
-      await this.#must("enable", UNIT);
-      await this.#startAndWait();
-    } catch (error) {
-      await this.#takeAway();
-      throw error;
+      if (text !== this.#machine.readUnit()) this.#machine.writeUnit(text);
+    } catch (cause) {
+      throw new ServiceError(
+        `Cannot install ${UNIT}: ${
+          messageOf(cause)
+        }. Make that file system writable, include this version's ` +
+          "unit in the image, or use --no-service",
+        { cause },
+      );
+    }
+    await this.#must("daemon-reload");
+    await this.#must("enable", UNIT);
+    this.#machine.syncEnabled();
+  }
+
+  /**
+   * Starts the installed service, and waits until the agent is ready.
+   *
+   * @throws {ServiceError} if it is not ready in time. The service stays, because nothing else would start a member's agent
+   */
+  async start(): Promise<void> {
+    const deadlineMs = this.#machine.readyDeadlineMs();
+    await this.resume();
+    for (
+      let waitedMs = 0;
+      await statusText(this.#machine) !== READY_STATUS;
+      waitedMs += LOOK_AGAIN_MS
+    ) {
+      if (waitedMs >= deadlineMs) throw await this.#notStarted();
+      await this.#machine.pause(LOOK_AGAIN_MS);
     }
   }
 
@@ -104,24 +131,12 @@ export class Service {
     await this.#takeAway();
   }
 
-  async #startAndWait(): Promise<void> {
-    const deadlineMs = this.#machine.readyDeadlineMs();
-    const started = await this.#machine.systemctl("start", UNIT);
-    if (started.status !== 0) throw await this.#notStarted();
-    for (
-      let waitedMs = 0;
-      await statusText(this.#machine) !== READY_STATUS;
-      waitedMs += LOOK_AGAIN_MS
-    ) {
-      if (waitedMs >= deadlineMs) throw await this.#notStarted();
-      await this.#machine.pause(LOOK_AGAIN_MS);
-    }
-  }
-
   async #notStarted(): Promise<ServiceError> {
     const said = await statusText(this.#machine);
     const reason = said === "" ? "The agent ended before it was ready" : said;
-    return new ServiceError(`${reason}; \`journalctl -u ${UNIT}\` says more`);
+    return new ServiceError(
+      `${reason}. This host is a member, and its service keeps trying: see \`journalctl -u ${UNIT}\``,
+    );
   }
 
   /** Removes the service in any state, so each of these commands may fail. */

@@ -1,7 +1,8 @@
 // uses: systemd-analyze
 import assert from "node:assert/strict";
 import { InstalledService } from "./installed_service.ts";
-import { Service, ServiceError, type ServiceMachine } from "./service.ts";
+import { PendingService } from "./pending_service.ts";
+import { Service, type ServiceMachine } from "./service.ts";
 import { isUnitOf, parseUnit, READY_STATUS, unitText } from "./service_unit.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
@@ -35,6 +36,10 @@ class NotedSystemd implements ServiceMachine {
   writeUnit(text: string): void {
     this.unit = text;
     this.told.push("write");
+  }
+
+  syncEnabled(): void {
+    this.told.push("sync");
   }
 
   removeUnit(): void {
@@ -76,8 +81,16 @@ Deno.test("a service is installed, enabled and started, in this order", sanitize
   const machine = new NotedSystemd();
   const service = new Service(machine, DIRECTORIES);
   assert(service.isPossible());
-  await service.start(COMMAND);
-  const began = ["write", "daemon-reload", "enable agent.service", "start agent.service", SHOW];
+  await service.install(COMMAND);
+  await service.start();
+  const began = [
+    "write",
+    "daemon-reload",
+    "enable agent.service",
+    "sync",
+    "start agent.service",
+    SHOW,
+  ];
   assert.deepEqual(machine.told, began);
   machine.told.length = 0;
   await service.remove();
@@ -85,36 +98,48 @@ Deno.test("a service is installed, enabled and started, in this order", sanitize
   assert.equal(machine.unit, null);
 });
 
-Deno.test(
-  "if the service does not start, the reason is reported and no service is left behind",
-  sanitized,
-  async () => {
-    const machine = new NotedSystemd({
-      start: { status: 1, text: "Job for agent.service failed." },
-      show: { status: 0, text: "UDP port 19999 is taken by dnsmasq\n" },
-    });
-    const starting = new Service(machine, DIRECTORIES).start(COMMAND);
-    await assert.rejects(starting, (error) => {
-      assert(error instanceof ServiceError);
-      assert.match(error.message, /^UDP port 19999 is taken by dnsmasq; `journalctl -u agent/);
-      return true;
-    });
-    assert.deepEqual(machine.told.slice(-4), TAKEN_AWAY);
-    assert.equal(machine.unit, null);
-  },
-);
+Deno.test("a new member keeps its service if the agent fails or is not ready in time", async () => {
+  for (const [status, text] of [[1, "UDP port 19999 is taken"], [0, "Waits for a manager"]]) {
+    const machine = new NotedSystemd({ start: { status, text: "" }, show: { status: 0, text } });
+    const service = new Service(machine, DIRECTORIES);
+    await service.install(COMMAND);
+    await assert.rejects(service.start(), new RegExp(`^ServiceError: ${text}.*keeps trying`));
+    assert.ok(service.isInstalled());
+    assert.doesNotMatch(machine.told.join(), /disable|stop/);
+  }
+});
 
-Deno.test("a service that runs but never becomes ready is removed, too", sanitized, async () => {
-  const show = { status: 0, text: "Runs, and waits for a manager" };
-  const machine = new NotedSystemd({ show });
-  const starting = new Service(machine, DIRECTORIES).start(COMMAND);
-  await assert.rejects(starting, /^ServiceError: Runs, and waits for a manager/);
-  assert.equal(machine.unit, null);
+function pendingOn(machine, disk = new Map()) {
+  return new PendingService(new Service(machine, DIRECTORIES), {
+    read: (name) => disk.get(name) ?? null,
+    write: (name, bytes) => disk.set(name, bytes),
+    remove: (name) => disk.delete(name),
+  });
+}
+
+Deno.test("a failed join removes the service that it has installed", async () => {
+  const [machine, disk] = [new NotedSystemd(), new Map()];
+  const pending = pendingOn(machine, disk);
+  await pending.install(COMMAND);
+  assert.ok(machine.unit.includes(`\nConditionPathExists=|!/var/lib/agent/${[...disk.keys()]}\n`));
+  await pending.undo();
+  assert.deepEqual([machine.unit, disk.size], [null, 0]);
+});
+
+Deno.test("a read-only image must include the unit, and keeps it after a failed join", async () => {
+  const machine = new NotedSystemd();
+  machine.writeUnit = () => assert.fail("Read-only file system");
+  await assert.rejects(pendingOn(machine).install(COMMAND), /Read-only.*unit in the image/);
+  machine.unit = unitText(COMMAND, DIRECTORIES);
+  const pending = pendingOn(machine);
+  await pending.install(COMMAND);
+  await pending.undo();
+  assert.notEqual(machine.unit, null);
 });
 
 Deno.test("an error of systemd is reported in systemd's words", sanitized, async () => {
   const enable = { status: 1, text: "Unit is masked." };
-  const starting = new Service(new NotedSystemd({ enable }), DIRECTORIES).start(COMMAND);
+  const starting = new Service(new NotedSystemd({ enable }), DIRECTORIES).install(COMMAND);
   await assert.rejects(
     starting,
     /`systemctl enable agent.service`: Unit is masked.; .*--no-service/,

@@ -1,5 +1,5 @@
 import type { Directories } from "../../model/mod.ts";
-import { GUARD_FILE } from "../files/mod.ts";
+import { GUARD_FILE, JOINING_FILE } from "../files/mod.ts";
 
 /** The unit's name, for `systemctl` and `journalctl -u`. */
 export const UNIT = "agent.service";
@@ -63,6 +63,16 @@ export function unitTextOf({ program, rest, directories }: UnitCommand): string 
   return textAround(`${quoted(program, 0)}${rest}`, directories.stateDir);
 }
 
+/** A condition's path cannot be quoted. Without these lines, the service merely fails until the host has joined. */
+function joinConditions(stateDir: string): string {
+  if (/[\r\n]/.test(stateDir)) return "";
+  const directory = stateDir.replaceAll("%", "%%");
+  return `# Skip the service while the host is still joining.
+ConditionPathExists=|${directory}/node.json
+ConditionPathExists=|!${directory}/${JOINING_FILE}
+`;
+}
+
 function textAround(commandLine: string, stateDir: string): string {
   return `${MARK}
 [Unit]
@@ -73,7 +83,7 @@ After=network-online.target
 Before=docker.service containerd.service crio.service podman-restart.service
 # A host whose managers are away for an hour comes back by itself.
 StartLimitIntervalSec=0
-
+${joinConditions(stateDir)}
 [Service]
 Type=notify
 NotifyAccess=main

@@ -1,8 +1,10 @@
 import { encodeUtf8 } from "../../base/mod.ts";
 import {
+  fsyncDirectory,
   openCurrentNamespace,
   openNamespaceOfPid,
   sameNamespace,
+  SyscallError,
   writeFileDurably,
 } from "../../lib/sys/mod.ts";
 import { isThere, readIfThere, removeIfEmpty, removeIfThere } from "../files/mod.ts";
@@ -12,6 +14,7 @@ import { UNIT } from "./service_unit.ts";
 
 /** Path of the agent's unit, in the directory for an administrator's units. */
 export const UNIT_PATH: string = `/etc/systemd/system/${UNIT}`;
+const WANTS_PATH = "/etc/systemd/system/multi-user.target.wants";
 const SUSPENSION_PATH = `${UNIT_PATH}.d/package-removed.conf`;
 
 /** The machine's systemd. */
@@ -19,6 +22,18 @@ export const systemd: ServiceMachine = {
   hasSystemd: () => isDirectory("/run/systemd/system") && isWithFirstProcess(),
   readUnit: () => readIfThere(UNIT_PATH),
   writeUnit: (text) => writeFileDurably(UNIT_PATH, encodeUtf8(text), 0o644),
+  syncEnabled() {
+    for (const directory of [WANTS_PATH, `${WANTS_PATH}/..`]) {
+      try {
+        fsyncDirectory(directory);
+      } catch (error) {
+        // Read-only file systems such as SquashFS have no fsync.
+        const isNeedless = error instanceof SyscallError &&
+          ["EINVAL", "EROFS", "ENOENT"].includes(error.errnoName);
+        if (!isNeedless) throw error;
+      }
+    }
+  },
   removeUnit: () => removeIfThere(UNIT_PATH),
   isSuspended: () => isThere(SUSPENSION_PATH),
   setSuspension(text) {

@@ -9,7 +9,7 @@ import { EXIT_CODES } from "../../exit.ts";
 import { joinCommand, noteToken } from "../../join_command.ts";
 import { duration, labelOptions, text } from "../../options.ts";
 import { siteChoice, siteName } from "../../place_options.ts";
-import type { Membership, Ports } from "../../ports.ts";
+import type { BeginOptions, Membership, Ports } from "../../ports.ts";
 import { note, print } from "../../print.ts";
 import { type Begin, begin, beginOptions, noteHowItRuns, sayTo, stay } from "./begin.ts";
 import { recoverHere, requireNone, restoreHere } from "./recover.ts";
@@ -76,8 +76,10 @@ export const init = command("init", {
     requireNone("a new cluster", { "--dry-run": dryRun });
     const pin = await keyPinner(ports, options, releaseKey);
     const lifecycle = await ports.lifecycle();
-    const membership = await lifecycle.init({ ...beginOptions(options), pool }, sayTo(ports));
-    await pin();
+    const membership = await lifecycle.init(
+      { ...beginOptions(options), ...pin, pool },
+      sayTo(ports),
+    );
     const announce = () =>
       (membership.found ? announceNode : announceCluster)(ports, options, membership);
     if (options.foreground) return await stay(ports, lifecycle, options, announce);
@@ -144,6 +146,7 @@ export const join = command("join", {
     const membership = await lifecycle.join(
       {
         ...beginOptions(options),
+        ...pin,
         ...siteChoice(options.site, newSite),
         address,
         token: secret,
@@ -152,7 +155,6 @@ export const join = command("join", {
       },
       sayTo(ports),
     );
-    await pin();
     const announce = () => announceNode(ports, options, membership);
     if (options.foreground) return await stay(ports, lifecycle, options, announce);
     await announce();
@@ -165,16 +167,17 @@ async function keyPinner(
   ports: Ports,
   options: Begin,
   path: string | undefined,
-): Promise<() => Promise<void> | void> {
-  if (path === undefined) return () => {};
+): Promise<Pick<BeginOptions, "pinReleaseKeys">> {
+  if (path === undefined) return {};
   const { pinKeys, pinnedKeys, readKeys } = await import("../upgrade/release_files.ts");
   const list = readKeys(ports, path);
-  return () => {
+  const pinReleaseKeys = (): Promise<void> | void => {
     const pinned = pinnedKeys(options);
     if (pinned === null) return pinKeys(options, list);
     if (list.keys.keys().every((key) => pinned.keys.has(key))) return;
     note(ports, "This host keeps its release keys. `agent upgrade trust` replaces them.");
   };
+  return { pinReleaseKeys };
 }
 
 /** An option counts before the variable. The agent inherits the variable in neither case. */
