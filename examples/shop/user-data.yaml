@@ -9,8 +9,9 @@ write_files:
       [Unit]
       Description=Join the cluster
       Wants=network-online.target
-      After=network-online.target time-sync.target
-      ConditionPathExists=!/var/lib/agent/node.json
+      After=network-online.target time-sync.target agent.service
+      ConditionPathExists=|!/var/lib/agent/node.json
+      ConditionPathExists=|/var/lib/agent/joining
       StartLimitIntervalSec=0
 
       [Service]

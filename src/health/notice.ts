@@ -32,6 +32,8 @@ export interface Observation {
   readonly sites?: readonly SiteSummary[] | undefined;
   /** Number of hosts that wait for an approval. */
   readonly waitingHosts?: number | undefined;
+  /** Hosts that have never been given a release key, although others have. */
+  readonly hostsWithoutKey?: readonly string[] | undefined;
   /** The newest rollout, if there was one. */
   readonly rollout?: RolloutView | undefined;
   /** All networks. */

@@ -3,6 +3,7 @@ import { clusterNotices } from "./cluster_notices.ts";
 import { hostNotices } from "./host_notices.ts";
 import type { Notice, Observation } from "./notice.ts";
 import { rolloutNotices } from "./rollout_notices.ts";
+import { missingKeyNotices } from "./upgrade_notices.ts";
 
 /** Everything that needs a look, each thing once, the bad ones first. */
 export function noticesOf(observation: Observation): readonly Notice[] {
@@ -10,6 +11,7 @@ export function noticesOf(observation: Observation): readonly Notice[] {
   const found = [
     ...clockNotices(observation),
     ...hostNotices(observation),
+    ...missingKeyNotices(observation.hostsWithoutKey ?? []),
     ...clusterNotices({ ...observation, nowMs }),
     ...rolloutNotices(observation.rollout),
   ];

@@ -24,6 +24,19 @@ export function upgradeNotices(nodes: readonly NodeView[]): readonly Notice[] {
   })];
 }
 
+/** Warns about hosts that no rollout can reach. */
+export function missingKeyNotices(hostnames: readonly string[]): readonly Notice[] {
+  if (hostnames.length === 0) return [];
+  return [{
+    subject: "versions",
+    tone: "warn",
+    title: `No release key is pinned on ${say.listed(hostnames.toSorted())}`,
+    text: "Rollouts skip hosts without a key. On each one, run `agent upgrade trust FILE`, or " +
+      "`agent upgrade trust --none` if you upgrade it manually.",
+    command: "agent upgrade status",
+  }];
+}
+
 function compare(a: NodeView, b: NodeView): number {
   return a.featureLevel - b.featureLevel || compareVersions(a.agentVersion, b.agentVersion);
 }

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { noticesOf } from "./notices.ts";
 import { node } from "./testing/observation.ts";
 import { upgradeNotices } from "./upgrade_notices.ts";
 
@@ -28,4 +29,11 @@ Deno.test("an upgrade: versions are ordered by their numbers, and equal ones by 
     said({ ...OLD, featureLevel: 1 }, OLD).join(),
     /0\.9\.0 \(level 1\) and 0\.9\.0 \(level 2\)/,
   );
+});
+
+Deno.test("hosts without a release key are named", () => {
+  const titles = (hostsWithoutKey) =>
+    noticesOf({ nowMs: 0, hostsWithoutKey }).map(({ title }) => title);
+  assert.deepEqual(titles(["box2", "box1"]), ["No release key is pinned on box1 and box2"]);
+  assert.deepEqual(titles([]), []);
 });

@@ -53,6 +53,8 @@ export interface WaitingHost extends MachineClaims {
   readonly publicAddress: string;
   /** The token with which it asks. */
   readonly tokenId: Id;
+  /** Present if several machines are requesting to join with this key. */
+  readonly isKeyShared?: true | undefined;
   /** When this leader has first heard it, by the wall clock. */
   readonly sinceMs: number;
 }

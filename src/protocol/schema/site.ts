@@ -106,6 +106,7 @@ export const waitingHostView = named(
     ...machineFields,
     publicAddress: z.string(),
     tokenId: id,
+    isKeyShared: z.literal(true).optional(),
     equalClaims: [
       z.array(z.enum(CLAIMS)),
       "Those of these fields that a different waiting host has, too, or a member. Only the fingerprint is proved.",
@@ -136,6 +137,7 @@ export const approvedHost = named(
     nodeId: [id, "The new node. Its host learns of it within 30 seconds."],
     hostname: [z.string(), "The name of the node."],
     site: [z.string(), "Its spoke."],
+    fingerprint: [z.string().optional(), "The fingerprint of the approved key."],
   }),
 );
 export type ApprovedHost = z.output<typeof approvedHost>;

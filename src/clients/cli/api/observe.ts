@@ -57,13 +57,13 @@ async function observeCluster(agent: AgentClient): Promise<Omit<Observation, "no
 
 async function observeFleet(
   agent: AgentClient,
-): Promise<Pick<Observation, "sites" | "waitingHosts" | "rollout">> {
-  const [sites, waiting, { rollout }] = await Promise.all([
+): Promise<Pick<Observation, "sites" | "waitingHosts" | "rollout" | "hostsWithoutKey">> {
+  const [sites, waiting, { rollout, hostsWithoutKey }] = await Promise.all([
     agent.sites(),
     agent.waitingHosts(),
     agent.upgrade(),
   ]);
-  return { sites, waitingHosts: waiting.length, ...(rollout && { rollout }) };
+  return { sites, waitingHosts: waiting.length, hostsWithoutKey, ...(rollout && { rollout }) };
 }
 
 async function observeManagers(

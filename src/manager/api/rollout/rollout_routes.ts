@@ -166,7 +166,9 @@ function viewOf(view: View, rollout: Rollout | null = view.state.rollouts.curren
   );
   const keys = [...Map.groupBy(pinned, ({ fingerprint }) => fingerprint)]
     .map(([fingerprint, all]) => ({ fingerprint, hostnames: all.map(({ hostname }) => hostname) }));
-  if (rollout === null) return { rollout, keys };
+  const hostsWithoutKey = keys.length === 0 ? undefined : view.state.nodes.values()
+    .filter(({ id }) => view.upgrade(id) === null).map(({ facts }) => facts.hostname).toArray();
+  if (rollout === null) return { rollout, keys, hostsWithoutKey };
   const { release: _, ...shown } = rollout;
   const copyingManagers = view.state.managers()
     .filter(({ id }) =>
@@ -174,5 +176,9 @@ function viewOf(view: View, rollout: Rollout | null = view.state.rollouts.curren
       view.upgrade(id)?.mirrored !== rollout.id
     )
     .map(({ facts }) => facts.hostname);
-  return { rollout: { ...shown, copyingManagers, hosts: view.rolloutHosts(rollout) }, keys };
+  return {
+    rollout: { ...shown, copyingManagers, hosts: view.rolloutHosts(rollout) },
+    keys,
+    hostsWithoutKey,
+  };
 }

@@ -1,6 +1,6 @@
 import type { WaitingHost } from "../../../model/mod.ts";
 import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
-import { siteOf } from "../../../protocol/mod.ts";
+import { fingerprintOf, siteOf } from "../../../protocol/mod.ts";
 import type { WaitingHostView } from "../../../protocol/schema/mod.ts";
 import { formatTime, noQuery, nothing } from "../../../protocol/schema/parts.ts";
 import {
@@ -74,7 +74,9 @@ const approveHost = clusterRoute({
     const { id } = valueOf("node.join", doneOf(outcome, { fieldOf }));
     const node = control.state.nodes.get(id);
     if (node === undefined) throw notFound("node", id, { in: "path", field: "host" });
-    return { body: { nodeId: id, hostname: node.facts.hostname, site: siteOf(node) } };
+    const approved = { nodeId: id, hostname: node.facts.hostname, site: siteOf(node) };
+    const first = node.certificates.at(-1);
+    return { body: { ...approved, fingerprint: first && fingerprintOf(first.spkiHash) } };
   },
 });
 

@@ -17,15 +17,26 @@ const PAUSE_PER_HOST_MS = 20;
 const PAUSE_SHARE = 0.1;
 /** How long a host stays in the list after its last request. */
 const LISTED_MS = 4 * ASK_AGAIN_MS.most;
+/** Maximum number of join attempts that are remembered for one key. */
+const MAX_ATTEMPTS = 64;
 
 /** A waiting host, with all that its approval needs. */
-export interface Applicant extends Omit<WaitingHost, "sinceMs" | "publicAddress"> {
+export interface Applicant extends Omit<WaitingHost, "sinceMs" | "publicAddress" | "isKeyShared"> {
   readonly request: JoinRequest;
   /** With its port. */
   readonly peerAddress: string;
 }
 
+/** The join attempts that have used one key. */
+interface Attempts {
+  /** The random probe of each attempt, the most recently heard last. */
+  readonly probes: readonly string[];
+  /** When two attempts last overlapped. */
+  readonly overlapAtMs: number;
+}
+
 interface Listed extends Applicant {
+  readonly attempts: Attempts;
   readonly source: string;
   readonly since: { readonly wallMs: number; readonly monotonicMs: number };
   readonly askedAtMs: number;
@@ -46,12 +57,13 @@ export class WaitingList {
   ask(applicant: Applicant): { readonly isListed: boolean; readonly askAgainMs: number } {
     const { fingerprint, peerAddress } = applicant;
     const askedAtMs = this.#clock.monotonicMs();
-    const { since = { wallMs: this.#clock.nowMs(), monotonicMs: askedAtMs } } =
-      this.#find(fingerprint) ?? {};
+    const before = this.#find(fingerprint);
+    const since = before?.since ?? { wallMs: this.#clock.nowMs(), monotonicMs: askedAtMs };
+    const attempts = withAttempt(before?.attempts, applicant.request.probe, askedAtMs);
     this.remove(fingerprint);
     const source = sourceOf(peerAddress);
     if (!this.#makeRoom(source)) return { isListed: false, askAgainMs: ASK_AGAIN_MS.most };
-    this.#listed.set(fingerprint, { ...applicant, source, since, askedAtMs });
+    this.#listed.set(fingerprint, { ...applicant, source, since, askedAtMs, attempts });
     this.#bySource.getOrInsertComputed(source, () => new Set()).add(fingerprint);
     const pauseMs = Math.max(
       ASK_AGAIN_MS.least,
@@ -70,13 +82,14 @@ export class WaitingList {
     this.#expire();
     return [...this.#listed.values()].filter(({ tokenId }) => admits(tokenId))
       .sort((one, other) => one.since.monotonicMs - other.since.monotonicMs)
-      .map(({ fingerprint, site, hostname, tokenId, request, peerAddress, since }) => ({
+      .map(({ fingerprint, site, hostname, tokenId, request, peerAddress, since, attempts }) => ({
         fingerprint,
         site,
         hostname,
         ...request.machine,
         publicAddress: hostOf(peerAddress),
         tokenId,
+        ...(this.#clock.monotonicMs() - attempts.overlapAtMs < LISTED_MS && { isKeyShared: true }),
         sinceMs: since.wallMs,
       }));
   }
@@ -115,6 +128,15 @@ export class WaitingList {
     this.remove(first);
     return true;
   }
+}
+
+/** A machine that reboots or moves never returns to an earlier attempt. Clones alternate, even behind one NAT. */
+function withAttempt(before: Attempts | undefined, probe: string, nowMs: number): Attempts {
+  const { probes = [], overlapAtMs = -Infinity } = before ?? {};
+  return {
+    probes: [...probes.filter((one) => one !== probe), probe].slice(-MAX_ATTEMPTS),
+    overlapAtMs: probes.slice(0, -1).includes(probe) ? nowMs : overlapAtMs,
+  };
 }
 
 function sourceOf(peerAddress: string): string {

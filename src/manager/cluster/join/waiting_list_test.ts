@@ -47,3 +47,13 @@ Deno.test("a host that asks as it is told stays, asks ever less often, and goes 
   clock.pass(90_000);
   assert.equal(size(), 0);
 });
+
+Deno.test("a key is marked while two machines use it, but not after a reboot", () => {
+  const { clock, list } = scene();
+  const marks = [..."aabbccbcccc"].map((probe) => {
+    clock.pass(50_000);
+    list.ask({ fingerprint: "box", peerAddress: "192.0.2.1:1000", request: { probe } });
+    return list.list(() => true)[0].isKeyShared ? "!" : "-";
+  });
+  assert.equal(marks.join(""), "------!!!!-");
+});

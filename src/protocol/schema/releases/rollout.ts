@@ -129,6 +129,10 @@ export const upgradeView = named(
       })),
       "The release keys of the hosts that have reported to this leader.",
     ],
+    hostsWithoutKey: [
+      z.array(z.string()).optional(),
+      "Hosts that have never been given a release key. Absent if no host has one.",
+    ],
   }),
 );
 export type UpgradeView = z.output<typeof upgradeView>;

@@ -70,14 +70,15 @@ const approve = command("approve", {
     "the one shown on the host, because anyone with the image can ask to join. If the spoke " +
     "already has hosts, one of them must be able to reach the new host.",
   examples: [
-    "agent site approve box-4f2a7c --name shop7 --label role=shop",
+    "agent site approve 4f2a-7cbq-kz3m-w6hd --name shop7 --label role=shop",
     "agent site approve 4f2a-7cbq-kz3m-w6hd --site shop7",
   ],
   parameters: {
     ...client,
     host: argument(
       text("HOST"),
-      "Fingerprint or site of the host, as shown by `agent site ls --new`.",
+      "Fingerprint shown on the host. Its site in `agent site ls --new` also works, but does " +
+        "not prove which host you approve.",
     ),
     name: option("--name", siteName, "Name of the new spoke (default: the listed name)."),
     site: option("--site", siteName, "Add the host to this existing spoke."),
@@ -101,6 +102,12 @@ const approve = command("approve", {
       labels,
     });
     print(ports, format, view, () => `${view.hostname} is a host of the spoke ${view.site}\n`);
+    if (view.fingerprint !== undefined && view.fingerprint !== host) {
+      note(
+        ports,
+        `Approved the key ${view.fingerprint}. Check that the host shows this fingerprint.`,
+      );
+    }
     return EXIT_CODES.ok;
   },
 });

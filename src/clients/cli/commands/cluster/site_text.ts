@@ -35,7 +35,7 @@ export function formatWaitingHosts(hosts: readonly WaitingHostView[]): string {
     ["SITE", "FINGERPRINT", "HOSTNAME", "MACHINE ID", "SERIAL NUMBER", "PUBLIC ADDRESS", "SINCE"],
     hosts.map((host) => [
       host.site,
-      host.fingerprint,
+      `${host.fingerprint}${host.isKeyShared ? " !" : ""}`,
       ...(["hostname", "machineId", "serialNumber", "publicAddress"] as const).map((claim) =>
         `${host[claim] ?? "-"}${host.equalClaims.includes(claim) ? " *" : ""}`
       ),
@@ -43,8 +43,12 @@ export function formatWaitingHosts(hosts: readonly WaitingHostView[]): string {
     ]),
   );
   if (hosts.length === 0) return table;
+  const sharedKeys = hosts.some(({ isKeyShared }) => isKeyShared)
+    ? "! Several machines use this key. Before you approve them, delete /var/lib/agent/waiting.json " +
+      "from each one and from their image, and restart them.\n"
+    : "";
   const hasEqual = hosts.some(({ equalClaims }) => equalClaims.length > 0);
-  return `${table}\n${hasEqual ? "* A different host has the same.\n" : ""}` +
+  return `${table}\n${sharedKeys}${hasEqual ? "* A different host has the same.\n" : ""}` +
     "A host can claim anything but its fingerprint. Compare that with the one that the box shows.\n";
 }
 
