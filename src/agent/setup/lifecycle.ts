@@ -26,6 +26,7 @@ import {
   resolveManager,
   untilAnswered,
 } from "../../host/mod.ts";
+import { AgentStart } from "../../host/service/mod.ts";
 import {
   checkPublicAddresses,
   chooseAddresses,
@@ -51,7 +52,6 @@ import {
 import type { NodeFacts, NodePlace } from "../../model/mod.ts";
 import { DEFAULT_SETTINGS, sameAddresses } from "../../protocol/mod.ts";
 import { AGENT_VERSION } from "../version.ts";
-import { AgentStart } from "./start.ts";
 
 /** A host cannot become a node, or cannot stop being one. */
 export class LifecycleError extends Error {
@@ -245,7 +245,7 @@ export async function becomeMember(
     );
   }
   // Load the agent while `become` waits for the other side. That saves half of its start time.
-  const agent = new AgentStart(options);
+  const agent = agentStart(options);
   let joined: Joined;
   try {
     // A killed `agent leave` may have left it, and it would take the place of the new keys.
@@ -262,6 +262,14 @@ export async function becomeMember(
     answer.lock.release();
   }
   return { ...joined, logPath: pathsOf(options).log, runs: await agent.begin(say) };
+}
+
+/** The start of this program's agent. */
+export function agentStart(options: BeginOptions): AgentStart {
+  return new AgentStart({
+    ...options,
+    lastingCommand: async (say) => (await import("./install.ts")).lastingCommand(say),
+  });
 }
 
 /** Facts about this host before an agent runs on it. */

@@ -7,8 +7,7 @@ import { LockableFiles } from "../../lib/autolock/mod.ts";
 import { isRoot, lockFile, systemClock, systemRandom } from "../../lib/sys/mod.ts";
 import { recoverAnyStore, type RecoverStoreOptions } from "../../manager/cluster/mod.ts";
 import type { RecoveryReport } from "../../model/mod.ts";
-import { LifecycleError, withHost } from "./lifecycle.ts";
-import { AgentStart } from "./start.ts";
+import { agentStart, LifecycleError, withHost } from "./lifecycle.ts";
 
 /**
  * Makes this manager the only one of its cluster, in a new incarnation. Calls `tell` with what is kept and
@@ -26,7 +25,7 @@ export async function recoverCluster(
   const record = await withHost((host) => exchangeStore(host, options, say, tell, unlockKey));
   if (options.mode === "look") return null;
   const { clusterId, nodeId, controlAddress } = record;
-  const runs = await new AgentStart(options).begin(say);
+  const runs = await agentStart(options).begin(say);
   return { clusterId, nodeId, controlAddress, runs, logPath: pathsOf(options).log };
 }
 

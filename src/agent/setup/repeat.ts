@@ -26,8 +26,7 @@ import {
 import { RunningAgent, Service, systemd } from "../../host/service/mod.ts";
 import { givenAddresses, publicAddressesOf } from "../../host/underlay/mod.ts";
 import { isRoot, lockFile, systemClock as clock } from "../../lib/sys/mod.ts";
-import { initCluster, joinExisting, LifecycleError, managerOf } from "./lifecycle.ts";
-import { AgentStart } from "./start.ts";
+import { agentStart, initCluster, joinExisting, LifecycleError, managerOf } from "./lifecycle.ts";
 
 /** @throws {LifecycleError} when the membership is not what `options` ask for */
 export async function initOnce(options: InitOptions, say: Say): Promise<Membership> {
@@ -89,7 +88,7 @@ async function confirm(
     return { ...member, found: "running", runs: isService ? "as-service" : "as-process" };
   }
   answer.lock.release();
-  return { ...member, found: "stopped", runs: await new AgentStart(options).resume(say) };
+  return { ...member, found: "stopped", runs: await agentStart(options).resume(say) };
 }
 
 function refusal({ clusterId }: NodeRecord, reason: string): LifecycleError {

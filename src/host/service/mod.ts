@@ -1,10 +1,11 @@
 /**
- * Keeps the agent running: as a {@linkcode Service} of systemd, or as a {@linkcode BackgroundAgent} on a host without it.
+ * Keeps the agent running: as a {@linkcode Service} of systemd, or as a background process on a host without it.
  * {@linkcode ProgramFiles}, {@linkcode InstalledService} and {@linkcode RunningAgent} replace its program.
  *
  * @module
  */
-export { BackgroundAgent, ownCommand } from "./background.ts";
+export { AgentStart } from "./agent_start.ts";
+export { ownCommand } from "./background.ts";
 export { isSameFile, ProgramFiles } from "./program_files.ts";
 export { InstalledService } from "./installed_service.ts";
 export { PendingService } from "./pending_service.ts";

@@ -1,11 +1,23 @@
 import { existsSync } from "node:fs";
-import { pathsOf, StateFiles } from "../../host/files/mod.ts";
-import type { BeginOptions, Membership, Say } from "../../clients/cli/mod.ts";
-import { BackgroundAgent, PendingService, Service, systemd } from "../../host/service/mod.ts";
 import type { Directories } from "../../model/mod.ts";
+import { pathsOf, StateFiles } from "../files/mod.ts";
+import { BackgroundAgent } from "./background.ts";
+import { PendingService } from "./pending_service.ts";
+import { Service } from "./service.ts";
+import { systemd } from "./systemd.ts";
+
+type Say = (step: string) => void;
+type RunMode = "as-service" | "as-process" | "not";
 
 /** How to start an agent. */
-export type StartOptions = Directories & Pick<BeginOptions, "start" | "service">;
+export interface StartOptions extends Directories {
+  /** With `none`, the caller runs the agent itself. */
+  readonly start: "background" | "none";
+  /** Whether to use systemd. */
+  readonly service: "if-available" | "never";
+  /** Provides a command line that starts this program after a reboot. */
+  readonly lastingCommand: (say: Say) => Promise<readonly string[]>;
+}
 
 /** Starts the agent of a host that becomes a member, or that was recovered. */
 export class AgentStart {
@@ -32,7 +44,7 @@ export class AgentStart {
   async prepare(say: Say): Promise<void> {
     if (this.#isPrepared) return;
     if (this.#options.start === "background" && this.#process === null) {
-      const command = (await import("./install.ts")).lastingCommand(say);
+      const command = await this.#options.lastingCommand(say);
       say("Installing agent.service");
       await this.#pending.install(command);
     } else await this.#pending.remove();
@@ -44,7 +56,7 @@ export class AgentStart {
    *
    * @throws {StartError | ServiceError} when it does not become ready
    */
-  async begin(say: Say): Promise<Membership["runs"]> {
+  async begin(say: Say): Promise<RunMode> {
     if (this.#options.start === "none") return "not";
     if (this.#process === null) {
       await this.prepare(say);
@@ -70,7 +82,7 @@ export class AgentStart {
    * Like {@linkcode AgentStart.begin}, for a host that was a member before. Its agent stays if it is not ready in time:
    * it may wait for managers that start later.
    */
-  async resume(say: Say): Promise<Membership["runs"]> {
+  async resume(say: Say): Promise<RunMode> {
     if (this.#process !== null) {
       say("Starting the agent");
       if (await this.#process.resume() === "waits") {
