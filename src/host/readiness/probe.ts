@@ -50,7 +50,7 @@ async function converse(socket: ClientSocket, target: CheckTarget): Promise<stri
   }
   if (path === undefined) return null;
   using inTls = isHttps ? new TlsLine(socket, target.host) : null;
-  const line = inTls ?? socket;
+  const line = inTls === null ? socket : inTls;
   line.send(
     encodeUtf8(
       `GET ${path} HTTP/1.1\r\nHost: ${host}\r\nUser-Agent: agent-check\r\nConnection: close\r\n\r\n`,

@@ -118,10 +118,8 @@ async function install(source: string): Promise<void> {
   const [path, staged] = [installedProgram(), stagedProgram()];
   await Deno.copyFile(source, staged);
   await Deno.chmod(staged, 0o755);
-  {
-    using file = await Deno.open(staged);
-    await file.sync();
-  }
+  const file = await Deno.open(staged);
+  await file.sync().finally(() => file.close());
   await Deno.rename(staged, path);
   fsyncDirectory(dirname(path));
 }

@@ -12,10 +12,8 @@ export async function readFlows(
 ): Promise<readonly Flow[]> {
   if (families.size === 0) return [];
   using opened = new DisposableStack();
-  const connection = opened.adopt(
-    new Connection(host.openNftTransport(namespace)),
-    (one) => one.close(),
-  );
+  const connection = new Connection(host.openNftTransport(namespace));
+  opened.defer(() => connection.close());
   const slicer = new Slicer(clock);
   const found: Flow[][] = [];
   for (const family of families) {

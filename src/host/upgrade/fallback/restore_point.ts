@@ -134,6 +134,6 @@ function directoriesIn(stateDir: string): readonly string[] {
 /** A link takes no space, but works only within one file system. */
 async function linkOrCopy(source: string, target: string): Promise<void> {
   await Deno.link(source, target).catch(() => Deno.copyFile(source, target));
-  using file = await Deno.open(target);
-  await file.sync();
+  const file = await Deno.open(target);
+  await file.sync().finally(() => file.close());
 }
