@@ -128,7 +128,7 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
 
   // Workloads
   "a problem of Docker": [
-    { host: host({ docker: { networks: [], problems: ["dockerd does not run"] } }) },
+    { host: host({ docker: { networks: [], problems: ["dockerd is not running"] } }) },
     "warn: Docker integration has a problem on host1",
   ],
 

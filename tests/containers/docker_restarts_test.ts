@@ -85,7 +85,7 @@ const STEPS: Record<string, (scene: Scene) => Promise<void>> = {
     await waitFor("the status to say it", async () => {
       const status = await host.must("status");
       return /has lost its name db in shop/.test(status) &&
-        /web lacks one of its names/.test(status);
+        /web cannot use one of its names/.test(status);
     });
     await host.must("netns", "rm", "db");
     for (const name of ["db", "web"]) await manager.must("netns", "rm", name);
@@ -134,7 +134,7 @@ const STEPS: Record<string, (scene: Scene) => Promise<void>> = {
     await onlyLeft(cluster, "peer");
     await waitFor(
       "the status to say it",
-      async () => /dockerd does not run/.test(await host.must("status")),
+      async () => /dockerd is not running/.test(await host.must("status")),
     );
     await startDocker(host);
   },

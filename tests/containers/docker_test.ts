@@ -135,7 +135,7 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
       await two.sh(
         `timeout 60 ${CREATE} --ipam-opt network=shop routed 2>&1 && docker network rm routed || true`,
       ),
-      /add --subnet 10.64.0.0\/24|^routed$/m,
+      /Add --subnet 10.64.0.0\/24|^routed$/m,
     );
     await two.sh("ip route del 10.64.0.248/30");
   },
@@ -156,7 +156,7 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
     await Promise.all([one, two].map((host) => host.sh(`${compose} down -t 0`)));
     for (const host of [two, one]) await host.sh(`${compose} up -d`);
     assert.deepEqual(await addresses(), before);
-    for (const host of [one, two]) assert.doesNotMatch(await host.must("status"), /lacks one/);
+    for (const host of [one, two]) assert.doesNotMatch(await host.must("status"), /cannot use one/);
     await Promise.all([one, two].map((host) => host.sh(`${compose} down -t 0`)));
   },
 
@@ -214,7 +214,7 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
     );
     await waitFor(
       "the status to say it",
-      async () => /container twin lacks one of its names/.test(await one.must("status")),
+      async () => /container twin cannot use one of its names/.test(await one.must("status")),
     );
     await one.sh("docker rm -f twin");
   },
@@ -303,16 +303,16 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
         "docker network create -d agent x",
         /subnet, which comes from its cluster.*--ipam-driver agent/,
       ],
-      [`${CREATE} x`, /No network of the cluster is named/],
+      [`${CREATE} x`, /No cluster network was specified/],
       [`${CREATE} --ipam-opt network=nope x`, /There is no network "nope" that this host may join/],
       [`${shop} -o encrypted x`, /shop is not encrypted/],
       [`${shop} --subnet 10.9.0.0/24 x`, /The subnet of shop is 10.64.0.0\/24/],
-      [`${shop} --subnet 10.64.0.0/24 --gateway 10.64.0.9 x`, /leave out --gateway/],
+      [`${shop} --subnet 10.64.0.0/24 --gateway 10.64.0.9 x`, /Omit --gateway/],
       [`${run} --ip 10.64.0.80 busybox true`, /10.64.0.80 is taken in shop/],
-      [`${run} --mac-address 02:01:02:03:04:05 busybox true`, /leave out --mac-address/],
+      [`${run} --mac-address 02:01:02:03:04:05 busybox true`, /Omit --mac-address/],
     ] as const;
     for (const [script, words] of mistakes) await assert.rejects(two.sh(script), words);
-    await assert.rejects(two.must("docker", "disable"), /remove them first/);
+    await assert.rejects(two.must("docker", "disable"), /Remove them first/);
     await onlyLeft(cluster, "client", "web");
   },
 

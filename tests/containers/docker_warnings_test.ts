@@ -20,7 +20,7 @@ Deno.test("doctor names a second database, and an alias that other hosts lack", 
     );
     await waitFor("both warnings", async () => {
       assert.match(await said(), /second has a volume.* also called db/);
-      assert.match(await said(), /do not know proxy as s33.example, and/);
+      assert.match(await said(), /cannot resolve proxy as s33.example, and/);
       return true;
     });
     assert.doesNotMatch(await said(), /meant has a volume/);

@@ -48,7 +48,7 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
       await refuses(one, /--kubernetes/, "kubernetes", "enable", "shop");
       const enable = ["kubernetes", "enable", "pods", "--config-directory"];
       await refuses(one, /absolute path/, ...enable, "net.d");
-      await refuses(one, /cannot hold the CNI configuration/, ...enable, "/etc/passwd");
+      await refuses(one, /Cannot write the CNI configuration/, ...enable, "/etc/passwd");
       assert.equal(await remains(one), "");
     });
 
@@ -64,7 +64,7 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
       await two.sh("ip link add cni0 type bridge && ip address add 172.29.0.1/24 dev cni0");
       await refuses(
         two,
-        /cni0 has an address of 172\.29\.0\.0\/24/,
+        /cni0 has an address in 172\.29\.0\.0\/24/,
         "kubernetes",
         "enable",
         "pods",
@@ -109,7 +109,7 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
       const other = "/etc/cni/net.d/05-other.conf";
       await isNamed(two, /05-other.conf comes before/, `echo {} >${other}`, `rm ${other}`);
       const forward = "sysctl -qw net.ipv4.ip_forward";
-      await isNamed(two, /Forwarding is switched off/, `${forward}=0`, `${forward}=1`);
+      await isNamed(two, /IP forwarding is disabled/, `${forward}=0`, `${forward}=1`);
       const dns = (ip: string) => `printf 'clusterDNS:\\n- ${ip}\\n' >/var/lib/kubelet/config.yaml`;
       await isNamed(
         two,
@@ -217,7 +217,13 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
     });
 
     await t.step("a pod that was cut off keeps its address, and is named", async () => {
-      await refuses(one, /keep their addresses: 10\.244\.\d+\.2\./, "kubernetes", "enable", "pods");
+      await refuses(
+        one,
+        /but still hold their addresses: 10\.244\.\d+\.2\./,
+        "kubernetes",
+        "enable",
+        "pods",
+      );
       // The plugin would skip the address anyway, until it has given out all others.
       await one.sh("rm /run/agent/kubernetes/leases/agent-pods/last_reserved_ip.0");
       assert.match((await addPod(one, "next", CONFIGURATION)).ip, /\.3$/);
@@ -260,7 +266,10 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
       await one.restartAgent();
       await waitFor("the bridge to go", () => one.sh("! ip link show cni0"));
       assert.equal((await addPod(one, "f", CONFIGURATION)).ip, "10.245.0.2");
-      assert.match(`${(await statusOf(one)).problems}`, /keep their addresses: 10\.245\.9\.2\./);
+      assert.match(
+        `${(await statusOf(one)).problems}`,
+        /but still hold their addresses: 10\.245\.9\.2\./,
+      );
       await deletePod(one, "e", CONFIGURATION);
     });
 

@@ -144,7 +144,7 @@ Deno.test("autolock", (t) =>
       await one.must("netns", "rm", "stopped");
       await assert.rejects(
         withKey(one, newUnlockKey(systemRandom).text, "unlock"),
-        /different unlock key/,
+        /Wrong unlock key/,
       );
       await Promise.all(managers.map((host) => withKey(host, key, "unlock")));
       await Promise.all(hosts.map((host) => host.ready()));
@@ -174,7 +174,7 @@ Deno.test("autolock", (t) =>
       key = (await one.agent("autolock", "rotate")).stdout.trim();
       await settled(one, root);
       await Promise.all(managers.map((host) => host.killAgent()));
-      await assert.rejects(withKey(one, old, "init --recover"), /different unlock key/);
+      await assert.rejects(withKey(one, old, "init --recover"), /Wrong unlock key/);
       await withKey(one, key, "init --recover");
       assert.deepEqual(await names(one), ["kept"]);
       assert.equal(await openKeys(one), "");

@@ -37,8 +37,14 @@ Deno.test("`agent doctor` on a manager names all faults of two other hosts", () 
 
     const { status, stdout } = await manager.agent("doctor");
     assert.equal(status, 5);
-    assert.match(stdout, /^✗ kernel +The network red is incomplete on host2: .*not ours/m);
-    assert.match(stdout, /^✗ kernel +The network blue is incomplete on host2: .*not ours/m);
+    assert.match(
+      stdout,
+      /^✗ kernel +The network red is incomplete on host2: .*does not belong to the agent/m,
+    );
+    assert.match(
+      stdout,
+      /^✗ kernel +The network blue is incomplete on host2: .*does not belong to the agent/m,
+    );
     assert.match(stdout, /^! disk +host3 has only .* → ssh -t host3 df -h \/var\/lib\/agent$/m);
     assert.match(stdout, /^! workloads +Docker integration has a problem on host3: /m);
     assert.match(stdout, /^4 problems need attention\.$/m);

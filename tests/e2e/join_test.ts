@@ -37,11 +37,11 @@ Deno.test(
         says: RegExp,
       ) => t.step(`fails cleanly: ${name}`, () => failsCleanly(scene, attempt, says));
 
-      await fails("nothing listens", nothingListens, /192\.0\.2\.2:7443: nothing listens there/);
+      await fails("nothing listens", nothingListens, /192\.0\.2\.2:7443: connection refused/);
       await fails("no host has the address", noSuchHost, /192\.0\.2\.77:7443/);
       await fails("the pin is wrong", wrongPin, /root certificate that is not the one/);
       await fails("the token is malformed", malformedToken, /token/i);
-      await fails("a worker claims to be a manager", workerPoses, /certificate of a worker/);
+      await fails("a worker claims to be a manager", workerPoses, /a worker's certificate/);
       await fails("the token has expired", expiredToken, /expired/);
       await fails("the token is used up", usedUpToken, /used up/);
       await fails("the token was revoked", revokedToken, /No such join token/);
@@ -272,14 +272,14 @@ async function memberAlready(scene: Scene): Promise<void> {
   const foreign = makeToken({ rootSpkiPin, secret: new Uint8Array(16) });
   const refusals: readonly (readonly [ClusterHost, readonly string[], RegExp])[] = [
     [worker, ["join", manager.address, "--token", foreign], /different one.*agent leave/],
-    [worker, ["init"], /did not create it.*agent leave/],
+    [worker, ["init"], /instead of creating it.*agent leave/],
     [
       worker,
       [...again, "--advertise", "192.0.2.9"],
       /address is 192.0.2.2:7443, not 192.0.2.9:7443/,
     ],
     [worker, [...again, "--vtep", "192.0.2.9"], /VTEP address is 192.0.2.2, not/],
-    [worker, [...again, "--label", "rack=a"], /not joined with the label rack=a/],
+    [worker, [...again, "--label", "rack=a"], /not join with the label rack=a/],
     [manager, ["init", "--pool", "10.96.0.0/12"], /pool is 10.64.0.0\/11, not/],
   ];
   for (const [host, args, says] of refusals) {
@@ -311,7 +311,7 @@ async function succeeds(scene: Scene): Promise<void> {
   assert.equal(status, 0);
   assert.match(
     stderr + stdout,
-    /root certificate[^]*pin[^]*Asking for a certificate[^]*Starting[^]*This host is node /,
+    /root certificate[^]*pin[^]*Requesting a certificate[^]*Starting[^]*This host is node /,
   );
   const self = await joiner.ready();
   const node = await manager.socket.get<NodeView>(`/v1/nodes/${joiner.name}`);

@@ -78,7 +78,7 @@ Deno.test("metrics of a live cluster", (t) =>
 
     await t.step("the plain listener has nothing else of the API", async () => {
       const said = await manager.sh(`curl --silent http://${worker.address}:7444/v1/self`);
-      assert.equal(said, "Only GET /metrics is here\n");
+      assert.equal(said, "Only GET /metrics is supported\n");
     });
 
     await t.step(

@@ -156,7 +156,7 @@ gatewayTest(
       lab.desired(1, [{ ...SHOP, endpoints: [{ ...WEB, ports: [publish(80)] }] }]),
     );
     const { problems: [problem] } = await reconciler.settled();
-    assert.match(problem?.message ?? "", /port 80 is taken by deno \(pid \d+\)/);
+    assert.match(problem?.message ?? "", /port 80 is in use by deno \(pid \d+\)/);
     assert.notEqual(problem?.endpointId, null);
     assert.equal(await scene.ask(lab.host(2), HOST), `host sees ${OUTSIDE}`);
     assert.deepEqual(await reconciler.plan(), []);

@@ -51,7 +51,10 @@ Deno.test("init and join name a capability that root lacks, and change nothing",
       for (const args of [["init"], join]) {
         const { status, stderr } = await host.lab.output([...without, AGENT, ...args]);
         assert.equal(status, 1);
-        assert.match(stderr, new RegExp(`^agent: Root lacks CAP_${name.toUpperCase()} here`));
+        assert.match(
+          stderr,
+          new RegExp(`^agent: Cannot create networks: root lacks CAP_${name.toUpperCase()} here`),
+        );
       }
     }
     assert.equal(await host.sh(`ls --ignore='runtime*' ${STATE_DIR}`), "");

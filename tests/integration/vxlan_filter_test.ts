@@ -115,7 +115,7 @@ for (const table of ["inet agent_vxlan", "ip agent_gateway"]) {
     await owner.status;
     assert.deepEqual(attached, []);
     const refusal = problems.find(({ endpointId }) => endpointId !== null);
-    assert.match(refusal?.message ?? "", /has refused the filter .*EPERM/);
+    assert.match(refusal?.message ?? "", /rejected the filter .*EPERM/);
     await until("it is attached", () => Promise.resolve(reconciler.result.attached.length === 1));
   });
 }

@@ -132,7 +132,7 @@ Deno.test("a worker with a full disk moves, and follows a manager that moves", (
       await arrives(host, address);
       await allReach(workloads);
     }
-    assert.doesNotMatch((await two.agent("status")).stdout, /waits for the leader/);
+    assert.doesNotMatch((await two.agent("status")).stdout, /is waiting for the leader/);
     // The kept projection could not be written, so it has made room.
     await two.sh(`! cat /dev/zero >>${STATE_DIR}/ballast`);
     assert.match((await two.agent("advertise", "192.0.2.22:8443")).stderr, /Make room/);

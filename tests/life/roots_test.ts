@@ -162,7 +162,7 @@ Deno.test(
       assert.match((await worker.agent("follow", address)).stderr, /--root PIN/);
       const wrong = await worker.agent("follow", address, "--root", "a".repeat(52));
       assert.notEqual(wrong.status, 0);
-      assert.match(wrong.stderr, /take the first one of `agent ca status`/);
+      assert.match(wrong.stderr, /Use the first pin from `agent ca status`/);
       assert.equal(readFile(worker, ROOTS), roots);
       await worker.must("follow", address, "--root", /Root 0 +(\w+)/.exec(said)?.[1] ?? "");
     }),

@@ -182,7 +182,11 @@ test("a host that the leader cannot hear is not ready, and names the cause", asy
   await Cluster.form([one, two]);
   const causes = [
     ["ip link set eth0 down", /interface eth0 is down/, "ip link set eth0 up"],
-    ["echo >/proc/sys/kernel/hostname", /refuses the reports.*valid name/, `hostname ${two.name}`],
+    [
+      "echo >/proc/sys/kernel/hostname",
+      /rejects this host's reports.*valid name/,
+      `hostname ${two.name}`,
+    ],
   ] as const;
   for (const [cause, words, remedy] of causes) {
     await two.sh(cause);
@@ -195,7 +199,7 @@ test("a host that the leader cannot hear is not ready, and names the cause", asy
 test("a refusal of reports does not hide that the leader has gone since", async (one, two) => {
   await Cluster.form([one, two]);
   await two.sh("echo >/proc/sys/kernel/hostname");
-  await complains(two, /refuses the reports/);
+  await complains(two, /rejects this host's reports/);
   await one.killAgent();
-  await complains(two, /nothing listens there/);
+  await complains(two, /connection refused/);
 });

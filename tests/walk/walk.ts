@@ -143,7 +143,7 @@ export class Walk {
     const endMs = performance.now() + PATIENCE_MS;
     for (let isRepeated = false;; isRepeated = true) {
       const { status, stdout, stderr } = await host.agent(...args);
-      const isOpen = [3, 4].includes(status) || /run again|may have been done/.test(stderr);
+      const isOpen = [3, 4].includes(status) || /run again|may have been applied/.test(stderr);
       if (status === 0 && !isOpen) return stdout;
       const said = `status ${status}: ${stderr.trim()}`;
       assert(isOpen ? performance.now() < endMs : status === 1, said);

@@ -10,8 +10,8 @@ const createAttachment = hostRoute({
   method: "POST",
   path: "/v1/attachments",
   operationId: "createAttachment",
-  summary: "Attach a workload of this host to networks, all or none; with lease: true the open " +
-    "answer is the lease",
+  summary: "Attach a local workload to networks atomically; with lease: true, the open response " +
+    "holds the lease",
   access: "local-root",
   status: 201,
   problems: [
@@ -53,7 +53,7 @@ const listAttachments = hostRoute({
   method: "GET",
   path: "/v1/attachments",
   operationId: "listAttachments",
-  summary: "All attachments of this host",
+  summary: "List this host's attachments",
   access: "local-root",
   status: 200,
   problems: [],
@@ -68,7 +68,7 @@ const deleteAttachment = hostRoute({
   path: "/v1/attachments/{attachment}",
   operationId: "deleteAttachment",
   repeats: "by-content",
-  summary: "Take a workload off its networks and delete its endpoints",
+  summary: "Detach a workload from its networks and delete its endpoints",
   access: "local-root",
   status: 204,
   problems: ["not-found"],

@@ -28,7 +28,7 @@ export function createLockedApp(
       method: "POST",
       path: "/v1/self/unlock",
       operationId: "unlock",
-      summary: "Open this manager's disk, and start its agent",
+      summary: "Unlock this manager and start its agent",
       access: "local-root",
       status: 204,
       problems: ["unlock-refused"],

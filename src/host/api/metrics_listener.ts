@@ -19,7 +19,7 @@ const BACKLOG = 511;
 const RETRY_MS = 2_000;
 
 type Answer = readonly [status: number, type: string, text: string];
-const NOT_FOUND: Answer = [404, "text/plain", "Only GET /metrics is here\n"];
+const NOT_FOUND: Answer = [404, "text/plain", "Only GET /metrics is supported\n"];
 
 /** The listener for Prometheus. */
 export interface ScrapeListener {
@@ -58,7 +58,7 @@ export function listenForScrapes(
   server.on("error", (error) => {
     if (server.listening) return;
     const reason = messageOf(error);
-    if (reason !== fault) logger.error("Cannot listen for Prometheus", { address, reason });
+    if (reason !== fault) logger.error("Cannot serve Prometheus metrics", { address, reason });
     fault = reason;
     listening.later(RETRY_MS);
   });

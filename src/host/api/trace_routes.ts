@@ -8,8 +8,8 @@ const traceAlone = hostRoute({
   path: "/v1/self/traces",
   operationId: "traceAlone",
   repeats: "by-content",
-  summary:
-    "Send a probe from a workload of this host, and say what this host sees of it; needs no leader",
+  summary: "Send a probe from a local workload and report what this host observes; works without " +
+    "a leader",
   access: "local-root",
   status: 200,
   problems: [],

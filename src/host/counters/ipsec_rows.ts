@@ -19,8 +19,9 @@ const MAX_FAULTY = 16;
 const MAX_NETWORKS = 256;
 
 const GUARD_MEANINGS = {
-  egress: "cleartext for an encrypted network was dropped by the guard: IPsec's policies let it " +
-    "pass, so a person or a different program has changed them",
+  egress:
+    "cleartext for an encrypted network was dropped by the guard: the IPsec policies let it " +
+    "pass, so a user or another program has changed them",
   ingress: "cleartext for an encrypted network was received and dropped by the guard: it is " +
     "forged, or the other host does not encrypt",
 } as const;

@@ -89,7 +89,9 @@ export class EncryptionProbe {
     memory.write(this.answer === "ok");
     if (this.answer !== "ok") this.#tries.later(TRY_AGAIN_MS);
     if (this.answer === before) return;
-    logger.info("Whether this host can have encrypted networks", { encryption: this.answer });
+    logger.info("Checked whether this host supports encrypted networks", {
+      encryption: this.answer,
+    });
     if (this.#isLate) onChange();
   }
 }

@@ -67,7 +67,7 @@ export class LastingSubnets {
     try {
       deleteUnguardedLinks(host);
     } catch (error) {
-      logger.warn("The host's interfaces were not checked for their guard", {
+      logger.warn("Cannot check the guard on the host's interfaces", {
         reason: messageOf(error),
       });
     }
@@ -93,7 +93,7 @@ export class LastingSubnets {
       else files.write(SUBNETS_FILE, encodeUtf8(this.#wanted));
       this.#written = this.#wanted;
     } catch (error) {
-      logger.debug("The subnets were not written", { reason: messageOf(error) });
+      logger.debug("Cannot save the subnets", { reason: messageOf(error) });
       this.#writes.later(RETRY_MS);
     }
   }

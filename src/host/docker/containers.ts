@@ -92,7 +92,8 @@ export class Containers {
         if (hasCode(error, "not-found") || hasCode(error, "unavailable")) return;
         if (!hasCode(error, "name-taken")) throw error;
         problems.push(
-          `The container ${member?.Name} lacks one of its names, until that is free or the container is renamed. ` +
+          `The container ${member?.Name} cannot use one of its names until that name is ` +
+            "free or the container is renamed. " +
             messageOf(error),
         );
       }

@@ -54,9 +54,8 @@ function lackOfStopped({ container, networks }: ContainerScene): string | undefi
     }`;
   }
   if (!hasRestartPolicy(container)) return undefined;
-  return `down in spite of a restart policy (${
-    truncate(oneLine(reason), REASON_LENGTH)
-  }). Mend that, and run \`docker start ${container.Name.slice(1)}\``;
+  return `stopped despite a restart policy (${truncate(oneLine(reason), REASON_LENGTH)}). Fix ` +
+    `the cause, then run \`docker start ${container.Name.slice(1)}\``;
 }
 
 /** A container that starts again gets a new namespace, and its sidecars stay in the old one. */
@@ -67,7 +66,8 @@ function lackOfSidecar({ container, owner }: ContainerScene): string | undefined
   const startOf = ({ State }: DockerContainer): number => Date.parse(State.StartedAt ?? "");
   if (isRunning(owner) && !(startOf(owner) > startOf(container))) return undefined;
   const [name, own] = [owner.Name.slice(1), container.Name.slice(1)];
-  return `without a network since ${name} has stopped. Run \`docker start ${name} && docker restart ${own}\``;
+  return `without a network since ${name} stopped. Run ` +
+    `\`docker start ${name} && docker restart ${own}\``;
 }
 
 function lackOfNetwork(
@@ -95,17 +95,18 @@ function lackOfEgress(
     .map(({ EndpointID }) => attached.get(EndpointID));
   const [one] = open;
   if (one !== undefined && open.every((network) => network?.internal)) {
-    return `without egress, because the cluster's network ${one.name} is internal, although Docker's is not. Only a new network can have egress: give it a new name`;
+    return `without egress, because the cluster's network ${one.name} is internal, although ` +
+      "Docker's is not. For egress, create a network with a new name";
   }
   // With a bridge of Docker among its networks, a container has no port on `docker_gwbridge`.
   if (!hasLostMasquerade || open.length === 0 || open.includes(undefined)) return undefined;
-  return "without egress, because Docker's masquerading is gone, as after `nft flush ruleset`. Restart dockerd: `systemctl restart docker`";
+  return "without egress, because Docker's masquerading rules are missing, for example after " +
+    "`nft flush ruleset`. Restart dockerd: `systemctl restart docker`";
 }
 
 function lackOfNames({ container, first }: ContainerScene): string | undefined {
   const network = Object.keys(first).find((name) => first[name] === null);
   return network &&
-    `connected to ${network} without aliases. The name of the service works, but the file's other aliases and fixed addresses do not. ${
-      toRecreate(container)
-    }`;
+    `connected to ${network} without aliases. The service name works, but the Compose ` +
+      `file's other aliases and fixed addresses do not. ${toRecreate(container)}`;
 }

@@ -83,8 +83,10 @@ export class DockerResolvers implements ContainerResolvers {
           this.#opening.later(STARTING_MS);
           continue;
         }
-        container.problem = `A container finds no names of other hosts (${messageOf(error)}). ` +
-          `That needs Linux 5.13 and its port ${INTERCEPTION_PORT}, or else --dns with the first address of its network`;
+        container.problem =
+          "A container cannot resolve names on other hosts. This requires Linux 5.13, and " +
+          `port ${INTERCEPTION_PORT} must be free in the container. Otherwise, set --dns to the ` +
+          `first address of its network. Details: ${messageOf(error)}`;
       }
     }
   }

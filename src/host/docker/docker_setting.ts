@@ -76,9 +76,8 @@ export class DockerSetting {
       this.#plugin = new DockerPlugin(this.#options, decodeUtf8(saved).match(/\S+/g) ?? []);
     } catch (error) {
       // The host's other workloads still need their agent.
-      const problem = `The plugin did not start (${
-        messageOf(error)
-      }): mend that, then run \`agent docker enable\``;
+      const problem = `The plugin did not start: ${messageOf(error)}. Fix the cause, then run ` +
+        "`agent docker enable`";
       this.#failure = {
         networks: [],
         problems: [error instanceof FormatError ? error.message : problem],
@@ -115,7 +114,10 @@ export class DockerSetting {
   /** Takes all networks out of Docker. @throws {HostError} `in-use` */
   async disable(): Promise<DockerStatus> {
     if (this.#plugin?.hasContainers) {
-      throw new HostError("in-use", "Containers are on the cluster's networks: remove them first");
+      throw new HostError(
+        "in-use",
+        "Containers are still connected to cluster networks. Remove them first",
+      );
     }
     this.#removal = Promise.all([this.#removal, this.#plugin?.close()]).then(() =>
       disableDocker(this.#files)
@@ -144,9 +146,8 @@ export class DockerSetting {
 export async function disableDocker(files: NodeFiles): Promise<readonly string[]> {
   if (files.read(FILE) === null) return [];
   const problems = await removeFromDocker().then(() => [], (error) => [
-    `Docker may still have networks of the driver "agent" (${
-      messageOf(error)
-    }): remove them with \`docker network rm\``,
+    'Docker may still have networks that use the "agent" driver. Remove them with ' +
+    `\`docker network rm\`. Details: ${messageOf(error)}`,
   ]);
   files.remove(RESTARTING_FILE);
   files.remove(FIRST_NETWORKS_FILE);
@@ -179,7 +180,7 @@ function dockerHost(
       const tried = trial.safeParse(await putNew(spec, "dryRun=true"));
       if (tried.success) return tried.data;
       throw new Error(
-        "The leader is too old to make a network for Docker: run `agent network create`",
+        "The leader is too old to create a network for Docker. Run `agent network create`",
       );
     },
     makeNetwork: async (spec, id) => void await putNew(spec, `newId=${id}`),

@@ -84,7 +84,7 @@ export function driverMethods(
     if (body !== null) return schema.parse(body);
     // Older versions of dockerd repeat a call without its body.
     listener.onStranded();
-    throw new Error(`${PASSING.interrupted}: try again`);
+    throw new Error(`${PASSING.interrupted}. Try again`);
   };
   const giveAddress = async (call: AddressCall, signal: AbortSignal): Promise<JsonObject> => {
     if (call.Options?.RequestAddressType !== undefined) {
@@ -154,7 +154,7 @@ async function attach(
   const isUnnamed = needsPlace && container === null && host.worksAlone();
   const refuseUnnamed = (): never => {
     listener.onStranded();
-    throw new Error(`${PASSING.unnamed}: start it again, by itself`);
+    throw new Error(`${PASSING.unnamed}. Start this container again on its own`);
   };
   // dockerd itself is starting, and no command waits. One by one, each container gets its own address.
   if (isUnnamed && together.length === 0) refuseUnnamed();
@@ -182,14 +182,14 @@ async function giveIpv6(
   const { ip, ip6 } = attachment?.interfaces[0] ?? {};
   if (attachment === undefined || ip6 === undefined) {
     listener.onStranded();
-    throw new Error(`${PASSING.interrupted}: try again`);
+    throw new Error(`${PASSING.interrupted}. Try again`);
   }
   turns.end(networkId, attachment.id);
   if (asked === "" || `${IpAddress.parse(asked)}` === ip6) return { Address: `${ip6}/64` };
   await host.detach(attachment.id);
   throw new Error(
-    `On an agent network the IPv6 address follows from the IPv4 address: ${ip} has ${ip6}, not ${asked}. ` +
-      "Give the matching --ip, too, or leave out --ip6",
+    `On an agent network the IPv6 address is derived from the IPv4 address: ${ip} has ` +
+      `${ip6}, not ${asked}. Add the matching --ip, or omit --ip6`,
   );
 }
 
@@ -207,12 +207,14 @@ async function createEndpoint(
   turns.end(own.networkId, own.id);
   if (AddressIPv6 !== "" && AddressIPv6 !== `${own.ip6}/64`) {
     await host.detach(own.id);
-    throw new Error("dockerd was too slow to get the container's IPv6 address: start it again");
+    throw new Error(
+      "dockerd took too long to request the container's IPv6 address. Start the container again",
+    );
   }
   if (MacAddress !== "" && !isGenerated(host, MacAddress, own)) {
     await host.detach(own.id);
     throw new Error(
-      "On an agent network the MAC address follows from the IP address: leave out --mac-address",
+      "On an agent network the MAC address is derived from the IP address. Omit --mac-address",
     );
   }
   host.claim(own.id, { container: CONTAINER_PREFIX + call.EndpointID, netns: null });
@@ -290,6 +292,7 @@ function requireInterface(
     return { id: attachment.id, ...first };
   }
   throw new Error(
-    "The container's endpoint is gone: see `agent status`, then start the container again",
+    "The container's endpoint no longer exists. Check `agent status`, then start the " +
+      "container again",
   );
 }

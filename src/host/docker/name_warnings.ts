@@ -40,14 +40,14 @@ export function nameWarnings(
   const shared = hasOwnData ? sharedElsewhere(names, endpointId, network) : undefined;
   return [
     ...dropped.length === 0 ? [] : [
-      `Other hosts do not know ${name} as ${
-        dropped.join(", ")
-      }, and may ask the outside for that. ` +
-      `An endpoint has ${MAX_ALIASES} aliases, of which Compose takes two: remove some`,
+      `Other hosts cannot resolve ${name} as ${dropped.join(", ")}, and may query ` +
+      `external DNS instead. An endpoint can have ${MAX_ALIASES} aliases, of which Compose ` +
+      "uses two. Remove some aliases",
     ],
     ...shared === undefined ? [] : [
-      `${name} has a volume, and a workload of a different host is also called ${shared} on ${network.name}. Clients use both. ` +
-      `If one is too many, remove it, and start Compose there with --no-deps. If not, give it the label ${REPLICA_LABEL}=true`,
+      `${name} has a volume, and a workload on another host is also called ${shared} on ` +
+      `${network.name}. Clients use both. If that is unintended, remove one, and start Compose ` +
+      `there with --no-deps. Otherwise, add the label ${REPLICA_LABEL}=true`,
     ],
   ];
 }

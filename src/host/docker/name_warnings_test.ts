@@ -33,5 +33,8 @@ Deno.test("a container with a volume gets a warning if a different host has its 
 Deno.test("an alias without room is named, and the container's id is not", () => {
   const sites = (length) => Array.from({ length }, (_, at) => `Site${at + 1}.example`);
   assert.equal(warningsOf({ Aliases: [...sites(32), "0123456789ab"] }), "");
-  assert.match(warningsOf({ Aliases: sites(33) }), /do not know app-db-1 as site33.example, and/);
+  assert.match(
+    warningsOf({ Aliases: sites(33) }),
+    /cannot resolve app-db-1 as site33.example, and/,
+  );
 });

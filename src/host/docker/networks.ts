@@ -36,7 +36,8 @@ export function planNetworks(
   );
   const problems = chosen.filter((name) => !wanted.some((network) => network.name === name))
     .map((name) =>
-      `There is no network ${name} that this host may join: create it, or run \`agent docker enable\` without it`
+      `There is no network ${name} that this host may join. Create it, or run ` +
+      "`agent docker enable` without it"
     );
   const creations: JoinableNetwork[] = [];
   const networks: string[] = [];
@@ -51,7 +52,10 @@ export function planNetworks(
       const remedy = compose
         ? "make the edits that `agent apply` prints, then run `docker compose down` and `up`"
         : "remove one of the two";
-      problems.push(`Docker's network ${holder.Name} is not the cluster's: ${remedy}`);
+      problems.push(
+        `Docker's network ${holder.Name} conflicts with the cluster network of the same ` +
+          `name: ${remedy}`,
+      );
     }
     const stray = found.find((one) =>
       compose && one !== holder && one.Labels?.[COMPOSE_LABEL] !== undefined &&
@@ -59,7 +63,9 @@ export function planNetworks(
     );
     if (stray === undefined) continue;
     problems.push(
-      `Docker's network ${stray.Name} has the subnet of ${name}, so its containers are on that. For a network of their own, run \`agent apply\` with their file and project`,
+      `Docker's network ${stray.Name} has the same subnet as ${name}, so its containers ` +
+        "join that network. To give them their own, run `agent apply` with their Compose file " +
+        "and project",
     );
   }
   return { deletions, creations, networks, problems };
@@ -94,13 +100,14 @@ export async function applyNetworks(plan: NetworksPlan): Promise<DockerStatus> {
     // dockerd would delete a network of stopped containers. They would not start again, not even on a new one.
     if ((await engine.containers({ network: [Name] })).length > 0) {
       problems.push(
-        `Docker's network ${Name} stays until its containers are removed: see \`docker ps -a -f network=${Name}\``,
+        `Docker's network ${Name} stays until its containers are removed. See ` +
+          `\`docker ps -a -f network=${Name}\``,
       );
       continue;
     }
     await engine.deleteNetwork(Id)
       .catch((error) =>
-        problems.push(`Docker does not delete its network ${Name}: ${messageOf(error)}`)
+        problems.push(`Docker failed to delete its network ${Name}: ${messageOf(error)}`)
       );
   }
   for (const { id, name, subnet, subnet6, internal } of plan.creations) {
@@ -119,7 +126,7 @@ export async function applyNetworks(plan: NetworksPlan): Promise<DockerStatus> {
       },
     }).then(
       () => networks.push(name),
-      (error) => problems.push(`Docker does not create the network ${name}: ${messageOf(error)}`),
+      (error) => problems.push(`Docker failed to create the network ${name}: ${messageOf(error)}`),
     );
   }
   return { networks: networks.sort(), problems };

@@ -24,13 +24,13 @@ const CASES: readonly (readonly [string, string[], DockerNetwork[], RegExp])[] =
     "a bridge of the same name is reported, and stays",
     [],
     [byHand("shop", "bridge")],
-    /^Docker's network shop is not the cluster's/,
+    /^Docker's network shop conflicts with the cluster network of the same name/,
   ],
   [
     "a network that leads elsewhere is reported, and stays",
     [],
     [byHand("mail")],
-    /^Docker's network shop is not the cluster's/,
+    /^Docker's network shop conflicts with the cluster network of the same name/,
   ],
   [
     "only chosen networks stay",

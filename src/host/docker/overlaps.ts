@@ -30,9 +30,9 @@ export async function findOverlaps(
         overlaps.push({
           networkId: id,
           hasContainers: Object.keys((await engine.network(Id))?.Containers ?? {}).length > 0,
-          problem:
-            `Docker's network ${Name} has ${prefix}, which overlaps ${subnet} of the cluster's network ${name}. ` +
-            `Its containers are cut off while this host has one on ${name}. Remove one of the two, and make it again with a different subnet`,
+          problem: `Docker's network ${Name} has ${prefix}, which overlaps ${subnet} of the ` +
+            `cluster's network ${name}. Its containers lose connectivity while this host runs ` +
+            `a container on ${name}. Recreate one of the two networks with a different subnet`,
         });
       }
     }

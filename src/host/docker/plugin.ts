@@ -39,7 +39,7 @@ const SUCCESSOR_MS = 5_000;
 const NAMING_VERSION = 29;
 
 const NO_LEADER = "No new container can start until this host reaches its leader";
-const NOT_RUNNING = "dockerd does not run: start it";
+const NOT_RUNNING = "dockerd is not running. Start it";
 
 /** What a {@linkcode DockerPlugin} works with. */
 export interface DockerPluginOptions {
@@ -203,7 +203,7 @@ export class DockerPlugin {
         host.endPlacesOf(await findRemoved(names));
       }
     } catch (error) {
-      logger.debug("The kept endpoints were not compared with Docker", {
+      logger.debug("Cannot compare the kept endpoints with Docker", {
         reason: messageOf(error),
       });
     }
@@ -307,9 +307,10 @@ async function findRemoved(names: readonly string[]): Promise<readonly string[]>
 }
 
 function describeFailure(error: unknown): readonly string[] {
-  return hasCode(error, "unavailable")
-    ? [NO_LEADER]
-    : [`Docker could not be compared with the cluster (${messageOf(error)}): see \`docker info\``];
+  return hasCode(error, "unavailable") ? [NO_LEADER] : [
+    "Cannot compare Docker's state with the cluster's. Check `docker info`. Details: " +
+    `${messageOf(error)}`,
+  ];
 }
 
 /**
@@ -321,7 +322,7 @@ function describeFailure(error: unknown): readonly string[] {
 export async function removeFromDocker(): Promise<void> {
   const server = servePlugin(IDLE_METHODS);
   try {
-    if (!dockerdRuns()) throw new Error("dockerd does not run");
+    if (!dockerdRuns()) throw new Error("dockerd is not running");
     await deleteAllNetworks();
   } finally {
     await server.shutdown();

@@ -29,8 +29,8 @@ import { type DockerHost, DRIVER, hasCode } from "./host.ts";
 const BY_HAND =
   `docker network create -d ${DRIVER} --ipam-driver ${DRIVER} --ipam-opt network=NAME NAME`;
 const HOW_TO_CREATE =
-  "For a Compose file, run `agent apply FILE` on a manager, and make the edits that it prints. " +
-  `Else run \`agent network create NAME\` there, or \`${BY_HAND}\``;
+  "For a Compose file, run `agent apply FILE` on a manager, and make the edits that it " +
+  `prints. Otherwise, run \`agent network create NAME\` there, or \`${BY_HAND}\``;
 
 /** Follows the id of a network in the id of its IPv6 pool. */
 const IPV6 = "/6";
@@ -116,16 +116,15 @@ export class Pools {
     if (call.SubPool !== "" && !isSamePrefix(call.SubPool, call.V6 ? pool : ipRange ?? pool)) {
       throw new Error(
         call.V6
-          ? "An IPv6 address follows from the IPv4 address: leave out the range of IPv6"
-          : `${name} chooses addresses from ${
-            ipRange ?? pool
-          }. On a manager, run: agent network update ${name} --ip-range ${call.SubPool}`,
+          ? "IPv6 addresses are derived from IPv4 addresses. Omit the IPv6 range"
+          : `${name} allocates addresses from ${ipRange ?? pool}. On a manager, run: agent ` +
+            `network update ${name} --ip-range ${call.SubPool}`,
       );
     }
     if (call.Pool === "") await this.#offer(pool, call.V6);
     const before = this.#answered.get(subnet);
     if (before?.origin === "planned" && before.network.name !== name && this.#isMaking(before)) {
-      throw new Error(`The network ${before.network.name} is just being made: try again`);
+      throw new Error(`The network ${before.network.name} is still being created. Try again`);
     }
     this.#answered.set(subnet, {
       network,
@@ -151,7 +150,7 @@ export class Pools {
     const prefix = pool === undefined ? null : Cidr.parse(pool);
     if (prefix === null || asked === "" || !IpAddress.parse(asked).equals(nameServerIn(prefix))) {
       throw new Error(
-        "Only the first address of an agent network can be its gateway: leave out --gateway",
+        "Only the first address of an agent network can be its gateway. Omit --gateway",
       );
     }
     return { Address: `${asked}/${prefix.prefixLength}` };
@@ -167,10 +166,10 @@ export class Pools {
       );
     }
     if (Object.keys(pool.AuxAddresses ?? {}).length > 0) {
-      throw new Error("Leave out --aux-address: --ip-range keeps addresses free");
+      throw new Error("--aux-address is not supported. Use --ip-range to keep addresses free");
     }
     const answered = this.#answered.get(pool.Pool);
-    if (answered === undefined) throw new Error("The agent restarted during this call: try again");
+    if (answered === undefined) throw new Error("The agent restarted during this call. Try again");
     const demands = demandsOf(Options);
     if (answered.origin !== "planned") {
       requireFulfilled(answered.network, demands);
@@ -187,7 +186,8 @@ export class Pools {
     const offers = (this.#offers.get(pool) ?? 0) + 1;
     if (offers > MAX_OFFERS) {
       throw new Error(
-        `Docker does not take ${pool} by itself, because a route or a name server of this host is in it: add --subnet ${pool}`,
+        `Docker will not use ${pool} automatically, because it overlaps a route or name ` +
+          `server on this host. Add --subnet ${pool}`,
       );
     }
     this.#offers.set(pool, offers);
@@ -216,8 +216,8 @@ export class Pools {
   async #plan({ Pool, SubPool, V6, Options }: PoolCall): Promise<JoinableNetwork> {
     if (Options?.network === undefined) {
       const what = Pool === ""
-        ? "No network of the cluster is named"
-        : `This host may join no network of Compose with the subnet ${Pool}`;
+        ? "No cluster network was specified"
+        : `There is no Compose network with the subnet ${Pool} that this host may join`;
       throw new Error(`${what}. ${HOW_TO_CREATE}`);
     }
     const name = clusterNameOf(Options.network);
@@ -251,8 +251,10 @@ export class Pools {
       throw new Error(
         `There is no network ${quote(name)} that this host may join. ` +
           (hasCode(cause, "not-permitted")
-            ? `On a manager, run \`agent network create ${name}${options}\`, with --encrypted, --internal or --ipv6 as needed. Docker then gets it by itself`
-            : `It exists: see \`agent network inspect ${name}\``),
+            ? `On a manager, run \`agent network create ${name}${options}\`, with ` +
+              "--encrypted, --internal or --ipv6 as needed. It then appears in Docker " +
+              "automatically"
+            : `It already exists. See \`agent network inspect ${name}\``),
         { cause },
       );
     }
@@ -286,7 +288,8 @@ function requireFulfilled(
   const { name } = network;
   if (encrypted && !network.encrypted) {
     throw new Error(
-      `The cluster's network ${name} is not encrypted. On a manager, run \`agent network update ${name} --encrypted --wait\`, which is final` +
+      `The cluster's network ${name} is not encrypted. On a manager, run ` +
+        `\`agent network update ${name} --encrypted --wait\`, which cannot be undone` +
         (network.compose
           ? ". Compose has disconnected the containers: run `docker compose up -d --force-recreate` afterwards"
           : ""),
@@ -294,9 +297,10 @@ function requireFulfilled(
   }
   if (internal && network.compose && !network.internal) {
     throw new Error(
-      `The cluster's network ${name} is not internal, and only a new one can be. ` +
-        `Use a new name, or remove its containers, run \`agent network rm ${name}\` on a manager, and make it again` +
-        ". Compose has disconnected the containers: if you undo the edit, run `docker compose up -d --force-recreate`",
+      `The cluster's network ${name} is not internal, and only a new one can be. Use a ` +
+        `new name, or remove its containers, run \`agent network rm ${name}\` on a manager, and ` +
+        "create it again. Compose has disconnected the containers: if you undo the edit, run " +
+        "`docker compose up -d --force-recreate`",
     );
   }
   if (mtuBytes !== undefined && (network.mtuBytes ?? Infinity) > mtuBytes) {

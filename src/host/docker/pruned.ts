@@ -43,7 +43,7 @@ export class ComposeNetworks {
       await engine.createNetwork({ ...settings, CheckDuplicate: true });
       await reconnectStopped([network.Name], logger);
     } catch (error) {
-      logger.warn("A pruned network of Compose was not made again", {
+      logger.warn("Cannot recreate a pruned Compose network", {
         network: network.Name,
         reason: messageOf(error),
       });

@@ -74,8 +74,9 @@ export class StartingContainers {
     }
     if (found.length < 2) return found[0] ?? null;
     logger.info(
-      "Docker before version 29 does not say which of several starting containers wants an address, so " +
-        "it gets a new one. To keep addresses, start them one after the other, or give them --ip",
+      "Docker before version 29 does not identify which of several starting containers " +
+        "wants an address, so the container gets a new one. To keep addresses, start them one at " +
+        "a time, or give them --ip",
       { containers: found.map(({ name }) => name).join(" ") },
     );
     return null;
@@ -105,7 +106,7 @@ export class StartingContainers {
     told: string | undefined,
   ): Promise<readonly KnownContainer[]> {
     if (this.#isSilent || !this.#dockerd.runs()) {
-      throw new Error("dockerd does not answer");
+      throw new Error("dockerd is not responding");
     }
     const all = await this.#inTime(this.#dockerd.all());
     const found = told === undefined
@@ -181,7 +182,7 @@ export class StartingContainers {
     return new Promise((resolve, reject) => {
       const cancel = this.#options.clock.schedule(ANSWER_MS, () => {
         this.#isSilent = true;
-        reject(new Error("dockerd does not answer"));
+        reject(new Error("dockerd is not responding"));
       });
       void answer.then(resolve, reject).finally(() => {
         cancel();

@@ -48,7 +48,7 @@ export async function startStranded(logger: Logger, only?: readonly string[]): P
     await engine.start(Id).then(
       () => logger.info("A container that waited for the cluster was started", { container }),
       (error) =>
-        logger.warn("A container that waited for the cluster does not start", {
+        logger.warn("A container that waited for the cluster failed to start", {
           container,
           reason: messageOf(error),
         }),

@@ -37,7 +37,7 @@ export async function askForCertificate(
   try {
     if (ownLeader !== null) return { status: 200, body: await ownLeader.certify(request) };
   } catch (error) {
-    logger.debug("This manager does not certify itself; asking the leader", {
+    logger.debug("This manager cannot sign its own certificate; asking the leader", {
       reason: messageOf(error),
     });
   }

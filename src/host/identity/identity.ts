@@ -136,7 +136,7 @@ export class IdentityStore {
     if (bytes === null) {
       throw new NodeError(
         "not-a-member",
-        "This host is not a member of a cluster: run `agent init` or `agent join` first",
+        "This host is not a member of a cluster. Run `agent init` or `agent join` first",
       );
     }
     const record = migrateRecord(parseJson(bytes));
@@ -187,7 +187,7 @@ export class IdentityStore {
    */
   writeTls(privateKeyPem: string, certificate: Bytes, roots: readonly Bytes[]): void {
     if (!new X509Certificate(certificate).checkPrivateKey(createPrivateKey(privateKeyPem))) {
-      throw new NodeError("damaged", "The certificate in the answer is for a different key");
+      throw new NodeError("damaged", "The certificate in the response is for a different key");
     }
     this.writeRoots(roots);
     if (this.exists()) this.#signNextKey(certificate);
@@ -255,7 +255,7 @@ function roleOf(certificate: Bytes): NodeRecord["role"] {
   const [uri] = names.filter((name) => name.startsWith("URI:"));
   const role = uri === undefined ? undefined : parseMemberUri(uri.slice("URI:".length))?.role;
   if (role === "manager" || role === "worker") return role;
-  throw new NodeError("damaged", `The certificate in ${IDENTITY_FILE} is not a node's`);
+  throw new NodeError("damaged", `The certificate in ${IDENTITY_FILE} is not a node certificate`);
 }
 
 /** Undefined when the bytes are not JSON. */

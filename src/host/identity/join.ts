@@ -120,12 +120,13 @@ export async function joinCluster(options: JoinClusterOptions): Promise<NodeReco
   if (hasLabels && level < Level.faults) {
     throw new JoinError(
       "refused",
-      `A label in a join needs format level ${Level.faults}, and the cluster is at level ${level}. ` +
-        "Upgrade its managers, or join without --label and run `agent node update` on a manager",
+      `Joining with a label requires format level ${Level.faults}, but the cluster is at ` +
+        `level ${level}. Upgrade its managers, or join without --label and run ` +
+        "`agent node update` on a manager",
     );
   }
   await options.beforeRequest?.();
-  options.onStep("Asking for a certificate");
+  options.onStep("Requesting a certificate");
   const { privateKey, csr } = options.key ?? createKeyAndCsr();
   const probe = options.random.bytes(16);
   const request: JoinRequest = {
@@ -229,7 +230,7 @@ async function postJoin(
   }
   throw new JoinError(
     "no-answer",
-    `No manager leads: the last one named was ${address}. Try again`,
+    `The cluster has no leader (last known: ${address}). Try again`,
   );
 }
 
@@ -262,7 +263,7 @@ function dialFailure(error: TlsDialError): JoinError {
   if (error.code === "not-a-manager") {
     return new JoinError(
       "not-a-manager",
-      `${address} shows a certificate of a worker, not of a manager: join at a manager. ` +
+      `${address} presented a worker's certificate. Use a manager's address to join. ` +
         "Nothing secret was sent",
       { cause: error },
     );
@@ -285,8 +286,9 @@ function leaderFailure(firstAddress: string, error: TlsDialError): JoinError {
   if (failure.code !== "no-answer") return failure;
   return new JoinError(
     "no-answer",
-    `${firstAddress} names a leader that this host does not reach. ${error.message}. If that manager is in a ` +
-      "different site, it needs a public address: `agent node update NODE --public ADDRESS`",
+    `${firstAddress} redirected to a leader that this host cannot reach. ` +
+      `${error.message}. If that manager is in a different site, it needs a public address: ` +
+      "`agent node update NODE --public ADDRESS`",
     { cause: error },
   );
 }
@@ -295,8 +297,8 @@ function clockFailure(address: string, cause: unknown): JoinError {
   const reason = cause instanceof PeerRejectedError ? `: ${cause.message}` : "";
   return new JoinError(
     "clock",
-    `Cannot trust ${address}${reason}. Compare the clocks of both hosts (\`date\`), set the one that is ` +
-      "wrong, then join again",
+    `Cannot trust ${address}${reason}. Compare the clocks on both hosts (\`date\`), ` +
+      "correct whichever is wrong, then join again",
     { cause },
   );
 }
@@ -308,9 +310,9 @@ function parseReply(answer: DialResponse): JoinReply {
     ? String(body.detail)
     : `it answered ${answer.status}`;
   if (LATER.includes(answer.status)) {
-    throw new JoinError("no-answer", `The cluster cannot take this host now: ${detail}`);
+    throw new JoinError("no-answer", `The cluster cannot accept this host right now: ${detail}`);
   }
-  throw new JoinError("refused", `The cluster refuses this host: ${detail}`);
+  throw new JoinError("refused", `The cluster rejected this host: ${detail}`);
 }
 
 function isJoinReply(value: unknown): value is JoinReply {
@@ -334,7 +336,7 @@ async function keep(
   if (id !== reply.nodeId) {
     throw new JoinError(
       "not-verified",
-      "The certificate in the answer belongs to a different node",
+      "The certificate in the response belongs to a different node",
     );
   }
   const givenAddress =
@@ -374,7 +376,7 @@ function verifyOwn(certificate: Bytes, trust: Trust, options: JoinClusterOptions
     }
     throw new JoinError(
       "not-verified",
-      `The certificate in the answer is not valid: ${error.message}`,
+      `The certificate in the response is not valid: ${error.message}`,
       {
         cause: error,
       },

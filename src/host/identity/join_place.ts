@@ -61,8 +61,8 @@ export async function missedFamilyIn(
     : { site: null, family: null };
   if ((family !== 4 && family !== 6) || await canChoose(family)) return null;
   const reason =
-    `The site ${site} carries its networks over IPv${family}, and this host reaches its manager by ` +
-    `IPv${family === 4 ? 6 : 4}`;
+    `The site ${site} carries its networks over IPv${family}, but this host reaches its ` +
+    `manager over IPv${family === 4 ? 6 : 4}`;
   return { detail: reason, reason, site: `${site}`, isApart: true };
 }
 
@@ -70,11 +70,11 @@ export async function missedFamilyIn(
 export function requireOwnSite({ detail }: MissedProbe, level: number, encryption: string): void {
   if (level >= Level.sites && encryption === "ok") return;
   const lack = level < Level.sites
-    ? `${levelsOf(level)}: upgrade its managers`
-    : `IPsec, because everything between sites is encrypted. Here it is ${encryption}`;
+    ? `${levelsOf(level)}. Upgrade its managers`
+    : `IPsec, because all traffic between sites is encrypted. Encryption status: ${encryption}`;
   throw new JoinError(
     "refused",
-    `The cluster refuses this host: ${detail}. A site of its own would need ${lack}`,
+    `The cluster rejected this host: ${detail}. A site of its own would need ${lack}`,
   );
 }
 
@@ -82,14 +82,14 @@ export function requireOwnSite({ detail }: MissedProbe, level: number, encryptio
 export function notesOnOwnSite(missed: MissedProbe, site: string, hostname: string): string[] {
   return [
     `This host has a site of its own, ${site}. ${missed.isApart ? missed.reason : missed.detail}.`,
-    `Its packets to other sites are all encrypted, and use UDP port ${CARRIER_PORT}. ` +
+    `All its traffic to other sites is encrypted and uses UDP port ${CARRIER_PORT}. ` +
     (missed.isApart
       ? `Hosts that share a trusted network with it can join with --site ${site}.`
-      : `If it shares a trusted network with the site ${missed.site}, mend the cause, and run ` +
-        `\`agent node update ${hostname} --site ${missed.site}\` on a manager.`),
+      : `If it shares a trusted network with the site ${missed.site}, fix the cause, then ` +
+        `run \`agent node update ${hostname} --site ${missed.site}\` on a manager.`),
   ];
 }
 
 function levelsOf(level: number): string {
-  return `format level ${Level.sites}, and the cluster is at level ${level}`;
+  return `format level ${Level.sites}, but the cluster is at level ${level}`;
 }

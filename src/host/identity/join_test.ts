@@ -109,7 +109,7 @@ Deno.test(
       { waitMs: 60_000, clock: realClock, onStep: (step) => said.push(step) },
       () => host.join(manager.address, text, realClock, { key }),
     );
-    assert.match(said.join("\n"), /^Waiting up to 60 seconds: .*nothing listens there[^\n]*$/);
+    assert.match(said.join("\n"), /^Waiting up to 60 seconds: .*connection refused[^\n]*$/);
     assert.equal(manager.plane.state.nodes.size, 2);
   },
 );
@@ -240,7 +240,7 @@ Deno.test(
       rootSpkiPin: rootPinOf(cluster.root.certificate),
       secret: systemRandom.bytes(16),
     });
-    await host.fails(host.join("127.0.0.1:1", token), "no-answer", /nothing listens there/);
+    await host.fails(host.join("127.0.0.1:1", token), "no-answer", /connection refused/);
     const plain = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, () => {
       return new Response("hello");
     });

@@ -27,7 +27,7 @@ export async function postWithTrial(
   const isAsked = isObject(problem) && problem.code === "trial-needed";
   const targets = isAsked && isObject(problem.details) ? targetsOf(problem.details.targets) : null;
   if (targets === null) return answer;
-  ports.onStep("Trying whether this host and the other managers reach each other");
+  ports.onStep("Checking connectivity between this host and the other managers");
   const { port } = parseSocketAddress(request.facts.controlAddress);
   const shown = await showMark(port, request.probe).catch((cause) => {
     const message = `A manager needs TCP port ${port}, which cannot be used: ${messageOf(cause)}`;

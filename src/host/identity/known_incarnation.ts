@@ -86,9 +86,9 @@ export class KnownIncarnation {
     const which = generation === known.generation ? "a different" : "an earlier";
     throw new NodeError(
       "superseded",
-      `This manager belongs to ${which} incarnation of the cluster (${incarnation}, generation ` +
-        `${generation}), and this node is in ${known.id}, generation ${known.generation}: it ` +
-        "is ignored. Stop the agent there, run `agent leave --force`, and join again",
+      `Ignoring a manager that belongs to ${which} incarnation of the cluster ` +
+        `(${incarnation}, generation ${generation}); this node is in ${known.id}, generation ` +
+        `${known.generation}. Stop the agent there, run \`agent leave --force\`, and join again`,
     );
   }
 
@@ -108,8 +108,9 @@ export class KnownIncarnation {
     if (theirs !== null && theirs.generation < ours && !force) {
       throw new HostError(
         "invalid-value",
-        `That manager is in generation ${theirs.generation} of the cluster, and this host in ${ours}. It may be one ` +
-          "that a recovery has replaced. If you have restored an older backup there, add --force",
+        `That manager is in generation ${theirs.generation} of the cluster, but this host ` +
+          `is in ${ours}. It may have been replaced during a recovery. If you have restored an ` +
+          "older backup there, add --force",
       );
     }
     // A later generation is taken with its first projection.

@@ -35,7 +35,7 @@ export class LastAddresses implements AddressMemory {
     try {
       this.#file.write(kept);
     } catch (error) {
-      this.#logger.warn("The address of a manager was not saved", { reason: messageOf(error) });
+      this.#logger.warn("Cannot save a manager's address", { reason: messageOf(error) });
     }
   }
 }

@@ -123,7 +123,8 @@ export class ManagerContact {
       failure = typeof answer === "string" ? answer : `${request.address} answers ${answer.status}`;
     }
     throw new Error(
-      `No manager gives the program: ${failure}. If that lasts, run agent upgrade start again`,
+      `Cannot download the binary from any manager: ${failure}. If this persists, run ` +
+        "`agent upgrade start` again",
     );
   }
 

@@ -48,7 +48,8 @@ export async function greetNamedManager(
   );
   if (!(found instanceof Error)) return found;
   const advice = isUnknownRoot(found)
-    ? " If a backup from before a CA rotation was restored there, add --root PIN, with the first pin of `agent ca status` there"
+    ? " If a backup from before a CA rotation was restored there, add --root PIN, with the " +
+      "first pin from `agent ca status` there"
     : "";
   throw new HostError("unavailable", found.message + advice, { cause: found });
 }
@@ -63,7 +64,8 @@ async function takeRoot(address: string, pin: string, { renewal, clock }: Parts)
     if (cause instanceof JoinError && cause.code !== "no-answer") {
       throw new HostError(
         "invalid-value",
-        `The root CA that signs at ${address} does not have this pin: take the first one of \`agent ca status\` there`,
+        `The active root CA at ${address} does not match this pin. Use the first pin from ` +
+          "`agent ca status` on that manager",
         { cause },
       );
     }

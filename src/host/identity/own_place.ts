@@ -42,7 +42,7 @@ export class OwnPlace {
       this.#identity.writeRecord({ ...rest, ...this.#place });
       this.#isSaved = true;
     } catch (error) {
-      this.#logger.warn("The site of this host was not written", { reason: messageOf(error) });
+      this.#logger.warn("Cannot save this host's site", { reason: messageOf(error) });
     }
   }
 }

@@ -27,8 +27,8 @@ export interface ProxySources {
   readonly warn: (text: string) => void;
 }
 
-const IN_FILE = `HTTPS_PROXY of a repeated \`agent join\`, or ${PROXY_FILE} in the state directory`;
-const IN_ENVIRONMENT = "HTTPS_PROXY of the agent's environment";
+const IN_FILE = `HTTPS_PROXY (then repeat \`agent join\`), or ${PROXY_FILE} in the state directory`;
+const IN_ENVIRONMENT = "HTTPS_PROXY in the agent's environment";
 
 /** For a new member: keeps the proxy of the environment, or that there is none, and uses it. */
 export function keepProxy(sources: ProxySources): void {
@@ -62,9 +62,9 @@ export function resumeProxy(sources: ProxySources): () => readonly KnownFault[] 
       [kept, damage] = [setting, null];
     } catch (error) {
       if (shortageOf(error) !== null) return;
-      const reason = `${PROXY_FILE} in the state directory is ignored. ${
-        messageOf(error)
-      }. Mend or delete the file`;
+      const reason =
+        `${PROXY_FILE} in the state directory is ignored. ${messageOf(error)}. Fix or ` +
+        "delete the file";
       if (reason !== damage) sources.warn(reason);
       damage = reason;
     }

@@ -38,7 +38,8 @@ export class ProbeResponder {
         if (isErrno(cause, "EADDRNOTAVAIL")) {
           throw new JoinError(
             "not-our-address",
-            `${text} is not an address of this host: give one that is (--advertise, --vtep)`,
+            `${text} is not an address of this host. Pass a local address to --advertise ` +
+              "or --vtep",
             { cause },
           );
         }

@@ -109,7 +109,7 @@ export class Renewal {
         logger.info("The trusted root CAs have changed", { roots: roots.length });
       }
     } catch (error) {
-      logger.warn("The leader's root CAs were not taken", { reason: messageOf(error) });
+      logger.warn("The leader's root CAs were not accepted", { reason: messageOf(error) });
     }
     if (order.renew && clock.monotonicMs() >= this.#retryAtMs) void this.renew();
   }
@@ -190,11 +190,11 @@ export class Renewal {
     try {
       const membership = await this.#replaceCertificate();
       if (membership === "removed") {
-        logger.warn("The cluster gives this node no certificate: it is no longer a member");
+        logger.warn("The cluster refused to issue a certificate: this node is no longer a member");
         this.#retry();
       } else if (this.#cameDue) {
         logger.warn(
-          "The new certificate is not valid by this host's clock. Is the clock right?",
+          "The new certificate is not valid according to this host's clock. Is the clock right?",
           this.#dates(),
         );
         this.#retry();
@@ -280,7 +280,7 @@ export class Renewal {
     const withinMs = Math.min(Math.max(clock.nowMs(), notBeforeMs), notAfterMs);
     const { id } = verifyPeer(certificate, trust, withinMs);
     if (id === nodeId) return trust;
-    throw new NodeError("unavailable", `The leader answered with a certificate of ${id}`);
+    throw new NodeError("unavailable", `The leader returned a certificate for ${id}`);
   }
 }
 

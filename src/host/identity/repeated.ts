@@ -34,34 +34,35 @@ export function contradictionOf(record: NodeRecord, asked: AskedMembership): str
     asked.addresses;
   const { addressPool = DEFAULT_SETTINGS.addressPool, joinLabels } = record;
   if (asked.founds && (record.role === "worker" || joinLabels !== undefined)) {
-    return "it has joined that cluster, and did not create it. Run `agent leave` first";
+    return "it joined that cluster instead of creating it. Run `agent leave` first";
   }
   if (controlAddress !== record.controlAddress) {
-    return `its address is ${record.controlAddress}, not ${controlAddress}. \`agent advertise\` changes it`;
+    return `its address is ${record.controlAddress}, not ${controlAddress}. Change it with ` +
+      "`agent advertise`";
   }
   if (vtepAddress !== record.vtepAddress) {
-    return `its VTEP address is ${record.vtepAddress}, not ${vtepAddress}. \`agent advertise\` changes it`;
+    return `its VTEP address is ${record.vtepAddress}, not ${vtepAddress}. Change it with ` +
+      "`agent advertise`";
   }
   if (asked.pool !== undefined && `${Cidr.parse(asked.pool)}` !== addressPool) {
-    return `the cluster's pool is ${addressPool}, not ${asked.pool}. \`agent settings set address-pool=CIDR\` changes it`;
+    return `the cluster's pool is ${addressPool}, not ${asked.pool}. Change it with ` +
+      "`agent settings set address-pool=CIDR`";
   }
   if (asked.site !== undefined && asked.site !== siteOf(record)) {
-    return `its site is ${
-      siteOf(record)
-    }, not ${asked.site}. \`agent node update\` on a manager changes it`;
+    return `its site is ${siteOf(record)}, not ${asked.site}. Change it with ` +
+      "`agent node update` on a manager";
   }
   const address = asked.publicAddresses?.find((one) => !record.firstPublicAddresses?.includes(one));
   if (address !== undefined) {
-    return `it has not begun with the public address ${address}. Leave that out here, and set it with ` +
+    return `it was not set up with the public address ${address}. Omit it here, and set it with ` +
       "`agent node update` on a manager";
   }
   const label = Object.entries(asked.labels ?? {}).find(([key, value]) =>
     joinLabels?.[key] !== value
   );
   if (label === undefined) return null;
-  return `it has not joined with the label ${
-    label.join("=")
-  }. Leave that out here, and set it with \`agent node update\` on a manager`;
+  return `it did not join with the label ${label.join("=")}. Omit it here, and set it with ` +
+    "`agent node update` on a manager";
 }
 
 /**

@@ -29,9 +29,10 @@ import {
 /** Mode bit of directories that all users share, such as /tmp. */
 const STICKY = 0o1000;
 const ADVICE =
-  "Put this host's own file back. If there is none, keep a copy of the state directory. Run `agent node rm` for this " +
-  "host on a different manager, then `agent leave --force` and `agent join` here. On the only manager, keep the directory `store`, and " +
-  "restore a backup on a fresh host";
+  "Restore this host's own copy of the file. If you have none, save a copy of the state " +
+  "directory, run `agent node rm` for this host on another manager, then run " +
+  "`agent leave --force` and `agent join` here. If this is the only manager, keep the `store` " +
+  "directory, and restore a backup on a fresh host";
 
 /** Lets only root into the directory, which may have been there before the agent. */
 export function protectDirectory({ stateDir }: Directories): void {
@@ -74,14 +75,15 @@ export function checkCredentials(
     if (der === undefined) throw new Error("it holds no certificate");
     const certificate = new X509Certificate(der);
     if (!certificate.checkPrivateKey(createPrivateKey(pem.slice(0, keyEnd)))) {
-      throw new Error("its key is not that of its certificate");
+      throw new Error("its key does not match its certificate");
     }
     const own = (["manager", "worker"] as const).map((role) =>
       formatMemberUri({ clusterId, role, id })
     );
     if (own.some((uri) => certificate.subjectAltName?.includes(uri))) return;
     throw new Error(
-      `it is not of node ${id}, which ${NODE_FILE} names, so one of the two files is wrong`,
+      `it does not belong to node ${id}, which ${NODE_FILE} names, so one of the two ` +
+        "files is wrong",
     );
   });
   checkFile(

@@ -187,7 +187,7 @@ export class BootKeys {
       this.#current?.journal.compact(live);
     } catch (error) {
       // The old journal is still there, and has more records than needed.
-      this.#options.logger.warn("The journal of encryption keys was not made shorter", {
+      this.#options.logger.warn("Cannot compact the key journal", {
         reason: String(error),
       });
     }
@@ -309,7 +309,7 @@ export class BootKeys {
       writeBootKey(this.#options.files, { privateKey, bootId, incarnation, reportNumber });
     } catch (error) {
       // The next process may use the number again, which leads to a new key: that is safe.
-      this.#options.logger.warn("The number of a report could not be written down", {
+      this.#options.logger.warn("Cannot save the report sequence number", {
         reason: String(error),
       });
     }

@@ -103,7 +103,7 @@ export class JournalFile {
 function decode(text: string, bootKey: string): Journal {
   const reading = decodeJournal(text, bootKey);
   if (reading.kind === "intact") return reading.journal;
-  throw new Error(`The journal that was made cannot be read: line ${reading.line}`);
+  throw new Error(`Cannot read the new journal: line ${reading.line}`);
 }
 
 /** Null when the bytes are not UTF-8. */

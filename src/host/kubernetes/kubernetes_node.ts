@@ -58,8 +58,8 @@ type Wanted =
   | { readonly pods: NonNullable<NodeSight["pods"]>; readonly obstacle: string | null }
   | { readonly pods: null; readonly obstacle: string };
 
-const NO_PREFIX = "The cluster has no prefix for this node's pods: " +
-  "repeat `agent kubernetes enable`";
+const NO_PREFIX =
+  "The cluster has no prefix for this node's pods. Run `agent kubernetes enable` again";
 
 /** Whether this host is a node of Kubernetes. Keeps the pods' CNI configuration right while it is. */
 export class KubernetesNode {
@@ -100,8 +100,8 @@ export class KubernetesNode {
       const { agent: { interfaces }, files, clock } = this.#options;
       const own = this.#interface();
       if (own !== undefined && own.networkName !== request.network) {
-        const message = `This host's pods are on ${own.networkName}: ` +
-          "run `agent kubernetes disable` first";
+        const message =
+          `This host's pods are on ${own.networkName}. Run \`agent kubernetes disable\` first`;
         throw new HostError("in-use", message, { field: "/network" });
       }
       const earlier = readSetting(files);
@@ -126,8 +126,8 @@ export class KubernetesNode {
       const isOwn = setting !== null && bridge !== null && isOwnBridge(bridge.prefixes, setting);
       if (isOwn && bridge.podMtus.length > 0 && !force) {
         const message =
-          `This node still has pods (${bridge.podMtus.length}): drain it, or cut them ` +
-          "off with `agent kubernetes disable --force`";
+          `This node still has pods (${bridge.podMtus.length}). Drain it, or disconnect ` +
+          "them with `agent kubernetes disable --force`";
         throw new HostError("in-use", message);
       }
       if (own !== undefined && agent.projection() === null) {
@@ -236,7 +236,7 @@ export class KubernetesNode {
     if (own === undefined || network?.kubernetes === undefined) {
       return {
         pods: null,
-        obstacle: "No pod starts until a leader has sent this host its network",
+        obstacle: "Pods cannot start until this host receives its network from a leader",
       };
     }
     const { endpointId } = own;
@@ -244,7 +244,8 @@ export class KubernetesNode {
     const failure = status.problems.get(endpointId) ?? status.problems.get(network.id);
     const obstacle = own.isUp && failure === undefined
       ? null
-      : `No pod starts until the kernel has ${own.interface}${failure ? `: ${failure}` : ""}`;
+      : `Pods cannot start until the interface ${own.interface} ` +
+        `exists${failure ? `: ${failure}` : ""}`;
     if (route === undefined) return { pods: null, obstacle: obstacle ?? NO_PREFIX };
     const { mtuBytes, kubernetes: { serviceRange } } = network;
     return { pods: { prefix: route.prefix, mtuBytes, serviceRange }, obstacle };
@@ -256,7 +257,7 @@ export class KubernetesNode {
       this.#keep();
       this.#failure = null;
     } catch (error) {
-      this.#failure = `The pods' CNI configuration cannot be kept right: ${messageOf(error)}`;
+      this.#failure = `Cannot update the pods' CNI configuration: ${messageOf(error)}`;
     }
     if (this.#checked !== null || this.#failure !== null) this.#checks.onBeat(CHECK_MS);
   }
@@ -276,7 +277,7 @@ export class KubernetesNode {
     const { prefix, mtuBytes } = pods;
     if (setting.prefix !== prefix) {
       if (setting.prefix !== null) {
-        logger.warn("This node has a new prefix: delete its pods, so that they start again");
+        logger.warn("This node has a new prefix. Delete its pods so that they are recreated");
         cutPodsOff(options, setting);
       }
       setting = { ...setting, prefix };
@@ -323,7 +324,7 @@ function chooseDirectories(
   try {
     firstConfiguration(configDirectory);
   } catch (cause) {
-    const message = `${configDirectory} cannot hold the CNI configuration: ${messageOf(cause)}`;
+    const message = `Cannot write the CNI configuration to ${configDirectory}: ${messageOf(cause)}`;
     throw new HostError("invalid-value", message, { field: "/configDirectory", cause });
   }
   return { configDirectory: configDirectory.replace(/(?<=.)\/+$/, ""), pluginDirectory };

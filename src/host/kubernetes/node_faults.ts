@@ -63,16 +63,16 @@ export function strayNodeFaults(
   cluster: { readonly hasPodNetwork: boolean },
 ): KnownFault[] {
   if (first === null && cluster.hasPodNetwork) {
-    const reason = `This host has kubelet, and ${directory} has no network for its pods: ` +
-      "run `agent kubernetes enable NETWORK`";
+    const reason = `This host has kubelet, but ${directory} has no network for its pods. Run ` +
+      "`agent kubernetes enable NETWORK`";
     return faultIf("pods-at-risk", reason);
   }
   const [, network] = /^agent-(.+)\.conflist$/.exec(first ?? "") ?? [];
   if (network === undefined) return [];
   const reason =
-    `kubelet's pods get the network of ${directory}/${first}, where probes, Services ` +
-    `and names fail. Run \`agent cni network ${network} --remove\`, then ` +
-    "`agent kubernetes enable NETWORK` with a network that was made with --kubernetes";
+    `kubelet's pods use the network in ${directory}/${first}, where probes, Services and ` +
+    `names fail. Run \`agent cni network ${network} --remove\`, then ` +
+    "`agent kubernetes enable NETWORK` with a network that was created with --kubernetes";
   return faultIf("pods-broken", reason);
 }
 
@@ -83,7 +83,7 @@ export function problemsOf(faults: readonly KnownFault[]): string[] {
       return fault.arguments.reason;
     }
     if (fault.code !== "no-bridge-netfilter") return [];
-    return "kube-proxy needs the module br_netfilter: load it, and name it in /etc/modules-load.d";
+    return "kube-proxy needs the br_netfilter module. Load it and add it to /etc/modules-load.d";
   });
 }
 
@@ -99,29 +99,30 @@ function lackOfPlugins({ missingPlugins, pluginDirectories }: NodeSight): string
 function lackOfAdded(sight: NodeSight): string | null {
   const [name] = sight.missingAdded;
   if (name === undefined) return null;
-  return `${sight.configDirectory}/${CONFIGURATION} names the plugin ${name}, which is missing in ` +
-    `${sight.pluginDirectories.join(", ")}: install it, or take it out of that file`;
+  return `${sight.configDirectory}/${CONFIGURATION} names the plugin ${name}, which is missing ` +
+    `from ${sight.pluginDirectories.join(", ")}. Install it, or remove it from that file`;
 }
 
 function foreignBridge({ bridge, pods }: NodeSight): string | null {
   const foreign = bridge?.prefixes.find((prefix) => prefix !== pods?.prefix);
   if (pods === null || foreign === undefined) return null;
-  return `${POD_BRIDGE} has an address of ${foreign}, and this node's prefix is ${pods.prefix}, so ` +
-    `no pod starts. An earlier pod network has left it: drain the node, then run \`ip link delete ${POD_BRIDGE}\``;
+  return `${POD_BRIDGE} has an address in ${foreign}, but this node's prefix is ${pods.prefix}, ` +
+    "so pods cannot start. It is left over from an earlier pod network. Drain the node, then run " +
+    `\`ip link delete ${POD_BRIDGE}\``;
 }
 
 /** The plugin `bridge` switches it on with each pod. */
 function noForwarding({ forwards, bridge }: NodeSight): string | null {
   if (forwards || bridge === null) return null;
-  return "Forwarding is switched off, so pods have no egress and NodePorts fail: " +
-    "run `sysctl -w net.ipv4.ip_forward=1`, and keep that in /etc/sysctl.d";
+  return "IP forwarding is disabled, so pods have no egress and NodePorts fail. Run " +
+    "`sysctl -w net.ipv4.ip_forward=1`, and save the setting in /etc/sysctl.d";
 }
 
 /** This is only a risk, because Multus comes first on purpose and passes pods on. */
 function overtaken({ first, configDirectory }: NodeSight): string | null {
   if (first === null || first >= CONFIGURATION) return null;
-  return `${configDirectory}/${first} comes before ${CONFIGURATION}, so new pods get that network: ` +
-    "remove it, unless it passes pods on to the agent's";
+  return `${configDirectory}/${first} comes before ${CONFIGURATION}, so new pods use that ` +
+    "network. Remove it, unless it delegates to the agent's network";
 }
 
 function cutOffPods({ cutOff: { addresses, directory } }: NodeSight): string | null {
@@ -129,15 +130,15 @@ function cutOffPods({ cutOff: { addresses, directory } }: NodeSight): string | n
   const more = addresses.length - MAX_NAMED_PODS;
   const named = addresses.slice(0, MAX_NAMED_PODS).join(", ") +
     (more > 0 ? ` and ${more} more` : "");
-  return `Pods have lost their interfaces, and keep their addresses: ${named}. Delete them, so that they ` +
-    `start again. If no pod has such an address, remove its file in ${directory}`;
+  return `Pods have lost their interfaces but still hold their addresses: ${named}. Delete them ` +
+    `so that they are recreated. If no pod has such an address, remove its file in ${directory}`;
 }
 
 function oldMtus({ bridge, pods }: NodeSight): string | null {
   const count = bridge?.podMtus.filter((mtu) => mtu !== pods?.mtuBytes).length ?? 0;
   if (pods === null || count === 0) return null;
-  return `The network's MTU is ${pods.mtuBytes} now, and ${count} of this node's pods started with a ` +
-    "different one: delete them, so that they start again";
+  return `The network's MTU is now ${pods.mtuBytes}, but ${count} of this node's pods started ` +
+    "with a different one. Delete them so that they are recreated";
 }
 
 function wrongServiceRange({ clusterDns, pods }: NodeSight): string | null {
@@ -145,6 +146,6 @@ function wrongServiceRange({ clusterDns, pods }: NodeSight): string | null {
   const address = IpAddress.parse(clusterDns);
   if (Cidr.parse(pods.serviceRange).contains(address) || LINK_LOCAL.contains(address)) return null;
   return `kubelet's name server ${clusterDns} is outside the network's service range ` +
-    `${pods.serviceRange}. Services out there are open to workloads of other networks: ` +
-    "make the network with the --service-range that Kubernetes has";
+    `${pods.serviceRange}. Services outside that range are open to workloads on other networks. ` +
+    "Create the network with the --service-range that Kubernetes uses";
 }

@@ -63,7 +63,7 @@ export function readSetting(files: NodeFiles): PodSetting | null {
     if (!file.isPresent) throw cause;
     const message = cause instanceof FormatError
       ? cause.message
-      : `${what} is damaged: remove it, then repeat \`agent kubernetes enable\``;
+      : `${what} is damaged. Remove it, then repeat \`agent kubernetes enable\``;
     throw new HostError("unavailable", message, { cause });
   }
 }

@@ -57,7 +57,7 @@ export class Checker {
       this.#options.onReported();
     } catch (error) {
       if (signal.aborted) return;
-      logger.warn("The leader was not told what a check has found", {
+      logger.warn("Cannot send check results to the leader", {
         network: order.networkId,
         reason: messageOf(error),
       });

@@ -54,7 +54,7 @@ export class DialOrders {
     this.#lastId = orderId;
     const order = { orderId, targets, mark: typeof mark === "string" ? mark : null };
     this.#turn = this.#turn.then(() => this.#run(order)).catch((error: unknown) => {
-      this.#options.logger.warn("The leader was not told which managers this host reaches", {
+      this.#options.logger.warn("Cannot tell the leader which managers this host can reach", {
         reason: messageOf(error),
       });
     });
@@ -134,7 +134,7 @@ function dialMarked(
   { clock }: DialPorts,
 ): Promise<Finding> {
   const { promise, resolve } = Promise.withResolvers<Finding>();
-  const reasons = new Map(addresses.map((one) => [one, `Nothing answers at ${one}`]));
+  const reasons = new Map(addresses.map((one) => [one, `No response from ${one}`]));
   const fail = () => resolve({ outcome: "silent", reason: [...reasons.values()].join(". ") });
   const cancel = scheduleTimeout(clock, DIAL_MS, fail);
   const dial = async (given: string) => {

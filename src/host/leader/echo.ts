@@ -47,7 +47,7 @@ export class Echoes {
       fault = messageOf(error).slice(0, 1_000);
     }
     await answerOrder(link, "echo", { v: 1, probeId, fault }).catch((error) =>
-      logger.warn("The leader was not told that this host answers probes", {
+      logger.warn("Cannot tell the leader that this host answers probes", {
         reason: messageOf(error),
       })
     );

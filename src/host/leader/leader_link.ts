@@ -303,7 +303,7 @@ export class LeaderLink {
         this.#leader = leader !== null && this.#managers.isAvoided(leader) ? null : leader;
         failure = new Error(
           answer.status === 421
-            ? `${address} does not lead`
+            ? `${address} is not the leader`
             : `${address} has no quorum, or is busy`,
         );
         if (answer.headers.get("www-authenticate")?.includes("unknown-key")) {

@@ -137,7 +137,7 @@ Deno.test(
     test.answer(0, () => new Promise(() => {}));
     await assert.rejects(
       during(test.clock, test.ask(5)),
-      /no complete answer within 1 second; that manager is busy/,
+      /timed out after 1 second; that manager is busy/,
     );
   },
 );
@@ -313,7 +313,7 @@ Deno.test(
     test.answer(2, elsewhere());
     await assert.rejects(
       during(test.clock, test.ask(2_000)),
-      /no other manager confirms it. If it does lead: agent follow 127/,
+      /no other manager confirms it. If it is the leader, run: agent follow 127/,
     );
   },
 );

@@ -189,7 +189,7 @@ export class LeaderRequests {
   ): Promise<readonly Id[]> {
     const { endpoints: made } = await this.#write("POST", "/v1/endpoints", { endpoints }, signal);
     if (!Array.isArray(made) || made.length !== endpoints.length) {
-      throw new HostError("unavailable", "The leader's answer does not name the endpoints");
+      throw new HostError("unavailable", "The leader's response does not list the endpoints");
     }
     return made.map((endpoint: JsonObject) => String(endpoint.networkId));
   }
@@ -215,7 +215,7 @@ export class LeaderRequests {
       const path = `/v1/nodes/${nodeId}/networks?limit=1000${after}`;
       const { items, next } = resultOf(await this.#send({ method: "GET", path, signal }));
       if (!Array.isArray(items)) {
-        throw new HostError("unavailable", "The leader's answer has no list of networks");
+        throw new HostError("unavailable", "The leader's response has no list of networks");
       }
       networks.push(...items);
       if (typeof next !== "string") return networks;
@@ -255,7 +255,7 @@ export class LeaderRequests {
       return await this.#outlastOverload(request);
     } catch (cause) {
       if (request.signal.aborted) {
-        throw new HostError("unavailable", "The client disconnected before there was an answer", {
+        throw new HostError("unavailable", "The client disconnected before the response arrived", {
           cause,
         });
       }
@@ -316,7 +316,7 @@ function parseJson(answer: DialResponse): JsonObject {
   } catch {
     // The error below reports it.
   }
-  throw new HostError("unavailable", `The leader answered ${answer.status}, and no JSON object`);
+  throw new HostError("unavailable", `The leader answered ${answer.status} without a JSON object`);
 }
 
 /** Turns the leader's problem document into an error of this host's own API. */

@@ -109,7 +109,11 @@ export class LeaderWatch {
       for (const [request, silent] of this.#waiting) {
         if (silent === address) continue;
         request.abort(
-          new TlsDialError("closed", silent, `${silent} is unreachable, and ${address} leads now`),
+          new TlsDialError(
+            "closed",
+            silent,
+            `${silent} is unreachable, and ${address} is now the leader`,
+          ),
         );
       }
     } catch (error) {

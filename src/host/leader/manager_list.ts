@@ -50,8 +50,8 @@ export class ManagerList {
     if (!isFirst) return;
     this.#unknownSinceMs = this.#options.clock.monotonicMs();
     this.#options.logger.warn(
-      "No leader answers, and an unknown manager tries to connect. If it is a manager of this cluster, and no " +
-        `leader is found: agent follow ${address}`,
+      "No leader is reachable, and an unknown manager is trying to connect. If it is a " +
+        `manager of this cluster, and no leader is found: agent follow ${address}`,
     );
   }
 
@@ -105,7 +105,7 @@ export class ManagerList {
     throw new NodeError(
       "unavailable",
       this.#managers.length === 0
-        ? "This node knows of no manager"
+        ? "This node does not know any managers"
         : "Every manager that this node knows of belongs to an earlier incarnation of the cluster",
     );
   }

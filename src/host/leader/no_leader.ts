@@ -5,9 +5,10 @@ import { NodeError } from "../../protocol/trust/mod.ts";
 export function rejectionOf(address: string, { refuses }: { readonly refuses: boolean }): Error {
   return new Error(
     refuses
-      ? `${address} says that this host is not a member, and no other manager confirms it. If it was removed: ` +
-        "agent leave --force"
-      : `${address} says that it leads, and no other manager confirms it. If it does lead: agent follow ` +
+      ? `${address} says that this host is not a member, but no other manager confirms it. ` +
+        "If it was removed, run: agent leave --force"
+      : `${address} claims to be the leader, but no other manager confirms it. If it is the ` +
+        "leader, run: agent follow " +
         address,
   );
 }
@@ -15,17 +16,18 @@ export function rejectionOf(address: string, { refuses }: { readonly refuses: bo
 /** The cluster has the keys of a node's last two certificates. */
 export function unknownKey(address: string): Error {
   return new Error(
-    `${address} refuses this host: its certificate has ended, and the cluster does not know its key. The host was removed, ` +
-      "or its state directory was set back, as by an overlay root or an old image. Keep that directory on a disk that " +
-      "outlasts a boot. Then: `agent node rm` on a manager, and here `agent leave --force` and `agent join`",
+    `${address} rejected this host: its certificate has expired, and the cluster does not ` +
+      "know its key. The host was removed, or its state directory was rolled back, for example " +
+      "by an overlay root or an old image. Keep that directory on persistent storage. Then run " +
+      "`agent node rm` on a manager, followed by `agent leave --force` and `agent join` here",
   );
 }
 
 export function otherIncarnation(address: string): Error {
   return new NodeError(
     "superseded",
-    `${address} comes from a different restore or recovery than this host. If it is the manager that ` +
-      `counts: agent follow ${address}`,
+    `${address} comes from a different restore or recovery than this host. If it is the ` +
+      `correct manager, run: agent follow ${address}`,
   );
 }
 
@@ -41,8 +43,9 @@ export class DialFailures {
     if (!isUnknownRoot(told)) return told;
     // A host never goes back to a replaced root by itself.
     return new Error(
-      `${told.message} If a backup from before a CA rotation was restored there: agent follow ` +
-        `${told.address} --root PIN, with the first pin of \`agent ca status\` there`,
+      `${told.message} If a backup from before a CA rotation was restored there, run: ` +
+        `agent follow ${told.address} --root PIN, with the first pin from \`agent ca status\` ` +
+        "there",
       { cause: told },
     );
   }
@@ -54,6 +57,6 @@ export class DialFailures {
 }
 
 export function noLeader(cause: Error): NodeError {
-  const message = `This node reaches no leader: ${cause.message}`;
+  const message = `This node cannot reach a leader: ${cause.message}`;
   return new NodeError("unavailable", message, { cause });
 }

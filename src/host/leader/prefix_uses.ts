@@ -20,7 +20,7 @@ export async function reportUses(
     const uses = await ports.findUses?.(closing) ?? [];
     await answerOrder(ports.link, "survey", { v: 1, orderId, uses });
   } catch (error) {
-    ports.logger.warn("The leader was not told what this host uses in a prefix", {
+    ports.logger.warn("Cannot tell the leader which addresses this host uses in a prefix", {
       reason: messageOf(error),
     });
   }

@@ -68,7 +68,8 @@ export class ProjectionAssembly {
     if (projection === null || typeof revision !== "number" || !isManagerList(managers)) {
       throw new NodeError(
         "unavailable",
-        "The leader sent a desired state that this agent cannot read: upgrade the older of the two",
+        "The leader sent a desired state that this agent cannot read. Upgrade the older " +
+          "of the two",
       );
     }
     this.#reader = reader;

@@ -331,7 +331,7 @@ async function refusalOf(stream: DialStream, clock: Clock): Promise<Error> {
   cancel();
   stream.close();
   if (code === "node-copied") return new NodeError("copied", detail);
-  const message = `The leader gives this host no stream: ${detail || status} (${code})`;
+  const message = `The leader refused this host's update stream: ${detail || status} (${code})`;
   return (status === 401 || status === 403) && REFUSALS.includes(code)
     ? new StreamRefusedError(message)
     : new NodeError("unavailable", message);

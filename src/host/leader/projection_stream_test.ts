@@ -173,7 +173,7 @@ Deno.test(
       speak(stream);
       await eventually(() => heard.down === stream + 1);
       if (stream > 0) continue;
-      assert(host.lines.some(({ fields }) => String(fields.reason).includes("upgrade the older")));
+      assert(host.lines.some(({ fields }) => String(fields.reason).includes("Upgrade the older")));
     }
     assert.deepEqual(heard.applied, []);
   },

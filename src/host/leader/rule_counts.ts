@@ -32,7 +32,7 @@ export async function reportRuleCounts(
     const report: CountReport = { v: 1, orderId, counts };
     await answerOrder(ports.link, "count", report);
   } catch (error) {
-    ports.logger.warn("The leader was not told what the rules have counted", {
+    ports.logger.warn("Cannot send rule counters to the leader", {
       network: networkId,
       reason: messageOf(error),
     });

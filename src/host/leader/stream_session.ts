@@ -33,7 +33,7 @@ export class StreamSession {
     this.#clock = clock;
     this.#watch();
     this.ended = this.#listen(onFrame).then(
-      () => this.close("The leader has ended the stream"),
+      () => this.close("The leader closed the stream"),
       (error) => this.close(messageOf(error)),
     );
   }
@@ -71,7 +71,7 @@ export class StreamSession {
     const deadAfterMs = streamTimes(this.#heartbeatMs).deadAfterMs + this.#slackMs;
     this.#cancelWatchdog();
     this.#cancelWatchdog = scheduleTimeout(this.#clock, deadAfterMs, () => {
-      this.close(`Nothing came from the leader for ${plainDuration(deadAfterMs)}`);
+      this.close(`No data received from the leader for ${plainDuration(deadAfterMs)}`);
     }, 1);
   }
 }

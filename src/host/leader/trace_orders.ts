@@ -14,7 +14,7 @@ export async function reportSight({ orderId, task }: Frame["header"], ports: Por
   try {
     await answerOrder(ports.link, "trace", { v: 1, orderId, sight: await ports.trace(task) });
   } catch (error) {
-    ports.logger.warn("The leader was not told what became of a probe", {
+    ports.logger.warn("Cannot send probe results to the leader", {
       reason: messageOf(error),
     });
   }

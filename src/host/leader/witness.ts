@@ -31,7 +31,7 @@ export async function witness(
     const report: ProbeReport = { v: 1, probeId, result };
     await answerOrder(ports.link, "probe", report);
   } catch (error) {
-    ports.logger.warn("The leader was not told whether a joining host answers", {
+    ports.logger.warn("Cannot tell the leader whether a joining host is reachable", {
       address,
       reason: messageOf(error),
     });

@@ -208,7 +208,7 @@ function targetKey(target: ProcessTarget): string {
 function locateProcess(pid: number | undefined): ProcessTarget {
   const process = pid === undefined ? null : identifyProcess(pid);
   if (process !== null) return { kind: "pid", ...process };
-  throw new HostError("process-not-found", `No process ${pid} runs on this host`, {
+  throw new HostError("process-not-found", `There is no process ${pid} on this host`, {
     field: "/pid",
   });
 }
@@ -224,7 +224,7 @@ function openTarget(target: Extract<WorkloadTarget, { kind: "path" | "pid" }>): 
     if (target.kind === "pid") throw hasEnded(target.pid, cause);
     throw new HostError(
       "netns-not-found",
-      `${target.path} is no network namespace on this host: ${cause.message}`,
+      `${target.path} is not a network namespace on this host: ${cause.message}`,
       { field: "/netns", cause },
     );
   }
@@ -235,7 +235,7 @@ function openTarget(target: Extract<WorkloadTarget, { kind: "path" | "pid" }>): 
 }
 
 function hasEnded(pid: number, cause?: unknown): HostError {
-  return new HostError("process-not-found", `Process ${pid} has ended`, { field: "/pid", cause });
+  return new HostError("process-not-found", `Process ${pid} has exited`, { field: "/pid", cause });
 }
 
 /** Refuses the host's own namespace, which would connect the host to the overlay, and sandboxes. */
@@ -246,7 +246,8 @@ function refuseOwn(namespace: NetworkNamespace, target: WorkloadTarget): void {
     if (sameNamespace(own.identity, namespace.identity)) {
       throw new HostError(
         "invalid-value",
-        "This is the host's own network namespace: give the workload one of its own, or use `agent host attach`",
+        "This is the host's own network namespace. Give the workload one of its own, or " +
+          "use `agent host attach`",
         { field },
       );
     }
@@ -263,7 +264,8 @@ function refuseOwn(namespace: NetworkNamespace, target: WorkloadTarget): void {
     if (!isSandbox) continue;
     throw new HostError(
       "invalid-value",
-      `This is ${name}: ${GATEWAY}, ${FAR_NAMESPACE} and namespaces whose names begin with ${SANDBOX_PREFIX} are the agent's own`,
+      `Cannot use ${name}: ${GATEWAY}, ${FAR_NAMESPACE} and namespaces whose names begin ` +
+        `with ${SANDBOX_PREFIX} are reserved for the agent`,
       { field },
     );
   }

@@ -31,14 +31,16 @@ export function formatMetrics(measurements: Measurements): string {
 function* ofHost(host: HostStatus): Iterable<string> {
   const { agentVersion: version, role, clusterId: cluster_id, hostname } = host;
   yield family("build_info", "Always 1.", [1, { version, role, cluster_id, hostname }]);
-  yield family("ready", "1 while the workloads of this host reach their peers.", [host.ready]);
+  yield family("ready", "1 if this host's workloads can reach their peers.", [host.ready]);
   yield family("connected", "1 while the stream from the leader is up.", [host.connected]);
   yield family("encryption_available", "1 if the kernel has IPsec.", [host.encryption === "ok"]);
   yield family("guard_active", "1 if all networks here are guarded.", [
     host.unguarded.length === 0,
   ]);
   const expiry = Date.parse(host.certificateNotAfter) / 1000;
-  yield family("certificate_expiry_timestamp_seconds", "End of the host's certificate.", [expiry]);
+  yield family("certificate_expiry_timestamp_seconds", "When the host's certificate expires.", [
+    expiry,
+  ]);
 }
 
 function ofNotices(observation: Observation): string {
@@ -47,7 +49,7 @@ function ofNotices(observation: Observation): string {
       return [notices.filter((one) => one.tone === tone).length, { subject, tone }];
     })
   );
-  return family("notices", "Things that need a look; `agent doctor` names them.", ...samples);
+  return family("notices", "Problems that need attention; `agent doctor` lists them.", ...samples);
 }
 
 function* ofTraffic({ traffic }: Measurements): Iterable<string> {
@@ -75,7 +77,7 @@ function* ofIpsec({ ipsec }: HostStatus): Iterable<string> {
   );
   yield family(
     "network_damaged_packets_total",
-    "ESP packets that were changed on the way, or made with a different key.",
+    "ESP packets that were modified in transit, or encrypted with a different key.",
     ...each("integrityFailures"),
   );
   // With zeros: `increase()` misses the packets with which a series begins.
@@ -104,16 +106,20 @@ function* ofWork({ reconciler, api }: Measurements): Iterable<string> {
   const { rounds, repairs, lastRoundMs, eventLoopDelayMs: delayMs } = reconciler;
   yield family("reconcile_rounds_total", "Comparisons of the kernel with the plan.", [rounds]);
   yield family("reconcile_repairs_total", "Changes by other programs that were undone.", [repairs]);
-  yield family("reconcile_last_duration_seconds", "Length of the last round.", [
+  yield family("reconcile_last_duration_seconds", "Duration of the last reconciliation.", [
     lastRoundMs / 1000,
   ]);
   yield family("event_loop_delay_seconds", "How late the last timer was.", [delayMs / 1000]);
   const each = (count: "inFlight" | "busy" | "denied" | "failed") =>
     Object.entries(api).map(([listener, counters]): Sample => [counters[count], { listener }]);
-  yield family("api_requests_in_flight", "Requests without an answer yet.", ...each("inFlight"));
+  yield family("api_requests_in_flight", "Requests in flight.", ...each("inFlight"));
   yield family("api_busy_total", "Requests refused because there were too many.", ...each("busy"));
   yield family("api_denied_total", "Requests answered with 401 or 403.", ...each("denied"));
-  yield family("api_failed_total", "Requests that met a defect of the agent.", ...each("failed"));
+  yield family(
+    "api_failed_total",
+    "Requests that failed with an internal error.",
+    ...each("failed"),
+  );
 }
 
 /** These have our prefix too: node_exporter refuses a text file with the names of its own process. */
@@ -129,12 +135,14 @@ function* ofProcess({ process: own, observation }: Measurements): Iterable<strin
 
 function* ofRaft({ manager }: HostStatus): Iterable<string> {
   if (manager === null) return;
-  yield family("raft_leader", "1 on the manager that leads.", [manager.role === "leader"]);
+  yield family("raft_leader", "1 if this manager is the leader.", [manager.role === "leader"]);
   yield family("raft_has_leader", "1 while a leader is known.", [manager.leaderId !== null]);
   yield family("raft_voters", "Managers that vote.", [manager.voters.length]);
-  yield family("raft_term", "Each election begins a new term.", [manager.term]);
+  yield family("raft_term", "The current Raft term. Each election starts a new one.", [
+    manager.term,
+  ]);
   yield family("raft_commit_index", "The last committed entry.", [manager.commitIndex]);
-  yield family("raft_applied_index", "The last entry in the state.", [manager.appliedIndex]);
+  yield family("raft_applied_index", "The last applied entry.", [manager.appliedIndex]);
 }
 
 function* ofCluster({ nodes, networks, managers }: Observation): Iterable<string> {
@@ -142,12 +150,16 @@ function* ofCluster({ nodes, networks, managers }: Observation): Iterable<string
   const alive = new Set(nodes.filter((node) => node.alive).map(({ id }) => id));
   yield family(
     "cluster_nodes",
-    "Members, by whether the leader hears them.",
+    "Members, by whether the leader can reach them.",
     [alive.size, { state: "alive" }],
     [nodes.length - alive.size, { state: "silent" }],
   );
   yield family("cluster_networks", "Networks.", [networks.length]);
-  yield family("cluster_managers_spare", "Managers that may fail.", [managers.mayLose]);
+  yield family(
+    "cluster_managers_spare",
+    "Number of manager failures that the cluster can tolerate.",
+    [managers.mayLose],
+  );
   const epochs = networks.flatMap(({ name: network, encryption }) =>
     encryption?.epochs.slice(0, 1).map(({ epoch, since, missing }) => {
       const lacking = missing.filter((id) => alive.has(id)).length;

@@ -16,25 +16,25 @@ export function* ofPaths({ paths }: HostStatus): Iterable<string> {
   );
   yield family(
     "paths",
-    "Hosts of other sites, by how this one reaches them. Idle pairs rest on a relay.",
+    "Hosts in other sites, by path type. Idle pairs use a relay.",
     ...counts,
   );
   yield family(
     "paths_by_tcp",
-    "Hosts of other sites that this one reaches by TCP to or from a relay.",
+    "Hosts in other sites that this one reaches over TCP to or from a relay.",
     [paths.filter(({ isByTcp }) => isByTcp).length],
   );
   const shown = paths.toSorted((a, b) => pathRank(a) - pathRank(b)).slice(0, MAX_PATH_PEERS);
   yield family(
     "path_info",
-    "Always 1. The way to a host of a different site, and its relay.",
+    "Always 1. The path to a host in another site, and its relay.",
     ...shown.map((
       path,
     ): Sample => [1, { ...peerOf(path), way: path.way, relay: path.relayHostname ?? "" }]),
   );
   yield family(
     "path_round_trip_seconds",
-    "The last round trip to a host of a different site.",
+    "Latest round-trip time to a host in another site.",
     ...shown.flatMap((path): Sample[] =>
       path.way === "none" || path.roundTripMs === null
         ? []

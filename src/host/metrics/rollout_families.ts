@@ -11,7 +11,7 @@ export function* ofRollout({ rollout }: Observation): Iterable<string> {
   ]);
   yield family(
     "rollout_hosts",
-    "The hosts of the rollout, by how far they are.",
+    "Hosts in the rollout, by state.",
     ...Object.keys(ROLLOUT_STATES).map((
       state,
     ): Sample => [hosts.filter((host) => host.state === state).length, { state }]),

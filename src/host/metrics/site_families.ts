@@ -12,7 +12,7 @@ export function* ofSites({ nodes = [], waitingHosts }: Observation): Iterable<st
   }));
   yield family(
     "site_nodes",
-    "The members of a site, by whether the leader hears them.",
+    "The members of a site, by whether the leader can reach them.",
     ...sites.flatMap(({ labels, all, alive }): Sample[] => [
       [alive, { ...labels, state: "alive" }],
       [all - alive, { ...labels, state: "silent" }],
@@ -20,10 +20,10 @@ export function* ofSites({ nodes = [], waitingHosts }: Observation): Iterable<st
   );
   yield family(
     "site_last_contact_timestamp_seconds",
-    "When a leader has last heard a member of the site.",
+    "When a leader last heard from a member of the site.",
     ...sites.filter(({ seen }) => seen.length > 0)
       .map(({ labels, seen }): Sample => [Math.max(...seen) / 1000, labels]),
   );
   if (waitingHosts === undefined) return;
-  yield family("cluster_waiting_hosts", "Hosts that wait for an approval.", [waitingHosts]);
+  yield family("cluster_waiting_hosts", "Hosts awaiting approval.", [waitingHosts]);
 }

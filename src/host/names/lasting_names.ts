@@ -70,7 +70,7 @@ export class LastingNames implements NameService {
       const names = this.#file.read();
       if (names !== null) this.#resume(names);
     } catch (error) {
-      ports.logger.warn("Names are not answered until a leader is found", {
+      ports.logger.warn("Names cannot be resolved until a leader is found", {
         reason: messageOf(error),
       });
     }
@@ -158,7 +158,7 @@ export class LastingNames implements NameService {
       }
       this.#unwritten = null;
     } catch (error) {
-      logger.debug("The names were not written", { reason: messageOf(error) });
+      logger.debug("Cannot save the names", { reason: messageOf(error) });
       this.#writes.later(WRITE_DELAY_MS);
     }
   }

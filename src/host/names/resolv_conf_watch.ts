@@ -35,9 +35,12 @@ export class ResolvConfWatch {
     try {
       restoreResolvConfs(this.#runDir);
     } catch (error) {
-      this.#logger.warn("Some workloads have the host's resolv.conf, and find no others by name", {
-        reason: messageOf(error),
-      });
+      this.#logger.warn(
+        "Some workloads use the host's resolv.conf, and cannot find other workloads by name",
+        {
+          reason: messageOf(error),
+        },
+      );
     }
   }
 }

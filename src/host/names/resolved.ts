@@ -60,21 +60,23 @@ export class Resolved implements HostNames {
   /** `ok`, or why the host's programs do not find the names of this network, and what to do. */
   verdictOf({ interface: link, networkName, nameServer }: Link): string {
     const outcome = this.#told.get(link)?.outcome;
-    const lacks = `This host's programs do not find the names of ${networkName}`;
+    const lacks = `Programs on this host cannot resolve names on ${networkName}`;
     const long = `${networkName}.${WORKLOAD_DOMAIN}`;
-    if (outcome === undefined) return `${lacks} until ${link} is there`;
+    if (outcome === undefined) return `${lacks} until ${link} exists`;
     if (typeof outcome === "object") return `${lacks}: ${outcome.refusal}`;
     if (outcome === "absent") {
-      return `${lacks} by themselves, because systemd-resolved does not run. Start it, or let the host's ` +
-        `resolver ask ${nameServer} for ${long}. For dnsmasq: server=/${long}/${nameServer}`;
+      return `${lacks}, because systemd-resolved is not running. Start it, or configure the ` +
+        `host's resolver to query ${nameServer} for ${long}. For dnsmasq: ` +
+        `server=/${long}/${nameServer}`;
     }
     if (!readResolverSettings().servers.some((server) => RESOLVED_STUBS.includes(server))) {
-      return `Programs that read /etc/resolv.conf do not find the names of ${networkName}, because it does ` +
-        `not name systemd-resolved. To change that: ln -sf ${RESOLVED_DIRECTORY}/stub-resolv.conf /etc/resolv.conf`;
+      return `Programs that read /etc/resolv.conf cannot resolve names on ${networkName}, ` +
+        "because it does not point to systemd-resolved. To change that: ln -sf " +
+        `${RESOLVED_DIRECTORY}/stub-resolv.conf /etc/resolv.conf`;
     }
     if (outcome === "all-names") return "ok";
-    return `Write NAME.${long} on this host, not NAME.${networkName}: systemd-resolved demands DNSSEC or ` +
-      `DNS over TLS, which public names that end in .${networkName} would lose`;
+    return `Use NAME.${long} on this host, not NAME.${networkName}: systemd-resolved requires ` +
+      `DNSSEC or DNS over TLS, which public names that end in .${networkName} would lose`;
   }
 
   /** A fault for each link whose settings resolved has refused. */
@@ -159,7 +161,7 @@ async function resolvectl(...args: readonly string[]): Promise<string> {
   const decoder = new TextDecoder();
   if (success) return decoder.decode(stdout);
   const said = decoder.decode(stderr).trim().split("\n").at(-1) || "no answer";
-  throw new Error(`\`resolvectl ${args.join(" ")}\` has failed: ${said}`);
+  throw new Error(`\`resolvectl ${args.join(" ")}\` failed: ${said}`);
 }
 
 /** Null while there is no such link. */

@@ -102,7 +102,7 @@ async function askServers(
       const addresses = replies.flatMap(decodeAddresses);
       if (addresses.length > 0) return { by: "dns", server: last, addresses, silentServers };
       if (replies.some(hasRecords)) {
-        return { by: "nothing", problem: `the answer of ${server} needs a further query` };
+        return { by: "nothing", problem: `the response from ${server} requires another query` };
       }
       // The next server is asked after a failure, and not after "no such name".
       if (replies.some((one) => [NOERROR, NXDOMAIN].includes(responseCodeOf(one)))) break;

@@ -146,7 +146,7 @@ export class HostConnection implements ConnectionState {
       return;
     }
     logger.warn(
-      "No leader answers: this host is offline, and uses the desired state that it has kept",
+      "No leader is reachable: this host is offline, and is using its saved desired state",
     );
     projection.setKept(found.projection, found.revision);
     void apply().then(() => this.#applied.resolve());

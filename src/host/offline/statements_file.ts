@@ -46,7 +46,7 @@ export class StatementsFile<Said> {
       this.#file?.write(statements.size === 0 ? null : file);
       return true;
     } catch (error) {
-      logger.warn(`The ${subject} of peers cannot be written down, so no new one is taken`, {
+      logger.warn(`Cannot save the ${subject} of peers, so new ones are rejected`, {
         reason: messageOf(error),
       });
       return false;

@@ -131,7 +131,7 @@ export class HostPaths implements FarPaths {
     if (running === null || sites === undefined) return [];
     const { failure, members } = running;
     if (failure !== null) {
-      return faultIf("host-incomplete", `The paths to other sites cannot be kept: ${failure}`);
+      return faultIf("host-incomplete", `Cannot maintain the paths to other sites: ${failure}`);
     }
     const hasLeader = this.#options.agent().connected;
     const unanswered = running.unanswered(PATIENCE_MS);

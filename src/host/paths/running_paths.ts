@@ -335,7 +335,7 @@ export class RunningPaths {
   #fail(error: unknown): void {
     const reason = messageOf(error);
     if (reason !== this.#failure) {
-      this.#options.logger.warn("The paths to other sites cannot be kept", { reason });
+      this.#options.logger.warn("Cannot maintain the paths to other sites", { reason });
     }
     this.#failure = reason;
   }

@@ -88,7 +88,7 @@ export class TcpCarrier implements TcpEffects {
     dialled.then(
       (connection) => this.#add(nodeId, connection, "this host"),
       (error: unknown) =>
-        logger.debug("A relay is not reached by TCP", { relay: nodeId, reason: messageOf(error) }),
+        logger.debug("Cannot reach a relay over TCP", { relay: nodeId, reason: messageOf(error) }),
     ).finally(() => tries.againAtMs = beganAtMs + tries.pauses.next());
   }
 
@@ -161,7 +161,7 @@ export class TcpCarrier implements TcpEffects {
       this.#openFrames();
       this.#select();
     } catch (error) {
-      this.#options.logger.warn("Packets cannot go by TCP", { reason: messageOf(error) });
+      this.#options.logger.warn("Cannot send packets over TCP", { reason: messageOf(error) });
       return this.#end(line);
     }
     this.#options.onChange(index, { isOpen: true });

@@ -190,7 +190,7 @@ export class OwnReadiness {
           readinessIn(this.#options.projection() ?? {}),
           service,
         ).length > 0;
-    if (trouble === "unhealthy") return "Docker calls it unhealthy";
+    if (trouble === "unhealthy") return "Docker reports it as unhealthy";
     if (trouble !== undefined) return undefined;
     for (const [key, { state, failure, target }] of checks) {
       if (state === "ready" || failure === null) continue;

@@ -21,11 +21,11 @@ export function probeFrom(host: Pick<Host, "openNamed">): HealthProbe {
     try {
       return await converse(socket, target);
     } catch (error) {
-      if (error instanceof TlsFailure) return `TLS fails: ${error.message}`;
+      if (error instanceof TlsFailure) return `TLS failed: ${error.message}`;
       if (!(error instanceof SyscallError)) throw error;
       return error.errnoName === "ECONNREFUSED"
-        ? "the connection is refused"
-        : `the connection fails with ${error.errnoName}`;
+        ? "the connection was refused"
+        : `the connection failed with ${error.errnoName}`;
     }
   };
 }
@@ -44,7 +44,7 @@ function connect(host: Pick<Host, "openNamed">, { network, ip, port }: CheckTarg
 async function converse(socket: ClientSocket, target: CheckTarget): Promise<string | null> {
   const { ip, port, path, isHttps, host = `${ip}:${port}`, timeoutMs = CHECK_MS.usual } = target;
   const until = patience(timeoutMs);
-  const late = `no answer comes within ${timeoutMs / 1000} s`;
+  const late = `no response within ${timeoutMs / 1000} s`;
   if (!await until(() => socket.tcpState() === "established" || socket.receive() !== null)) {
     return late;
   }
@@ -68,7 +68,7 @@ async function converse(socket: ClientSocket, target: CheckTarget): Promise<stri
   // Closing with unread bytes sends a reset, which servers log.
   await patience(Math.min(timeoutMs, CHECK_MS.usual))(() => hasEnded(socket));
   const status = finalStatus();
-  if (status === undefined) return "the answer is not HTTP";
+  if (status === undefined) return "the response is not HTTP";
   return /^[23]/.test(status) ? null : `the status is ${status}`;
 }
 

@@ -6,8 +6,12 @@ import { probeFrom } from "./probe.ts";
 const probe = probeFrom({ openNamed: () => openCurrentNamespace() });
 const SERVERS = [
   ["rsa:2048", "", /^null$/],
-  ["rsa:2048 -addext certificatePolicies=critical,1.2.3.4", "", /no unknown critical extension/],
-  ["rsa:1024", "-cipher DEFAULT@SECLEVEL=0", /no RSA key below 2048 bits/],
+  [
+    "rsa:2048 -addext certificatePolicies=critical,1.2.3.4",
+    "",
+    /unknown critical extensions are not supported/,
+  ],
+  ["rsa:1024", "-cipher DEFAULT@SECLEVEL=0", /RSA keys below 2048 bits/],
   ["ec -pkeyopt ec_paramgen_curve:secp521r1", "-tls1_2", /without P-521/],
   ["rsa:2048", "-tls1_2 -cipher ECDHE-RSA-AES128-SHA256", /TLS 1.2 with GCM/],
 ];

@@ -10,11 +10,13 @@ export class TlsFailure extends Error {}
 const LIMITS: readonly (readonly [error: RegExp, meaning: string])[] = [
   [
     /^(?!received fatal alert).*(certificate|signature)/i,
-    "the check cannot read the certificate: it takes no RSA key below 2048 bits, no RSA-PSS key and no unknown critical extension",
+    "the check cannot read the certificate: RSA keys below 2048 bits, RSA-PSS keys and " +
+    "unknown critical extensions are not supported",
   ],
   [
     /HandshakeFailure|ProtocolVersion|InsufficientSecurity|incompatible/i,
-    "the server refuses the handshake: the check needs TLS 1.3, or TLS 1.2 with GCM or ChaCha20 and without P-521",
+    "the server refused the handshake: the check needs TLS 1.3, or TLS 1.2 with GCM or " +
+    "ChaCha20 and without P-521",
   ],
 ];
 

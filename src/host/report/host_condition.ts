@@ -280,7 +280,7 @@ export class HostCondition {
       ...faultIf("copy", this.refusalAsCopy),
       ...faultIf(
         "interface-down",
-        name && `The interface ${name} is down or has no carrier: see \`ip link show ${name}\``,
+        name && `The interface ${name} is down or has no carrier. See \`ip link show ${name}\``,
       ),
       ...faultIf("reports-refused", reporter.refusal),
       ...faultIf("no-contact", connected ? null : failure?.message ?? ""),

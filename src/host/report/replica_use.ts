@@ -19,7 +19,7 @@ export async function reportReplicaUse(
     const use = await ports.replicaUse?.(networkId, ip, { resets: resets === true }) ?? null;
     await answerOrder(ports.link, "drain", { v: 1, orderId, use });
   } catch (error) {
-    ports.logger.warn("The leader was not told whether this host uses a replica", {
+    ports.logger.warn("Cannot tell the leader whether this host uses a replica", {
       reason: messageOf(error),
     });
   }

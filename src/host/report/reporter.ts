@@ -262,7 +262,8 @@ function refusalOf(problem: unknown): string {
   const remedy = field === "/facts/hostname"
     ? "Give this host a valid name"
     : "Run the same version of the agent on all hosts";
-  return `The leader refuses the reports of this host, so changes do not arrive (${field}: ${detail}). ${remedy}`;
+  return `The leader rejects this host's reports, so the host receives no updates (${field}: ` +
+    `${detail}). ${remedy}`;
 }
 
 /** @throws {TypeError} when it is not a reply */

@@ -45,7 +45,7 @@ export async function lookUp(
   const endMs = clock.monotonicMs() + TRACE_LIMITS.lookupMs;
   const checkTime = (): void => {
     if (clock.monotonicMs() > endMs) {
-      throw new Error(`it takes more than ${TRACE_LIMITS.lookupMs} ms`);
+      throw new Error(`it timed out after ${TRACE_LIMITS.lookupMs} ms`);
     }
   };
   const ask = async (address: IpAddress, query: Bytes, waitMs: number) => {

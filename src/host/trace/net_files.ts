@@ -13,9 +13,9 @@ const MEANINGS: Readonly<Record<string, string>> = {
   IpInAddrErrors: "a packet was for a different machine, and forwarding is off",
   IpInNoRoutes: "a received packet had no route",
   IpExtInNoRoutes: "a received packet had no route",
-  IpOutNoRoutes: "a packet to be sent had no route",
+  IpOutNoRoutes: "an outgoing packet had no route",
   IpInDiscards: "a received packet was discarded",
-  IpOutDiscards: "a packet to be sent was discarded",
+  IpOutDiscards: "an outgoing packet was discarded",
   IpFragFails: "a packet was too large for its link",
   IpInTooBigErrors: "a packet was too large for its link",
   TcpExtIPReversePathFilter:
@@ -23,7 +23,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   TcpExtListenOverflows: "a server did not accept its connections",
   TcpExtListenDrops: "a listening socket dropped a SYN",
   TcpInErrs: "a segment was damaged",
-  UdpNoPorts: "a datagram found no socket",
+  UdpNoPorts: "a datagram arrived for a closed port",
   UdpRcvbufErrors: "a socket's queue was full",
   UdpInCsumErrors: "a datagram was damaged",
 };
@@ -56,7 +56,7 @@ export function readCounters(read: ReadNetFile): ReadonlyMap<string, number> {
 function meaningOf(name: string): string | undefined {
   if (name.startsWith("Xfrm")) return refusalOf(name, 0).meaning;
   if (name.endsWith("/tx_errors")) return "the link could not send a packet";
-  if (name.endsWith("/tx_dropped")) return "the link dropped a packet to be sent";
+  if (name.endsWith("/tx_dropped")) return "the link dropped an outgoing packet";
   return MEANINGS[name.replace(/^(Ip|Udp)6/, "$1")];
 }
 

@@ -81,7 +81,7 @@ export class Tracer {
   /** Takes a step that the leader has ordered. Never rejects. */
   obey(task: unknown): Promise<TraceSight> {
     const { data } = traceTask.safeParse(task);
-    return data ? this.#take(data) : Promise.resolve(noSight("does not understand the order"));
+    return data ? this.#take(data) : Promise.resolve(noSight("does not understand the request"));
   }
 
   /** Ends all traces. */
@@ -102,7 +102,7 @@ export class Tracer {
       this.#running.set(traceId, { session: null, turn: Promise.resolve(), cancelExpiry });
     }
     const running = this.#running.get(traceId);
-    if (running === undefined) return Promise.resolve(noSight("has ended its watch"));
+    if (running === undefined) return Promise.resolve(noSight("has stopped watching"));
     const sight = running.turn.then(async () => {
       const sight = await this.#step(running, task).catch((error) =>
         noSight(truncate(messageOf(error), TRACE_LIMITS.characters - 1))
@@ -119,7 +119,7 @@ export class Tracer {
       running.session ??= await this.#begin(task.traceId, task.watch);
     }
     const { session } = running;
-    if (session === null) return noSight("has ended its watch");
+    if (session === null) return noSight("has stopped watching");
     if (task.step === "send") await session.send(task.sizes, task.waitMs);
     else if (task.step === "connect") await session.connect(task.waitMs);
     else if (task.step === "count" || task.step === "repeat") {
@@ -159,7 +159,7 @@ export class Tracer {
         const name = `agent_trace_${traceId.slice(0, 8)}_${place.place}`;
         if (namespace !== null) watched.push(new WatchedPlace(host, namespace, place, name));
         else if (place.place === "source" || place.place === "target") {
-          throw new Error(`does not find the namespace of the ${place.place}`);
+          throw new Error(`cannot find the namespace of the ${place.place}`);
         }
       }
     } catch (error) {
@@ -176,7 +176,7 @@ export class Tracer {
     running.session = null;
     running.cancelExpiry();
     await session?.close().catch((error) =>
-      this.#options.logger.warn("A table of a trace could not be deleted", {
+      this.#options.logger.warn("Cannot delete a trace table", {
         reason: messageOf(error),
       })
     );

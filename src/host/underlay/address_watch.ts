@@ -132,7 +132,7 @@ export class AddressWatch implements AddressState {
   async advertise(choice: AddressChoice): Promise<AdvertisedAddresses> {
     const { host, addresses, clock } = this.#options;
     if (this.#asked !== null) {
-      throw new HostError("busy", "A different change of address is under way");
+      throw new HostError("busy", "Another address change is in progress");
     }
     addresses.look();
     const chosen = changeAddresses(host, choice, addresses.current);
@@ -194,7 +194,8 @@ export class AddressWatch implements AddressState {
         addresses.disown();
         throw new HostError(
           "node-copied",
-          `This machine is a copy of the manager that runs at ${address}: run \`agent leave --force\`, then \`agent join\``,
+          `This machine is a copy of the manager that runs at ${address}. Run ` +
+            "`agent leave --force`, then `agent join`",
         );
       }
     }

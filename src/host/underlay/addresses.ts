@@ -34,7 +34,8 @@ export function chooseAddresses(
   const [missing] = missingAddresses(host, [control.host, vtepAddress]);
   if (missing !== undefined) {
     throw new AddressError(
-      `${missing} is not an address of this host: give one that is. The address that a NAT has for it belongs after --public`,
+      `${missing} is not an address of this host. Use a local address, and pass the NAT's ` +
+        "external address to --public",
     );
   }
   return { controlAddress: control.address, vtepAddress };
@@ -76,8 +77,8 @@ export function noteOnChoice(host: Host, { controlAddress }: NodeAddresses): str
       .map((other) => `${other} (${name})`)
   );
   if (others.length === 0) return null;
-  return `Other hosts have to reach this one at ${chosen}. It also has ${others.join(", ")}: ` +
-    "`agent advertise ADDRESS` changes the choice later";
+  return `Other hosts must be able to reach this host at ${chosen}. It also has ` +
+    `${others.join(", ")}. To switch later, run \`agent advertise ADDRESS\``;
 }
 
 /**
@@ -90,7 +91,7 @@ export function parseGivenAddress(text: string, defaultPort: number): SocketAddr
     return parseSocketAddress(text, defaultPort);
   } catch {
     const [, bare] = /^[a-z]+:\/\/([^/]+)/i.exec(text) ?? [];
-    if (bare !== undefined) throw new AddressError(`Give an address, not a URL: ${bare}`);
+    if (bare !== undefined) throw new AddressError(`Specify an address, not a URL: ${bare}`);
     throw new AddressError(
       `${text} is not an IP address such as 192.0.2.1 or 192.0.2.1:${defaultPort}; names are not used ` +
         "between hosts",
@@ -117,8 +118,8 @@ function defaultAddress(host: Host, leader: string | null): string {
   const route = leader === null ? "has no default route" : `has no route to ${leader}`;
   throw new AddressError(
     choices.length === 0
-      ? `This host ${route} and no address that others could reach: give it one`
-      : `This host ${route}, so its address has to be chosen: --advertise with one of ` +
+      ? `This host ${route} and no address that other hosts could reach. Assign it one`
+      : `This host ${route}, so its address cannot be detected. Use --advertise with one of ` +
         choices.join(", "),
   );
 }

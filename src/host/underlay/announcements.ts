@@ -119,7 +119,7 @@ export class Announcements {
   }
 
   #note(error: unknown): void {
-    this.#options.logger.debug("An announcement of a manager has failed", {
+    this.#options.logger.debug("A manager announcement failed", {
       reason: messageOf(error),
     });
   }

@@ -115,7 +115,7 @@ export class ControlPort implements ControlDatagrams {
   }
 
   #note(error: unknown): void {
-    this.#options.logger.debug("A datagram of the control port was not sent or received", {
+    this.#options.logger.debug("Cannot send or receive a datagram on the control port", {
       reason: messageOf(error),
     });
   }

@@ -149,21 +149,20 @@ export class OwnAddresses {
   /** The present fault and its remedy, or null. */
   fault(): string | null {
     if (this.move !== null) {
-      return `This host has the new address ${
-        ipsOf(this.move).join(" and ")
-      }, and waits for the leader to ` +
-        "confirm it. If the managers have moved, too, and this lasts: `agent follow ADDRESS`";
+      return `This host has the new address ${ipsOf(this.move).join(" and ")}, and is waiting ` +
+        "for the leader to confirm it. If the managers have also moved and this persists, run " +
+        "`agent follow ADDRESS`";
     }
     const missing = this.#findMissing();
     if (missing.length === 0) return null;
-    const lost = `This host no longer has its address ${
-      missing.join(" and ")
-    }, so the other hosts do not reach it`;
+    const lost =
+      `This host no longer has its address ${missing.join(" and ")}, so the other hosts ` +
+      "cannot reach it";
     const command = this.#command(missing);
     if (command === null) return `${lost}. It has no other address either`;
     return this.#isForeign
       ? `${lost}. If it is a copy of a host, run \`agent leave --force\`, then \`agent join\`. If not, run ${command}`
-      : `${lost}. Give it that address again, or run ${command}`;
+      : `${lost}. Restore that address, or run ${command}`;
   }
 
   #findMissing(): readonly string[] {

@@ -62,7 +62,7 @@ const TABLE: Readonly<Record<string, readonly [string, RegExp]>> = {
   "a virtual address does not count": [`${MOVED} 192.0.2.100/32`, TAKEN],
   "an address that was passed over is not taken": [
     "eth0 aa 192.0.2.9/24",
-    /again, or run `agent advertise 192.0.2.9`$/,
+    /address, or run `agent advertise 192.0.2.9`$/,
   ],
   "of two new addresses none is taken": [
     `${MOVED} 192.0.2.23/24`,
@@ -70,7 +70,7 @@ const TABLE: Readonly<Record<string, readonly [string, RegExp]>> = {
   ],
   "a different interface is not taken": [
     "eth0 aa, tun0 - 10.8.0.6/24",
-    /again, or run `agent advertise 10.8.0.6`$/,
+    /address, or run `agent advertise 10.8.0.6`$/,
   ],
   "no command is named without an address": ["eth0 aa", /no other address either$/],
   "different hardware takes nothing": ["eth0 bb 192.0.2.22/24", /If it is a copy/],

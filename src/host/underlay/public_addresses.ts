@@ -53,7 +53,7 @@ export async function checkPublicAddresses(
     const found = await leadsHere(own.port, targets, { mark, clock: check.clock }).catch(
       (cause) => {
         throw new AddressError(
-          `This host cannot listen at TCP port ${own.port}: ${messageOf(cause)}`,
+          `This host cannot listen on TCP port ${own.port}: ${messageOf(cause)}`,
         );
       },
     );
@@ -64,7 +64,8 @@ export async function checkPublicAddresses(
       throw new AddressError(`--public ${address} does not lead to this host: ${refusals[0]}`);
     }
     check.say(
-      `This host cannot reach itself at ${address}. That is usual behind a NAT: see that it leads to ` +
+      `This host cannot reach itself at ${address}. This is normal behind NAT. Make sure ` +
+        "that the address forwards to " +
         own.address,
     );
   }
@@ -74,7 +75,7 @@ export async function checkPublicAddresses(
 async function targetsOf({ address, host, port }: SocketAddress): Promise<SocketAddress[]> {
   const ips = await lookUp(host);
   if (ips.length === 0) {
-    throw new AddressError(`--public ${address}: this host finds no address for the name ${host}`);
+    throw new AddressError(`--public ${address}: this host cannot resolve ${host}`);
   }
   if (ips.includes(host) && !isPublicCandidate(host)) {
     throw new AddressError(`--public ${address}: no other host can reach that address`);
@@ -90,11 +91,11 @@ function refusalOf(
   if (whither === "elsewhere") return `a different server answers at ${address}`;
   const own = interfaces.flatMap(({ addresses }) => addresses);
   if (own.some(({ address }) => address === host)) {
-    return `nothing leads from ${address} to its control port`;
+    return `${address} does not forward to its control port`;
   }
   // No NAT stands between neighbours.
   const isNeighbour = own.some(({ address, prefixLength }) =>
     Cidr.containing(IpAddress.parse(address), prefixLength).contains(IpAddress.parse(host))
   );
-  return isNeighbour ? `${host} is a different address of this host's own subnet` : null;
+  return isNeighbour ? `${host} is another address in this host's own subnet` : null;
 }

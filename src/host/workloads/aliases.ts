@@ -18,7 +18,10 @@ export async function possibleAliases(
   if (plain.length === aliases.length) return aliases;
   if (!reporter.knowsLevel) await reporter.send();
   if (!reporter.knowsLevel) {
-    throw new HostError("unavailable", "No leader has answered this host yet: see `agent status`");
+    throw new HostError(
+      "unavailable",
+      "This host has not reached a leader yet. See `agent status`",
+    );
   }
   return reporter.level >= Level.names ? aliases : plain;
 }

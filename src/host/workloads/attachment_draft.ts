@@ -71,7 +71,7 @@ export function refuseAttached(
     if (record === undefined) continue;
     throw new HostError(
       "already-attached",
-      `This workload is on ${wanted.network} already: delete its attachment ${record.id} first`,
+      `This workload is already on ${wanted.network}. Delete its attachment ${record.id} first`,
       { field: request.pid === undefined ? "/netns" : "/pid" },
     );
   }
@@ -176,8 +176,8 @@ function chooseNames(
     if (taken.has(wanted)) {
       const who = interfaceNames.includes(wanted)
         ? "The workload"
-        : "A different network of this request";
-      throw new HostError("interface-taken", `${who} has an interface ${wanted} already`, {
+        : "Another network in this request";
+      throw new HostError("interface-taken", `${who} already has an interface ${wanted}`, {
         field: `/networks/${index}/interface`,
       });
     }
@@ -219,7 +219,8 @@ function requireReserved(
   const refuse = (what: string, field: string): never => {
     throw new HostError(
       "name-taken",
-      `The endpoint ${name} is reserved without ${what}: reserve it with that, or leave that out`,
+      `The endpoint ${name} was reserved without ${what}. Add it to the reservation, or ` +
+        "omit it here",
       { field },
     );
   };

@@ -113,9 +113,9 @@ export function isOfHost({ workload }: AttachmentRecord): boolean {
 
 /** What a person can do when the file at this path is damaged or missing. */
 export function lostAttachmentsAdvice(path: string): string {
-  return `Put a good copy back. If there is none, keep a copy of the state directory, and begin with an empty file: ` +
-    `\`truncate -s 0 ${path}\`. Then ` +
-    "workloads have to be attached again, and `agent endpoint rm` frees their old endpoints";
+  return "Restore it from a good copy. If you have none, save a copy of the state directory, and " +
+    `start with an empty file: \`truncate -s 0 ${path}\`. Then attach the workloads again, and ` +
+    "free their old endpoints with `agent endpoint rm`";
 }
 
 /**

@@ -221,7 +221,8 @@ export class Attachments {
       return await work(signal);
     } catch (error) {
       if (!signal.aborted || error instanceof HostError) throw error;
-      const message = "The client has gone, or the agent stops: nothing was attached";
+      const message =
+        "Nothing was attached, because the client disconnected or the agent is stopping";
       throw new HostError("unavailable", message, { cause: error });
     }
   }
@@ -342,7 +343,7 @@ export class Attachments {
       const reason = problems.get(endpointId) ??
         (networkId === null ? null : problems.get(networkId)) ??
         (isPresent ? shortageOf(problems.get("")) : null);
-      const ended = "The workload ended, or its endpoint was deleted, before it was attached";
+      const ended = "The workload exited, or its endpoint was deleted, before it was attached";
       throw new HostError("kernel-refused", reason ?? ended);
     }
   }

@@ -191,7 +191,7 @@ export class EndpointSource {
       });
     } catch (cause) {
       if (!impatience.signal.aborted || origin.signal.aborted) throw cause;
-      throw new HostError("unavailable", "The leader has not answered in time. Try again", {
+      throw new HostError("unavailable", "The leader did not respond in time. Try again", {
         cause,
       });
     } finally {
@@ -317,8 +317,8 @@ export class EndpointSource {
     }
     throw new HostError(
       "unavailable",
-      "The endpoints were made, but the leader has not told this host of them in time; they are " +
-        "being deleted again. Try again",
+      "Timed out waiting for the leader to send the new endpoints to this host, so they " +
+        "are being deleted. Try again",
     );
   }
 }

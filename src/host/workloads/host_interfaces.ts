@@ -87,8 +87,8 @@ export class HostInterfaces {
     return this.#inTurn(async () => {
       const { record, view } = this.#require(network);
       if (view.hasPods && options.withPods !== true) {
-        const message = `This host is a node of Kubernetes on ${view.networkName}: ` +
-          "use `agent kubernetes disable`";
+        const message =
+          `This host is a Kubernetes node on ${view.networkName}. Use \`agent kubernetes disable\``;
         throw new HostError("in-use", message);
       }
       this.#requireProjection(view);
@@ -122,8 +122,8 @@ export class HostInterfaces {
       if ((request[field] ?? view[field]) === view[field]) continue;
       throw new HostError(
         "already-attached",
-        `This host is on ${view.networkName} already, as ${view.name ?? "-"} with ${view.ip}. ` +
-          `To change that, first run \`agent host detach ${view.networkName}\``,
+        `This host is already on ${view.networkName}, as ${view.name ?? "-"} with ` +
+          `${view.ip}. To change that, first run \`agent host detach ${view.networkName}\``,
         { field: `/${field}` },
       );
     }
@@ -159,7 +159,7 @@ export class HostInterfaces {
     const name = nameOfHost(hostname);
     if (name !== null) return name;
     const message =
-      `The hostname "${hostname}" gives no name for a network: choose one with --name`;
+      `Cannot derive an endpoint name from the hostname "${hostname}". Choose one with --name`;
     throw new HostError("invalid-value", message, { field: "/name" });
   }
 
@@ -170,14 +170,14 @@ export class HostInterfaces {
     if (!reporter.knowsLevel) {
       throw new HostError(
         "unavailable",
-        "No leader has answered this host yet: see `agent status`",
+        "This host has not reached a leader yet. See `agent status`",
       );
     }
     if (reporter.level >= Level.routes) return;
     throw new HostError(
       "upgrade-needed",
-      `A host's interface needs format level ${Level.routes}, and the cluster is at level ` +
-        `${reporter.level}. Upgrade all managers`,
+      `A host interface requires format level ${Level.routes}, but the cluster is at ` +
+        `level ${reporter.level}. Upgrade all managers`,
     );
   }
 
@@ -186,7 +186,8 @@ export class HostInterfaces {
     if (this.#parts.projection.value !== null) return;
     throw new HostError(
       "unavailable",
-      "This agent has not heard from a leader since it started, so it changes nothing: see `agent status`" +
+      "This agent has not heard from a leader since it started, so it cannot make " +
+        "changes. See `agent status`" +
         (isUp ? `. To close the interface until then: \`ip link set ${link} down\`` : ""),
     );
   }
@@ -196,7 +197,7 @@ export class HostInterfaces {
     if (found !== undefined) return found;
     throw new HostError(
       "not-found",
-      `This host has no interface on "${network}": see \`agent host ls\``,
+      `This host has no interface on "${network}". See \`agent host ls\``,
     );
   }
 
@@ -249,7 +250,7 @@ export class HostInterfaces {
 /** The request for an interface has its network in the path, and its address at the top. */
 function inOwnTerms({ code, message, field, details, cause }: HostError): HostError {
   const own = field?.replace("/networks/0", "");
-  const advice = code === "name-taken" ? ". --name gives this host a different name" : "";
+  const advice = code === "name-taken" ? ". Use --name to give this host a different name" : "";
   return new HostError(code, message + advice, {
     ...(own !== undefined && own !== "/network" && { field: own }),
     ...(details !== undefined && { details }),

@@ -151,8 +151,9 @@ export class HostWorkloads {
     } catch (cause) {
       const lacksLeader = cause instanceof HostError && cause.code === "unavailable";
       if (!lacksLeader || !this.#desired.connection.isOffline) throw cause;
-      const message = `${cause.message}. Without a leader and a spare endpoint, only a workload ` +
-        "that ran here starts, on the same networks: see `agent doctor --offline`";
+      const message =
+        `${cause.message}. With no leader and no spare endpoint, a workload can start only ` +
+        "if it ran here before, on the same networks. See `agent doctor --offline`";
       throw new HostError("unavailable", message, { cause });
     }
   }

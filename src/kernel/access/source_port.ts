@@ -99,7 +99,8 @@ function tryRangeEnd(host: Host): RangeEnd {
     .map((packet) => new DataView(packet.buffer, packet.byteOffset).getUint16(SOURCE_PORT_OFFSET));
   if (ports.length !== TRIAL_FLOWS) {
     throw new Error(
-      `Cannot find out from which ports this kernel sends VXLAN: ${ports.length} of ${TRIAL_FLOWS} packets were seen`,
+      `Cannot determine this kernel's VXLAN source ports: saw ${ports.length} of ` +
+        `${TRIAL_FLOWS} packets`,
     );
   }
   return ports.every((port) => port === TRIAL_PORT) ? "excluded" : "included";

@@ -199,7 +199,7 @@ export class BorderPart implements KernelPart {
       this.#desired?.border?.workloads.some((one) =>
         isDenying(one) && one.endpoints.some(({ id }) => id === endpoint.id)
       );
-    return isDenied ? `the kernel has refused the rules of the border: ${failure}` : null;
+    return isDenied ? `the kernel rejected the border rules: ${failure}` : null;
   }
 
   faults(): readonly KnownFault[] {
@@ -267,7 +267,7 @@ export class BorderPart implements KernelPart {
     const repairs = result === "repaired" ? ["set the rules of the border"] : [];
     round.note(place.title, result === "right" ? 0 : 1, repairs);
     const others = place === this.#docker ? this.#docker.otherFailures : [];
-    problems.set(key, "the rules of the border", [place.failure ?? [], others].flat());
+    problems.set(key, "the border rules", [place.failure ?? [], others].flat());
   }
 
   /** One reading at a time, and outside of the turns: answers of DNS must not wait for it. */

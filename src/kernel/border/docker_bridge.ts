@@ -58,8 +58,9 @@ export function describeCutOffPorts(host: Host): string | null {
   const ports = connection.dump(dumpLinks()).filter(({ alias, up }) => alias === CUT_OFF && !up);
   if (ports.length === 0) return null;
   const names = ports.map(({ name }) => name).join(", ");
-  return `Docker's containers that had a border stay cut off: their ports on ${DOCKER_WAY_OUT} and its other bridges are down (${names}). ` +
-    "Remove these containers with `docker rm -f`, and the ports go too";
+  return "Docker containers that had border rules remain disconnected: their ports on " +
+    `${DOCKER_WAY_OUT} and other Docker bridges are down (${names}). Remove these containers ` +
+    "with `docker rm -f`, which also removes the ports";
 }
 
 /** Finds Docker's containers on `docker_gwbridge`, and on its other bridges. The kernel says whose a port is, so dockerd need not answer. */
@@ -193,8 +194,9 @@ export class DockerBridge {
   async growFlushGuard(): Promise<readonly string[]> {
     const failures = await this.#flushGuard.keep(this.#bridge, this.#guarded);
     return failures.slice(0, 1).map((one) =>
-      `Docker's containers would be unguarded after \`nft flush ruleset\` (${one}). ` +
-      `Load the modules sch_ingress and cls_bpf, and remove any qdisc "ingress" from ${DOCKER_WAY_OUT} and its ports`
+      `Docker containers would be unguarded after \`nft flush ruleset\` (${one}). Load ` +
+      'the modules sch_ingress and cls_bpf, and remove any "ingress" qdisc from ' +
+      `${DOCKER_WAY_OUT} and its ports`
     );
   }
 

@@ -23,10 +23,11 @@ import { type Desired, type KernelPart, maybeSandboxName, type Round } from "../
 
 /** Key of the problem, and what it calls the limit. */
 const PROBLEM = "bursts";
-const TITLE = "the limit on GSO bursts";
+const TITLE = "the GSO burst limit";
 
-const ADVICE = "With esp4_offload or esp6_offload in the kernel, " +
-  "this host sends with no new key until that works";
+const ADVICE =
+  "While esp4_offload or esp6_offload is loaded, this host cannot send with new keys until " +
+  "this is fixed";
 
 /** A device that has to get a different `gso_max_segs`. */
 export interface BurstChange extends Pick<Link, "index" | "name"> {

@@ -136,7 +136,8 @@ class PairCheck {
         },
         {
           onFrame: (frame) => this.#hear(frame),
-          onLost: () => this.#fail(new Error(`${network.name}'s VXLAN device went down meanwhile`)),
+          onLost: () =>
+            this.#fail(new Error(`${network.name}'s VXLAN device went down during the check`)),
         },
       ),
     );
@@ -146,7 +147,9 @@ class PairCheck {
   /** The kernel counts the segments of such a burst at its first device. Only the next one can hold it to `gso_max_segs`. */
   #openBursts(sandbox: Namespace): FrameChannel {
     const bridge = this.#vxlan.master;
-    if (bridge === null) throw new Error(`${this.#network.name}'s VXLAN device is on no bridge`);
+    if (bridge === null) {
+      throw new Error(`${this.#network.name}'s VXLAN device is not attached to a bridge`);
+    }
     const what = { interfaceIndex: bridge, etherType: PROBE_ETHER_TYPE, hasVirtioHeader: true };
     return this.#ports.host.openFrames(sandbox, what, { onFrame: () => {}, onLost: () => {} });
   }
@@ -321,7 +324,7 @@ function espBetween(before: SaCounts, after: SaCounts): CheckedEsp {
 function openSandbox(host: Host, name: string): Namespace {
   const sandbox = host.openNamed(sandboxName(name));
   if (sandbox === null) {
-    throw new Error(`${name} is not up on this host: there is no sandbox of it`);
+    throw new Error(`${name} is not up on this host: its namespace is missing`);
   }
   return sandbox;
 }
@@ -330,7 +333,7 @@ function openSandbox(host: Host, name: string): Namespace {
 function openUnderlay(host: Host, { far }: NetworkToCheck): Namespace {
   const namespace = far === undefined ? host.openHostNamespace() : host.openNamed(FAR_NAMESPACE);
   if (namespace !== null) return namespace;
-  throw new Error(`this host reaches no other site: it has no namespace ${FAR_NAMESPACE}`);
+  throw new Error(`this host cannot reach other sites: the namespace ${FAR_NAMESPACE} is missing`);
 }
 
 function vxlanOf(sandbox: Connection, { id, name, far, byDetour }: NetworkToCheck): Link {

@@ -145,7 +145,7 @@ export class FarNamespace implements FarSide {
   #requireName(): void {
     if (this.#live !== null || this.#options.host.identifyNamed(FAR_NAMESPACE) === null) return;
     throw new Error(
-      `there is a network namespace ${FAR_NAMESPACE} that is not the agent's: delete it`,
+      `the network namespace ${FAR_NAMESPACE} exists but does not belong to the agent. Delete it`,
     );
   }
 

@@ -46,7 +46,8 @@ export function makeCarrier(link: NewLink): FarStep {
       ),
     explain: (error) =>
       error instanceof NetlinkError && error.code === "EEXIST"
-        ? `${line} failed: ${error.message}; a different VXLAN device has its VNI on UDP port ${CARRIER_PORT}: delete that`
+        ? `${line} failed: another VXLAN device uses the same VNI on UDP port ` +
+          `${CARRIER_PORT}. Delete that device. Details: ${error.message}`
         : null,
   };
 }
@@ -58,7 +59,7 @@ export function setUp(name: string, index: number): FarStep {
     lines: [`link set ${name} arp off up`],
     explain: (error, { describeHolder }) =>
       error instanceof NetlinkError && error.code === "EADDRINUSE"
-        ? `UDP port ${CARRIER_PORT} is held by ${describeHolder(CARRIER_PORT)}: stop that`
+        ? `UDP port ${CARRIER_PORT} is in use by ${describeHolder(CARRIER_PORT)}. Free the port`
         : null,
   };
 }

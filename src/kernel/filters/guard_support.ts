@@ -39,7 +39,7 @@ const GUARDS: readonly GuardKind[] = [
   {
     name: "senders",
     guards: () => true,
-    risk: "workloads could send with the addresses of others",
+    risk: "workloads could spoof each other's addresses",
     // Its chain needs an interface that exists.
     table: portTable("lo", { mac: "02:00:00:00:00:01", ip: "192.0.2.1" }),
   },
@@ -52,19 +52,19 @@ const GUARDS: readonly GuardKind[] = [
   {
     name: "members",
     guards: () => true,
-    risk: "other hosts could send packets into it with addresses that are not theirs",
+    risk: "other hosts could send packets into it from spoofed addresses",
     table: present(vxlanTable([PLAIN]), "The table of a plain network"),
   },
   {
     name: "untracked",
     guards: () => false,
-    risk: "packets of plain networks take room in the table of conntrack",
+    risk: "plain network traffic uses up conntrack entries",
     table: present(vxlanTable([PLAIN], { tracking: "untracked" }), "The table of a plain network"),
   },
   {
     name: "source",
     guards: () => false,
-    risk: "packets of plain networks leave from an IPv6 address that the host has lost",
+    risk: "plain network traffic is sent from an IPv6 address that the host has lost",
     table: present(
       vxlanTable([{ ...PLAIN, vtepAddress: "2001:db8::1" }], { checksSource: true }),
       "The table of a plain network",
@@ -73,14 +73,13 @@ const GUARDS: readonly GuardKind[] = [
   {
     name: "cleartext",
     guards: ({ encryption }) => encryption !== null,
-    risk:
-      "packets could leave in the clear when a different program changes the host's IPsec policies",
+    risk: "packets could leave in the clear if another program changes the host's IPsec policies",
     table: guardTable([PLAIN.port]),
   },
   {
     name: "arp",
     guards: () => false,
-    risk: "the host answers ARP for its addresses on networks at its other interfaces",
+    risk: "the host answers ARP requests for its overlay addresses on its other interfaces",
     table: planArpTable([{ name: "lo", ip: PLAIN.vtepAddress }]),
   },
 ];
@@ -141,8 +140,9 @@ export class GuardSupport implements KernelPart {
     const lack = network.mayBeUnguarded ? null : this.#describeLack(network);
     return lack === null
       ? null
-      : `${lack}. Boot a kernel with all of nf_tables (Linux 5.10 or newer), or allow it: ` +
-        `agent network update ${network.name} --allow-unguarded ${this.#host.hostname()}`;
+      : `${lack}. Boot a kernel with full nf_tables support (Linux 5.10 or newer), or ` +
+        `accept the risk: agent network update ${network.name} --allow-unguarded ` +
+        `${this.#host.hostname()}`;
   }
 
   /** The networks that are on this host without a guard, because an operator has allowed it. */

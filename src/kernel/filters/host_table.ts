@@ -59,7 +59,7 @@ export class HostTable implements KernelPart {
   /** Why the endpoint must not be attached now; null when it may. */
   refusal(endpoint: DesiredEndpoint, network: DesiredNetwork): string | null {
     if (this.#failure === null || !this.#filter.guards(endpoint, network)) return null;
-    return `the kernel has refused ${this.#filter.title}: ${this.#failure}`;
+    return `the kernel rejected ${this.#filter.title}: ${this.#failure}`;
   }
 
   /** Has the table read again. */

@@ -168,7 +168,7 @@ export function vxlanFilter(
   const kept = new SenderPlanner("near");
   return {
     table: VXLAN_TABLE,
-    title: "the filter of other hosts' packets",
+    title: "the filter for packets from other hosts",
     build: ({ networks, gateway }, how) => {
       const check = how === "anew" ? new SenderPlanner("near") : kept;
       const { seesEsp, ...rest } = options();
@@ -187,7 +187,7 @@ export function farVxlanFilter(): HostFilter {
   return {
     table: VXLAN_TABLE,
     where: FAR_NAMESPACE,
-    title: "the filter of packets from other sites",
+    title: "the filter for packets from other sites",
     build: ({ networks, far }, how) => {
       if (far === undefined || networks.length === 0) return null;
       const check = how === "anew" ? new SenderPlanner("far") : kept;

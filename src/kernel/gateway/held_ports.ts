@@ -40,10 +40,11 @@ export class HeldPorts {
   #hold(port: HostPort): string | null {
     if (this.#held.has(keyOf(port))) return null;
     const held = this.#host.holdPort(port);
-    if (held === "taken") return `port ${port.hostPort} is taken by ${this.#describeHolder(port)}`;
+    if (held === "taken") return `port ${port.hostPort} is in use by ${this.#describeHolder(port)}`;
     if (held === "no-address") {
       return port.hostAddress?.includes(":") && !hasIpv6(this.#host)
-        ? `the kernel of this host has no IPv6, so it cannot have the address ${port.hostAddress}`
+        ? `this host cannot use the address ${port.hostAddress}, because IPv6 is ` +
+          "unavailable in its kernel"
         : `this host does not have the address ${port.hostAddress}`;
     }
     this.#held.set(keyOf(port), held);

@@ -328,5 +328,5 @@ export class HostGateway {
 }
 
 function describeUnpublished([reason]: readonly string[]): string | null {
-  return reason === undefined ? null : `This host does not publish an ingress port: ${reason}`;
+  return reason === undefined ? null : `This host cannot publish an ingress port: ${reason}`;
 }

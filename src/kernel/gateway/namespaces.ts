@@ -134,7 +134,9 @@ export class GatewayNamespaces {
     const found = this.#adopt(named);
     if (readMark(found.connection) === ALIAS) return found;
     this.#closeGateway();
-    throw new Error(`there is a network namespace ${GATEWAY} that is not the agent's: rename it`);
+    throw new Error(
+      `the network namespace ${GATEWAY} exists but does not belong to the agent. Rename it`,
+    );
   }
 
   /** Makes the gateway's namespace. */

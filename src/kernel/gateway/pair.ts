@@ -51,7 +51,8 @@ export function planPair(
   const foreign = there.find(({ alias }) => alias !== ALIAS);
   if (foreign !== undefined) {
     const owner = where === HOST ? "this host" : "the workload";
-    const reason = `${owner} has an interface ${foreign.name} that is not the agent's: rename it`;
+    const reason =
+      `${owner} has an interface ${foreign.name} that does not belong to the agent. Rename it`;
     return [refusal(GATEWAY, reason)];
   }
   const other = { name: peerName, index: LINK_INDEX, namespaceFd: peer.fd, address: peerMac };

@@ -23,8 +23,8 @@ export async function probeGateway(host: Host): Promise<string> {
   try {
     const lack = await findTableLack(host, namespace, EXAMPLES);
     if (lack === null) return "ok";
-    return `the host's kernel does not support the nftables rules that translate addresses (${lack}): install ` +
-      "nf_tables and its NAT for this kernel (Linux 5.10 or newer)";
+    return "the host's kernel does not support NAT with nftables. Install nf_tables and its NAT " +
+      `modules (Linux 5.10 or newer). Details: ${lack}`;
   } finally {
     namespace.close();
   }

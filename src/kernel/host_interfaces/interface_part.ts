@@ -62,7 +62,7 @@ export interface HostInterfaceOptions extends HostTableOptions, KeptNamespaceOpt
   readonly subnets6: { readonly guard: SubnetGuard | null };
 }
 
-const TITLE = "the guard of the host's interfaces";
+const TITLE = "the guard for the host's interfaces";
 
 /** Key of the problem that concerns no single interface. */
 const PROBLEM = "host interfaces";
@@ -99,7 +99,7 @@ export class HostInterfacePart implements KernelPart {
     });
     this.arpTable = new HostTable({
       table: ARP_TABLE,
-      title: "the filter of ARP for the host's interfaces",
+      title: "the ARP filter for the host's interfaces",
       build: ({ hostInterfaces: all }) =>
         all === undefined || options.support.lacks("arp") ? null : planArpTable(all),
       guards: () => false,
@@ -115,12 +115,13 @@ export class HostInterfacePart implements KernelPart {
     if (target.kind !== "host") return null;
     const { support, hostNamespace } = this.#options;
     if (support.lacks("members") || support.lacks("senders")) {
-      return "the host's kernel cannot guard an interface of the host. Boot a kernel with all of nf_tables (Linux 5.10 or newer)";
+      return "the host's kernel cannot guard a host interface. Boot a kernel with full nf_tables " +
+        "support (Linux 5.10 or newer)";
     }
     const ofIpv4 = hostNamespace.failureOf(4);
     const ofIpv6 = target.hasPods || ip6 !== undefined ? hostNamespace.failureOf(6) : null;
-    return this.#failure ?? (ofIpv4 && `the kernel has refused ${TITLE}: ${ofIpv4}`) ??
-      (ofIpv6 && `the kernel has refused ${TITLE} for IPv6: ${ofIpv6}`);
+    return this.#failure ?? (ofIpv4 && `the kernel rejected ${TITLE}: ${ofIpv4}`) ??
+      (ofIpv6 && `the kernel rejected ${TITLE} for IPv6: ${ofIpv6}`);
   }
 
   readAgain(): void {

@@ -96,7 +96,7 @@ export function planShare(facts: InterfaceFacts): HostShare {
     forwarding: { at: hasPods ? [...toLans, POD_BRIDGE] : toLans, atWaysOut: hasPods },
     openings: { input: guardedNames(links), forward: guardedNames(links.filter(forwards)) },
     watched: {
-      where: "at its interfaces on networks",
+      where: "on its overlay interfaces",
       firewalldRemedy: firewalldRemedy(links),
       counted: counted(links),
     },

@@ -278,9 +278,9 @@ function describeDrops(
     if (shut.size === 0) return null;
     names.add(`chain ${USER_CHAIN}`);
   }
-  const culprits = names.size > 0 ? [...names].join(" or ") : "the rules of a different program";
+  const culprits = names.size > 0 ? [...names].join(" or ") : "another program's rules";
   const remedy = others.some(({ table }) => table.name === FIREWALLD.name)
     ? `run: ${firewalldRemedy}`
-    : `let ${culprits} accept what comes from ${linksOf(share).join(" and ")} and what goes there`;
+    : `configure ${culprits} to accept traffic to and from ${linksOf(share).join(" and ")}`;
   return `this host's firewall drops connections ${where}: ${remedy}`;
 }

@@ -72,7 +72,7 @@ export interface IpsecPreview {
   readonly network: (network: IpsecNetwork) => () => readonly string[];
 }
 
-const NO_SLOT = "a different network has the same slot: delete one of the two";
+const NO_SLOT = "another network uses the same encryption slot. Delete one of the two";
 
 /** Maximum number of peers to look at before a pause. */
 const PEERS_PER_TURN = 64;
@@ -214,7 +214,7 @@ export class HostIpsec {
     const kernel = this.#kernel;
     const desired = this.#slotOf(id);
     if (kernel === null || desired === null) {
-      const failures = [desired === null ? NO_SLOT : "the kernel has no IPsec"];
+      const failures = [desired === null ? NO_SLOT : "the kernel does not support IPsec"];
       const fail = () => Promise.resolve(failures);
       return { beforeDevices: fail, afterDevices: fail };
     }

@@ -57,7 +57,7 @@ async function installPart(
   try {
     keys.record(ready.map(({ operation }) => operation.sa));
   } catch (error) {
-    return [...failures, `the journal of keys cannot be written: ${messageOf(error)}`];
+    return [...failures, `cannot write the key journal: ${messageOf(error)}`];
   }
   const requests = ready.map(({ request }) => request);
   // The very first SA makes the kernel load modules.
@@ -102,7 +102,10 @@ function resolve(
   const found = readPictureSa(there);
   if (found?.slot !== sa.slot) {
     keys.noteRefused(sa);
-    return explain(operation, "an SA that is not ours is in its place: delete that");
+    return explain(
+      operation,
+      "it conflicts with an SA that does not belong to the agent. Delete that SA",
+    );
   }
   if (there.larval) return again(context, { kind: "fill-sa", sa });
   // The SA has our reqid, but is not the one that was requested. The journal already says that the requested

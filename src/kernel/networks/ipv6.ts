@@ -17,7 +17,8 @@ import type { DesiredEndpoint } from "../round/mod.ts";
 export function enableIpv6(host: Host, namespace: Namespace, link: string): void {
   if (!hasIpv6(host)) {
     throw new Error(
-      "the network has IPv6, and this host's kernel has none. Boot it without ipv6.disable=1",
+      "the network uses IPv6, which is unavailable in this host's kernel. Boot without " +
+        "ipv6.disable=1",
     );
   }
   // The host's default could make a link-local address that the port drops.

@@ -97,7 +97,8 @@ export function planSandbox(
   const owner = found === null ? null : networkOf(found);
   if (found !== null && (owner === null || isElsewhere(found))) {
     return network === null ? NOTHING : refuse(
-      `its namespace's name is taken by a namespace that is not ours: rename or delete that one`,
+      "a namespace with the same name exists but does not belong to the agent. Rename or " +
+        "delete it",
     );
   }
   if (network === null) {
@@ -196,7 +197,9 @@ class Planner {
     ) {
       const link = linkNamed(this.#sandbox.links, name);
       if (link !== null && !isOurs(link, this.#alias)) {
-        return refuse(`its namespace has a link ${name} that is not ours: rename or delete it`);
+        return refuse(
+          `its namespace has a link ${name} that does not belong to the agent. Rename or delete it`,
+        );
       }
     }
     const { switchover } = this.#network;

@@ -49,7 +49,7 @@ export function planEndpoint(
 ): EndpointPlan {
   const port = linkNamed(sandbox.links, portName(endpoint.id));
   if (port !== null && !isPortOf(port, endpoint)) {
-    const reason = `its network's namespace has a link ${port.name} that is not its own: delete it`;
+    const reason = `its network's namespace has a conflicting link ${port.name}. Delete that link`;
     return { kind: "refused", reason };
   }
   if (endpoint.target.kind === "handover") {
@@ -77,7 +77,7 @@ export function planEndpoint(
     const where = formatTarget(endpoint.target);
     return {
       kind: "refused",
-      reason: `there is an interface ${interfaceName} in ${where} already: choose another name`,
+      reason: `an interface ${interfaceName} already exists in ${where}. Choose another name`,
     };
   }
   const attach = planAttach(endpoint, sandbox, bridge, interfaceName);

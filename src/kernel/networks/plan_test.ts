@@ -330,10 +330,19 @@ Deno.test("plan: what is not ours is named and left", () => {
   const cases: readonly (readonly [(box: MutableSandbox) => void, RegExp])[] = [
     [({ links }) => {
       for (const name of ["lo", BRIDGE, VXLAN]) set(links, name, { alias: null });
-    }, /namespace that is not ours/],
-    [(box) => set(box.links, VXLAN, { linkNamespaceId: 5 }), /namespace that is not ours/],
-    [(box) => set(box.links, BRIDGE, { alias: null, group: 0 }), /link bridge0 that is not ours/],
-    [(box) => set(box.links, VXLAN, { alias: null, group: 0 }), /link vxlan0 that is not ours/],
+    }, /exists but does not belong to the agent/],
+    [
+      (box) => set(box.links, VXLAN, { linkNamespaceId: 5 }),
+      /exists but does not belong to the agent/,
+    ],
+    [
+      (box) => set(box.links, BRIDGE, { alias: null, group: 0 }),
+      /link bridge0 that does not belong to the agent/,
+    ],
+    [
+      (box) => set(box.links, VXLAN, { alias: null, group: 0 }),
+      /link vxlan0 that does not belong to the agent/,
+    ],
   ];
   for (const [breakIt, expected] of cases) {
     const kernel = shopKernel();

@@ -8,7 +8,8 @@ import type { Host } from "../access/mod.ts";
  */
 export function describePortHolder(host: Host, connection: Connection, port: number): string {
   const found = findPortHolders(host, connection, port);
-  return `UDP port ${port} is held by ${found}: stop that, or choose a different port for the cluster`;
+  return `UDP port ${port} is in use by ${found}. Free the port, or choose a different one for ` +
+    "the cluster";
 }
 
 /** The processes and devices that have a UDP port of the host. `connection` is in the host's namespace. */
@@ -29,7 +30,7 @@ export function findPortHolders(host: Host, connection: Connection, port: number
   // On some kernels they have one, which no process has open.
   if (isOfKernel || holders.length === 0) holders.push(...vxlanDevices(connection, port));
   if (holders.length === 0) {
-    return isOfKernel ? "a tunnel device of the kernel's" : "an unknown program";
+    return isOfKernel ? "a kernel tunnel device" : "an unknown program";
   }
   return [...new Set(holders)].join(", ");
 }
@@ -52,9 +53,9 @@ export function describeVniHolder(connection: Connection, vni: number, port: num
     info?.kind === "vxlan" && info.vni === vni && info.port === port ? [name] : []
   );
   const found = names.length > 0
-    ? `the device ${names.join(", ")} of this host`
+    ? `the device ${names.join(", ")} on this host`
     : "a device in a different namespace (ip -all netns exec ip -d link show type vxlan)";
-  return `VNI ${vni} on UDP port ${port} is taken by ${found}: delete that`;
+  return `VNI ${vni} on UDP port ${port} is in use by ${found}. Delete that device`;
 }
 
 function vxlanDevices(connection: Connection, port: number): string[] {

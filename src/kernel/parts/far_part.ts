@@ -40,8 +40,9 @@ export interface FarPartOptions extends Omit<FarNamespaceOptions, "describeHolde
 const PROBLEM = "far side";
 const TITLE = "the cross-site tunnel";
 
-const NO_GUARD = "the host's kernel does not support the nftables rules that guard it. " +
-  "Boot a kernel with all of nf_tables (Linux 5.10 or newer)";
+const NO_GUARD =
+  "the host's kernel does not support the nftables rules that guard it. Boot a kernel with " +
+  "full nf_tables support (Linux 5.10 or newer)";
 
 /** No device keeps a block alive: those of the whole namespace never go. */
 const NO_PORTS: ReadonlySet<number> = new Set();
@@ -150,7 +151,7 @@ export class FarPart implements KernelPart, FarSide {
     } catch (error) {
       failures.push(messageOf(error));
     }
-    round.problems.set("far remains", `what is left in ${FAR_NAMESPACE}`, failures);
+    round.problems.set("far remains", `the cleanup of ${FAR_NAMESPACE}`, failures);
   }
 
   /** A network that is down on this side is left out. It receives nothing here, and must not stop its near peers. */

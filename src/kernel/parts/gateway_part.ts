@@ -61,7 +61,7 @@ export class GatewayPart implements KernelPart {
     for (const { id: endpointId, networkId, ip } of endpoints) {
       if (!this.#failing.has(endpointId) && !before.has(endpointId)) continue;
       const subject = { networkId, endpointId };
-      const what = `the way between ${ip} and the outside`;
+      const what = `external connectivity for ${ip}`;
       problems.set(`gateway ${endpointId}`, what, reasonsOf(endpointId), subject);
     }
   }

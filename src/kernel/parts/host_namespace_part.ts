@@ -35,7 +35,7 @@ export class HostNamespacePart implements KernelPart {
     const failure = isContainer && !this.#sources.support.lacks("members")
       ? this.#owner.failureOf(4)
       : null;
-    return failure && `the kernel has refused the filter of containers' packets: ${failure}`;
+    return failure && `the kernel rejected the filter for container traffic: ${failure}`;
   }
 
   readAgain(): void {

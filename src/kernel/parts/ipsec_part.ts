@@ -101,7 +101,7 @@ export class IpsecPart implements KernelPart {
     } catch (error) {
       failures = [messageOf(error)];
     }
-    round.problems.set("ipsec", "what is left of encrypted networks", failures);
+    round.problems.set("ipsec", "the cleanup of encrypted networks", failures);
   }
 
   /** Transit keys that are not in use in this site must not hold back their rotation, or the packets of other sites. */

@@ -128,7 +128,7 @@ export class NetworkPart implements KernelPart {
     const { failures, areOfPeers } = tried;
     if (network !== null && failures.length === 0) this.#settled.add(name);
     else this.#settled.delete(name);
-    const what = network === null ? `the end of namespace ${name}` : `network ${network.name}`;
+    const what = network === null ? `the removal of namespace ${name}` : `network ${network.name}`;
     const subject = { networkId: network?.id ?? null, endpointId: null };
     round.problems.set(name, what, failures, subject);
     if (areOfPeers) round.problems.limitToPeers(name);

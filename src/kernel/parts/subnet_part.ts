@@ -53,12 +53,12 @@ export interface SubnetPartOptions extends HostTableOptions, KeptNamespaceOption
 /** For each family: the part's title, the key of its problem, and the notifications that it follows. */
 const FAMILIES = {
   4: {
-    title: "the guard of the networks' subnets",
+    title: "the guard for the networks' subnets",
     problem: "routes of subnets",
     groups: [RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_IFADDR, RTNLGRP_LINK],
   },
   6: {
-    title: "the guard of the networks' IPv6 prefixes",
+    title: "the guard for the networks' IPv6 prefixes",
     problem: "routes of IPv6 prefixes",
     groups: [RTNLGRP_IPV6_ROUTE, RTNLGRP_IPV6_IFADDR, RTNLGRP_LINK],
   },

@@ -42,7 +42,7 @@ export class Problems {
   set(key: string, what: string, failures: readonly string[], subject: Subject = HOST): void {
     const [first] = failures;
     if (first === undefined) return this.delete(key);
-    const more = failures.length > 1 ? ` (and ${failures.length - 1} more of the kind)` : "";
+    const more = failures.length > 1 ? ` (and ${failures.length - 1} more like it)` : "";
     this.#all.set(key, { ...subject, message: `Cannot set up ${what}: ${first}${more}` });
   }
 

@@ -200,10 +200,10 @@ export class LiveRules {
       }
     }
     throw new Error(
-      `the host's kernel cannot enforce rules (${
-        messageOf(lack)
-      }). It needs nft_ct, and nf_conntrack_bridge or a loaded br_netfilter. ` +
-        "Run: modprobe br_netfilter && echo br_netfilter >/etc/modules-load.d/agent.conf",
+      "the host's kernel cannot enforce rules. It needs nft_ct, and either " +
+        "nf_conntrack_bridge or a loaded br_netfilter. Run " +
+        "`modprobe br_netfilter && echo br_netfilter >/etc/modules-load.d/agent.conf`. Details: " +
+        `${messageOf(lack)}`,
     );
   }
 

@@ -153,8 +153,8 @@ export class RulesPart implements KernelPart {
     const table = this.#tableOf(live, network);
     if (this.#options.support.lacks("senders")) {
       throw new Error(
-        "the host's kernel cannot enforce rules, because it cannot check the addresses with which " +
-          "workloads send. Boot a kernel with all of nf_tables (Linux 5.10 or newer)",
+        "the host's kernel cannot enforce rules, because it cannot check workloads' " +
+          "source addresses. Boot a kernel with full nf_tables support (Linux 5.10 or newer)",
       );
     }
     if (table.isRight(rules)) return;

@@ -104,7 +104,9 @@ export class AnswerRoutesPart implements KernelPart {
         if (operations) round.note(sandboxName(name), operations, []);
       } catch (error) {
         if (!keeper) given.text = text;
-        else problems.set(key, `the answers of ${ip} to outside clients`, [messageOf(error)]);
+        else {problems.set(key, `the return route from ${ip} to external clients`, [
+            messageOf(error),
+          ]);}
       }
     }
     for (const { wanted } of before.values()) {

@@ -230,8 +230,8 @@ function sealedOf(name: string): string {
 
 function damaged(): AutolockError {
   return new AutolockError(
-    `${AUTOLOCK_FILE} in the state directory is damaged. Put a good copy back. If there is none, keep a copy of ` +
-      "the directory. Remove this manager from the cluster and let the host " +
-      "join again, or restore a backup if it is the only one",
+    `${AUTOLOCK_FILE} in the state directory is damaged. Restore it from a good copy. If ` +
+      "you have none, save a copy of the directory, then remove this manager from the cluster " +
+      "and join again. If it is the only manager, restore a backup instead",
   );
 }

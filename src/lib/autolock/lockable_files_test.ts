@@ -71,7 +71,7 @@ Deno.test("a wrong key, a typing error and a damaged file are told apart", () =>
   assert.throws(() => files.unlock(SECOND.text), new RegExp(`ends with ${FIRST.text.slice(-8)}`));
   const mistyped = FIRST.text.replace(/(?<=^.{20})./, (one) => one === "a" ? "b" : "a");
   for (const text of ["", mistyped]) {
-    assert.throws(() => files.unlock(text), /a character is wrong/);
+    assert.throws(() => files.unlock(text), /Invalid unlock key/);
   }
   const text = decodeUtf8(disk.read(AUTOLOCK_FILE) ?? new Uint8Array());
   for (const broken of [text.slice(0, 70), text.replace(/.{4}(?=.{30}"\})/, "")]) {

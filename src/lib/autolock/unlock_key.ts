@@ -65,7 +65,7 @@ export function openWith(unlockKey: string, lockKey: string, sealed: Uint8Array)
   const pair = parseUnlockKey(unlockKey);
   if (encodeBase64url(pair.publicKey) !== lockKey) {
     throw new AutolockError(
-      `This is a different unlock key: this disk needs the one that ends with ${keyIdOf(lockKey)}`,
+      `Wrong unlock key. This disk needs the key that ends with ${keyIdOf(lockKey)}`,
     );
   }
   try {
@@ -87,7 +87,7 @@ function parseUnlockKey(text: string): BootKeyPair {
     (pastedSecret(text).startsWith("AGTKEY-")
       ? newerTextFault("The unlock key", pastedSecret(text), 1)
       : null) ??
-      "This is no unlock key, or a character is wrong: copy it as `agent autolock` printed it",
+      "Invalid unlock key. Copy it exactly as `agent autolock` printed it",
   );
 }
 

@@ -65,21 +65,21 @@ export function checkCsr(der: Uint8Array): CheckedCsr {
   if (der.length > MAX_CSR_BYTES) {
     throw new CsrRejectedError(
       "too-large",
-      `The request of ${der.length} bytes is over the limit of ${MAX_CSR_BYTES}`,
+      `The request is ${der.length} bytes, which exceeds the limit of ${MAX_CSR_BYTES}`,
     );
   }
   const request = readCsr(der);
   if (!isP256(request.spki)) {
-    throw new CsrRejectedError("wrong-key", "The request's key is not P-256: make a P-256 key");
+    throw new CsrRejectedError("wrong-key", "The request's key is not P-256. Generate a P-256 key");
   }
   if (request.algorithm !== ECDSA_SHA256) {
     throw new CsrRejectedError(
       "wrong-algorithm",
-      "The request is not signed by ECDSA with SHA-256: sign it so",
+      "The request must be signed with ECDSA and SHA-256",
     );
   }
   if (!isSignedBy(request, request.spki)) {
-    throw new CsrRejectedError("bad-signature", "The request is not signed by the key it is for");
+    throw new CsrRejectedError("bad-signature", "The request is not signed by its own key");
   }
   return { publicKey: request.spki, spkiHash: encodeBase64url(sha256(request.spki)) };
 }
@@ -111,7 +111,7 @@ function readCsr(der: Uint8Array): ReadCsr {
     if (!(cause instanceof DerError)) throw cause;
     throw new CsrRejectedError(
       "not-a-csr",
-      `The bytes are not one PKCS #10 request in DER: ${cause.message}`,
+      `Expected a single DER-encoded PKCS #10 request: ${cause.message}`,
       { cause },
     );
   }

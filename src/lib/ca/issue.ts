@@ -110,7 +110,10 @@ function lifetimeOf(options: IssueOptions): { notBeforeMs: number; notAfterMs: n
     );
   }
   if (issuedMs < root.notBeforeMs) {
-    throw new RootRejectedError("not-yet-valid", `No certificate can be signed: ${clock}. Set it`);
+    throw new RootRejectedError(
+      "not-yet-valid",
+      `Cannot sign certificates: ${clock}. Correct the clock`,
+    );
   }
   return { notBeforeMs: issuedMs - BACKDATE_MS, notAfterMs };
 }

@@ -56,7 +56,7 @@ export function parseToken(text: string, kind: TokenKind = "join"): JoinToken {
   if (prefix !== expected) {
     throw new TokenRejectedError(
       "not-a-token",
-      `A ${kind} token begins with "${expected}-", this text does not: copy the token as ` +
+      `Invalid ${kind} token: it must begin with "${expected}-". Copy it exactly as ` +
         `${printedBy} printed it`,
     );
   }
@@ -64,13 +64,15 @@ export function parseToken(text: string, kind: TokenKind = "join"): JoinToken {
     throw new TokenRejectedError(
       "unknown-version",
       newerTextFault(`The ${kind} token`, text, Number(VERSION)) ??
-        `The token's version is not ${VERSION}: was it cut off, or a character changed?`,
+        `The token's version is not ${VERSION}. Check that it was copied completely and ` +
+          "correctly",
     );
   }
   if (pin === undefined || secret === undefined || more.length > 0) {
     throw new TokenRejectedError(
       "wrong-parts",
-      `The token is not of the form ${expected}-${VERSION}-<pin>-<secret>: was it cut off?`,
+      `The token is not of the form ${expected}-${VERSION}-<pin>-<secret>. Check that it ` +
+        "was copied completely",
     );
   }
   return {
@@ -120,7 +122,8 @@ function decodePart(
   if (text.length !== characters) {
     throw new TokenRejectedError(
       code,
-      `The token's ${what} has ${text.length} characters, not ${characters}: was it cut off?`,
+      `The token's ${what} has ${text.length} characters, not ${characters}. Check that ` +
+        "it was copied completely",
     );
   }
   try {
@@ -129,7 +132,7 @@ function decodePart(
     // Without its cause, so that the error never holds a part of a secret.
     throw new TokenRejectedError(
       code,
-      `The token's ${what} is not lower-case base32: was a character changed?`,
+      `The token's ${what} is not lower-case base32. Check it for typos`,
     );
   }
 }

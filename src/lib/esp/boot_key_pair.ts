@@ -80,8 +80,9 @@ export function isWeakKey(publicKey: Uint8Array): boolean {
   }
 }
 
-const WEAK = "Cannot agree on a key: the peer's public key is a point of low order; " +
-  "the peer has to make a new boot key";
+const WEAK =
+  "Cannot agree on a key: the peer's public key is a point of low order; the peer has to " +
+  "generate a new boot key";
 
 function privateKeyObject(privateKey: SecretBytes): KeyObject {
   checkLength("private key", privateKey.length);

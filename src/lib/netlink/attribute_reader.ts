@@ -123,7 +123,7 @@ export class AttributeReader {
   /** @throws {DecodeError} when there are not 4 or 16 bytes */
   ip(): IpAddress {
     if (this.length !== 4 && this.length !== 16) {
-      throw new DecodeError(`Attribute ${this.#type}: ${this.length} bytes are no IP address`);
+      throw new DecodeError(`Attribute ${this.#type}: ${this.length} bytes are not an IP address`);
     }
     return IpAddress.fromBytes(this.bytes());
   }
@@ -131,7 +131,7 @@ export class AttributeReader {
   /** @throws {DecodeError} when there are not 6 bytes */
   mac(): MacText {
     if (this.length !== 6) {
-      throw new DecodeError(`Attribute ${this.#type}: ${this.length} bytes are no MAC address`);
+      throw new DecodeError(`Attribute ${this.#type}: ${this.length} bytes are not a MAC address`);
     }
     return formatMac(this.bytes());
   }

@@ -277,7 +277,7 @@ export class Connection {
       if (yield* this.#readOnce(dump, objects, reading)) return;
     }
     throw new NetlinkError(dump.describe(), ERRNO.EINTR, null, {
-      detail: `the table changed during each of ${MAX_DUMPS} dumps; try again when it is quieter`,
+      detail: `the table changed during each of ${MAX_DUMPS} dumps; try again when it is less busy`,
     });
   }
 

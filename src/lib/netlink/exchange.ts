@@ -33,9 +33,8 @@ export function refusal({ request, ack }: Exchange): NetlinkError | null {
 /** The kernel answers before `send` returns, so a missing answer was dropped because the buffer was full. */
 export function unanswered(request: Request): NetlinkError {
   return new NetlinkError(request.describe(), ERRNO.ENOBUFS, null, {
-    detail:
-      "the kernel's answer was lost, so the request may have been done; read the state again, " +
-      "and use a larger receive buffer or smaller batches",
+    detail: "the kernel's reply was lost, so the request may have been applied; read the state " +
+      "again, and use a larger receive buffer or smaller batches",
   });
 }
 

@@ -93,7 +93,7 @@ export function decodeMessages(datagram: Uint8Array): Message[] {
   while (offset < datagram.length) {
     const left = datagram.length - offset;
     if (left < HEADER_BYTES) {
-      throw new DecodeError(`A datagram ends with ${left} bytes that are no message`);
+      throw new DecodeError(`A datagram ends with ${left} bytes that are not a message`);
     }
     const length = view.getUint32(offset, true);
     if (length < HEADER_BYTES || length > left) {

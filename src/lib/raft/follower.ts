@@ -39,7 +39,7 @@ export function onHeartbeat(core: Core, message: Heartbeat): Complaint | null {
     if (isBefore(core.promised, acknowledged)) core.promised = acknowledged;
     core.becomeDamaged(
       `This member has acknowledged entry ${message.match} to ${message.from} in term ` +
-        `${core.term}, and its log ends at entry ${log.last.index}: its disk has lost data`,
+        `${core.term}, but its log ends at entry ${log.last.index}: its disk has lost data`,
     );
     return null;
   }
@@ -95,7 +95,7 @@ function hearLeader(core: Core, message: Message): Complaint | null {
   if ((core.leader ?? message.from) !== message.from) {
     return {
       code: "impossible",
-      reason: `${message.from} says that it leads term ${core.term}, and so does ${core.leader}`,
+      reason: `Both ${message.from} and ${core.leader} claim to be the leader of term ${core.term}`,
     };
   }
   if (core.role.kind !== "follower") core.becomeFollower(core.term, message.from);

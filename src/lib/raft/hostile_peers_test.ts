@@ -157,7 +157,7 @@ Deno.test("a message that no honest member sends is reported", () => {
   const table: [Message, string][] = [
     [{ ...append, to: "b", entries: [] }, "A message from b is for b"],
     [{ ...append, from: "a", entries: [] }, "A message from a is for a"],
-    [{ ...append, entries: [entry(2, 1)] }, "A append of b: entry 1 is not at its place"],
+    [{ ...append, entries: [entry(2, 1)] }, "A append of b: entry 1 is out of order"],
     [{ ...append, entries: [entry(1, 3)] }, "A append of b: the term of entry 1 cannot be"],
     [
       { ...append, entries: [entry(1, 2), entry(2, 1)] },
@@ -165,9 +165,9 @@ Deno.test("a message that no honest member sends is reported", () => {
     ],
     [
       { ...append, entries: [{ ...entry(1, 1), kind: "membership" }] },
-      "A append of b: entry 1 is of no kind",
+      "A append of b: entry 1 has an unknown kind",
     ],
-    [{ ...append, term: -1, entries: [] }, "A append of b: its term is no number"],
+    [{ ...append, term: -1, entries: [] }, "A append of b: its term is not a number"],
   ];
   for (const [message, reason] of table) {
     assert.deepEqual(raft.step(message), { code: "malformed", reason });
@@ -196,7 +196,7 @@ Deno.test("a leader refuses impossible replies", () => {
     ],
     [
       { kind: "append", ...answer, prev, entries: [], commit: 0 },
-      "b says that it leads term 1, and so does a",
+      "b and 1 claim to be the leader of term a",
     ],
   ];
   for (const [message, reason] of table) {

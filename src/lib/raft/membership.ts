@@ -70,22 +70,22 @@ export function changeMembership(
   const learns = learners.includes(id);
   switch (change.kind) {
     case "add-learner":
-      if (votes || learns) return refuse("already-a-member", `${id} is a member already`);
+      if (votes || learns) return refuse("already-a-member", `${id} is already a member`);
       if (voters.length + learners.length === MAX_MEMBERS) {
-        return refuse("too-many-voters", `${MAX_MEMBERS} members are the most there can be`);
+        return refuse("too-many-voters", `There can be at most ${MAX_MEMBERS} members`);
       }
       return { next: { voters, learners: [...learners, id] } };
     case "promote":
-      if (votes) return refuse("already-a-member", `${id} is a voter already`);
-      if (!learns) return refuse("not-a-member", `${id} is no learner: add it first`);
+      if (votes) return refuse("already-a-member", `${id} is already a voter`);
+      if (!learns) return refuse("not-a-member", `${id} is not a learner. Add it first`);
       if (voters.length === MAX_VOTERS) {
-        return refuse("too-many-voters", `${MAX_VOTERS} voters are the most there can be`);
+        return refuse("too-many-voters", `There can be at most ${MAX_VOTERS} voters`);
       }
       return { next: { voters: [...voters, id], learners: without(learners, id) } };
     case "remove":
-      if (!votes && !learns) return refuse("not-a-member", `${id} is no member`);
+      if (!votes && !learns) return refuse("not-a-member", `${id} is not a member`);
       if (votes && voters.length === 1) {
-        return refuse("last-voter", `${id} is the only voter: no voter would be left`);
+        return refuse("last-voter", `${id} is the only voter and cannot be removed`);
       }
       return { next: { voters: without(voters, id), learners: without(learners, id) } };
   }

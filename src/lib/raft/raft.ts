@@ -252,11 +252,11 @@ const LEADERS: readonly Message["kind"][] = ["append", "heartbeat", "snapshot-pa
 function lostData(hardState: HardState, log: Log, floor: number): string | null {
   const { commit, serial } = hardState;
   if (serial < floor) {
-    return `Save ${floor} was promised, and the disk has what save ${serial} left: it has lost data`;
+    return `Write ${floor} was acknowledged, but the disk only has write ${serial}: it has lost data`;
   }
   if (commit > log.last.index) {
-    return `Entry ${commit} was committed, and the log ends at entry ${log.last.index}: the disk has ` +
-      "lost data";
+    return `Entry ${commit} was committed, but the log ends at entry ${log.last.index}: the disk ` +
+      "has lost data";
   }
   return null;
 }

@@ -18,12 +18,15 @@ export function propose(core: Core, data: Uint8Array): Proposed {
   const { leadership } = leading;
   const { maxEntryBytes, maxUncommittedBytes } = core.limits;
   if (data.length > maxEntryBytes) {
-    return refused("too-large", `${data.length} bytes are more than ${maxEntryBytes}`);
+    return refused(
+      "too-large",
+      `The entry is ${data.length} bytes, which exceeds the limit of ${maxEntryBytes}`,
+    );
   }
   // One entry is accepted below the limit, whatever its size: otherwise a large one would wait for ever.
   if (leadership.uncommittedBytes >= maxUncommittedBytes) {
     const waiting = leadership.uncommittedBytes;
-    return refused("overloaded", `${waiting} bytes wait to be committed: try later`);
+    return refused("overloaded", `${waiting} bytes are waiting to be committed. Try again later`);
   }
   leadership.uncommittedBytes += entryBytes({ data });
   return { ok: true, position: core.append("data", data) };
@@ -42,7 +45,7 @@ export function proposeChange(core: Core, change: MembershipChange): Proposed {
     return refused("term-not-begun", "This leader does not know yet what is committed");
   }
   if (history.currentIndex > log.commit) {
-    return refused("change-pending", "The change before this one is not committed yet");
+    return refused("change-pending", "The previous change is not committed yet");
   }
   const changed = changeMembership(history.current, change);
   if ("refusal" in changed) return { ok: false, ...changed };
@@ -51,20 +54,20 @@ export function proposeChange(core: Core, change: MembershipChange): Proposed {
     // voter would not get its vote (thesis, figure 4.6).
     return refused(
       "quorum-at-risk",
-      "The leader of two voters cannot remove itself: hand over first",
+      "With only two voters, the leader cannot remove itself. Transfer leadership first",
     );
   }
   if (change.kind === "promote") {
     const peer = leadership.peers.get(change.id);
     if (peer === undefined || !leadership.isCaughtUp(peer)) {
-      return refused("not-caught-up", `${change.id} is too far behind to vote: try later`);
+      return refused("not-caught-up", `${change.id} is too far behind to vote. Try again later`);
     }
   }
   if (!leadership.hearsMajorityOf(changed.next)) {
     return refused(
       "quorum-at-risk",
-      "Of the voters that would be left, too few are heard: bring back or remove one of those " +
-        "that are unreachable first",
+      "Too few of the remaining voters are reachable. Restore or remove an unreachable " +
+        "voter first",
     );
   }
   const position = core.append("membership", encodeMembership(changed.next));
@@ -77,7 +80,7 @@ export function transferLeadership(core: Core, to: MemberId): Refusal | null {
   const leading = requireLeader(core);
   if ("refusal" in leading) return leading.refusal;
   const { voters } = core.history.current;
-  if (!voters.includes(to)) return { code: "not-a-member", reason: `${to} is no voter` };
+  if (!voters.includes(to)) return { code: "not-a-member", reason: `${to} is not a voter` };
   if (to !== core.id) leading.leadership.transfer = { to, ticks: 0, asked: false };
   return null;
 }
@@ -88,7 +91,7 @@ export function requestRead(core: Core, id: number): ReadRequested {
   if (role.kind !== "leader") return { ok: false, refusal: notLeader(core) };
   return role.reads.add(id)
     ? { ok: true, id }
-    : refused("overloaded", "Too many reads wait: try later");
+    : refused("overloaded", "Too many reads are pending. Try again later");
 }
 
 function requireLeader(
@@ -97,7 +100,7 @@ function requireLeader(
   const { role } = core;
   if (role.kind !== "leader") return { refusal: notLeader(core) };
   if (role.transfer !== null) {
-    const reason = `The leadership is going to ${role.transfer.to}: ask again in a moment`;
+    const reason = `Leadership is being transferred to ${role.transfer.to}. Try again in a moment`;
     return { refusal: { code: "transferring", reason } };
   }
   return { leadership: role };

@@ -39,13 +39,13 @@ let stuck = 0;
  * @throws for a pipe, a device, a large file, and a file system that does not answer
  */
 export async function readUntrustedFile(root: string, path: string): Promise<UntrustedFile | null> {
-  if (stuck >= MAX_STUCK) throw new Error(`${path} is not read while earlier reads hang`);
+  if (stuck >= MAX_STUCK) throw new Error(`cannot read ${path} while earlier reads are hanging`);
   const reading = read(root, path);
   const late = Promise.withResolvers<never>();
   const timer = setTimeout(() => {
     stuck++;
     void reading.catch(() => {}).finally(() => stuck--);
-    late.reject(new Error(`the file system of ${path} does not answer`));
+    late.reject(new Error(`the file system of ${path} is not responding`));
   }, PATIENCE_MS);
   return await Promise.race([reading, late.promise]).finally(() => clearTimeout(timer));
 }
@@ -56,11 +56,11 @@ async function read(root: string, path: string): Promise<UntrustedFile | null> {
   if (handle === -1) return null;
   const found = `/proc/self/fd/${opened.adopt(handle, closeDescriptor)}`;
   const { isFile, size, dev, ino, mode, uid, gid } = await Deno.stat(found);
-  if (!isFile) throw new Error(`${path} is no regular file`);
-  if (size > MAX_BYTES) throw new Error(`${path} has more than ${MAX_BYTES} bytes`);
+  if (!isFile) throw new Error(`${path} is not a regular file`);
+  if (size > MAX_BYTES) throw new Error(`${path} is larger than ${MAX_BYTES} bytes`);
   // Closing a file of FUSE waits for its server, on this thread.
   const { type } = await process.getBuiltinModule("node:fs/promises").statfs(found);
-  if (type === FUSE_SUPER_MAGIC) throw new Error(`${path} is on a file system of FUSE`);
+  if (type === FUSE_SUPER_MAGIC) throw new Error(`${path} is on a FUSE file system`);
   const own = await Deno.stat(path).catch(() => null);
   const isShared = own?.dev === dev && own.ino === ino;
   const access = uid !== null && ((mode ?? 0) & 0o004) === 0 &&

@@ -103,7 +103,9 @@ function addressWords({ to: { label, address } }: TracePlan): string {
 
 function lineOf(one: TracedAddress, used: readonly TracedAddress[]): TraceStep {
   const { plan, trace } = one;
-  const what = `${addressWords(plan)}${used.includes(one) ? "" : ", which gets no clients now"}`;
+  const what = `${addressWords(plan)}${
+    used.includes(one) ? "" : ", which currently receives no connections"
+  }`;
   const telling = trace.outcome === "reached"
     ? trace.steps.findLast(({ state }) => state === "warn")
     : trace.steps.at(-1);

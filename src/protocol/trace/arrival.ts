@@ -27,8 +27,8 @@ export function judgeListeners(
   if (listeners.length === 0) {
     return {
       cause: "listener",
-      step: bad("listener", `nothing listens on ${service}`),
-      summary: `The probe arrives, and nothing ${where} listens on ${service}.`,
+      step: bad("listener", `nothing is listening on ${service}`),
+      summary: `The probe arrives, but nothing ${where} is listening on ${service}.`,
       remedy,
     };
   }
@@ -40,20 +40,24 @@ export function judgeListeners(
         "listener",
         `${service} is refused, though a socket listens on ${listeners.join(", ")}`,
       ),
-      summary:
-        `The probe arrives ${where}, and the kernel there refuses it. The server may be bound to a different interface.`,
+      summary: `The probe arrives ${where}, but the kernel there refuses it. The server may be ` +
+        "bound to a different interface.",
       remedy,
     };
   }
   const isLoopback = listeners.every((one) => one === "::1" || one.startsWith("127."));
   const isOtherFamily = listeners.every((one) => addressIn(one)?.family !== to.address.family);
-  const only = isLoopback ? "loopback" : isOtherFamily ? "the other family" : "other addresses";
+  const only = isLoopback
+    ? "loopback"
+    : isOtherFamily
+    ? "the other address family"
+    : "other addresses";
   const all = to.address.family === 4 ? "0.0.0.0" : "::";
   return {
     cause: "listener",
     step: bad("listener", `port ${port} is bound only to ${only}: ${listeners.join(", ")}`),
-    summary: `The probe arrives at ${to.address}, and the server ${where} listens only on ` +
-      `${listeners.join(" and ")}. Let it listen on ${all}.`,
+    summary: `The probe arrives at ${to.address}, but the server ${where} listens only on ` +
+      `${listeners.join(" and ")}. Configure it to listen on ${all}.`,
     remedy,
   };
 }
@@ -63,7 +67,7 @@ export function unanswered({ plan }: TraceLeg, station: Station): TraceFinding {
   const where = whereAt(plan, station);
   const isFull = placeAt(station)?.counted.some(({ name }) => name === "TcpExtListenOverflows");
   const guess = isFull
-    ? "The server probably accepts no more connections."
+    ? "The server has probably stopped accepting connections."
     : station.side.sight.detail?.lacksRouteBack
     ? `There is no route back to ${plan.from.address}.`
     : plan.service.protocol === "icmp"
@@ -72,9 +76,8 @@ export function unanswered({ plan }: TraceLeg, station: Station): TraceFinding {
   return {
     cause: "lost",
     step: bad("answer", `${plan.to.label} sends none`),
-    summary: `The probe arrives ${where}, and no answer leaves. ${guess}${
-      countWords(placeAt(station)?.counted ?? [])
-    }`,
+    summary: `The probe arrives ${where}, but no reply is sent. ` +
+      `${guess}${countWords(placeAt(station)?.counted ?? [])}`,
     remedy: { where, command: isFull ? "ss -lntp" : `ip route get ${plan.from.address}` },
   };
 }
@@ -106,14 +109,14 @@ export function judgeRefusal(
       cause: "refused",
       step,
       summary: `A filter rejects the probe to ${to.label}.` +
-        (isHost ? ` The host does that unless --open names the port for ${network.name}.` : ""),
+        (isHost ? ` The host does that unless --open includes the port for ${network.name}.` : ""),
       remedy: isHost ? onHost(hostname, "agent host ls") : remedy,
     };
   }
   return {
     cause: "refused",
     step,
-    summary: `${to.label} answers that ${serviceWords(plan)} is closed: nothing listens at ` +
+    summary: `${to.label} reports that ${serviceWords(plan)} is closed: nothing is listening at ` +
       `${to.address}, or a firewall rejects the probe.`,
     remedy,
   };

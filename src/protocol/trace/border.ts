@@ -44,7 +44,8 @@ export function traceIngress(request: TraceRequest, world: TraceWorld): Trace | 
   if (refused === undefined) return traces[0] ?? null;
   if (new Set(targets.map(({ network }) => network)).size === 1) return refused;
   const scope =
-    "That holds for the ports of its endpoint on that network, and for those of Docker.";
+    "This applies to the ports published by its endpoint on that network, and to those " +
+    "published by Docker.";
   return { ...refused, summary: `${refused.summary} ${scope}` };
 }
 
@@ -117,16 +118,16 @@ function judge(connection: RuledConnection): Trace {
     return endedBy([], refusalOf(connection, distrusting));
   }
   const step = rule === undefined
-    ? warn("rules", `none allows it, and it passes only because ${network.name} counts`)
+    ? warn("rules", `no rule allows it; it passes only because ${network.name} is in count mode`)
     : ok(network, "rules", `allowed by "${formatRule(spellRule(rule, world.hostnameOf))}"`);
   const rest = isIngress
-    ? "A client that comes through a proxy of the host, such as docker-proxy, needs outside:any."
-    : "For a probe, give the address.";
+    ? "A client that comes through a proxy on the host, such as docker-proxy, needs outside:any."
+    : "To send a probe, specify an address.";
   return endedBy([step], {
     cause: "unseen",
     step: unknown("probe", `not sent ${isIngress ? "from outside" : "to an outside name"}`),
-    summary:
-      `The rules of ${network.name} let ${from.label} connect to ${to.label}. Nothing else was tried. ${rest}`,
+    summary: `The rules on ${network.name} let ${from.label} connect to ${to.label}. Nothing ` +
+      `else was tested. ${rest}`,
     remedy: isIngress ? onManager(`agent rule ls ${network.name}`) : undefined,
     isUncertain: true,
   });

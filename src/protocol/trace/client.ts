@@ -30,9 +30,8 @@ export function judgeClient(plan: TracePlan, { sender }: Sights): readonly Trace
     ...gone.length === 0 ? [] : [
       warn(
         "client",
-        `${from.label} has tried ${
-          gone.join(", ")
-        }, where no workload runs: a program may keep an old address`,
+        `${from.label} tried ${gone.join(", ")}, where no workload is running: a program ` +
+          "may have cached an old address",
       ),
     ],
   ];

@@ -49,7 +49,8 @@ export async function conductTrace(request: TraceRequest, ports: TracePorts): Pr
   if (local !== undefined) {
     const trace = await conductTrace({ ...request, to: local }, ports);
     const text =
-      `${request.to} is ${local} for ${request.from}, without a query outside, so no rule for the name applies`;
+      `${request.to} resolves to ${local} for ${request.from} without an external query, ` +
+      "so no rule for the name applies";
     return { ...trace, steps: [warn("lookup", text), ...trace.steps] };
   }
   const plan = traceIngress(request, ports.world) ?? traceName(toName) ??

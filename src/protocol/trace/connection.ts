@@ -36,20 +36,21 @@ export function judgeConnection(
     return unknown("connect", `only the first two packets of the handshake were tried: ${why}`);
   }
   if (!isConnected(seen)) return broken(plan, seen, connection);
-  const whole = `a whole handshake from a port of ${from.label}`;
+  const whole = `full handshake from ${from.label}`;
   if (seen.sender.detail?.client?.isTurnedAway) {
     return warn(
       "connect",
-      `${whole}, and the server has closed it at once: it may refuse this client, so read its log`,
+      `${whole}, but the server closed the connection immediately: check its log to see ` +
+        "whether it rejects this client",
     );
   }
   if (connection.stage === "served") {
-    return ok(connection, "connect", `${whole}, and the server has taken the connection`);
+    return ok(connection, "connect", `${whole}, and the server accepted the connection`);
   }
   if (connection.error !== null) return warn("connect", `${whole}, and then a reset`);
   const queued = seen.receiver.detail?.queued ?? null;
   if (queued === null) {
-    return unknown("connect", `${whole}; whether a program takes the connection was not seen`);
+    return unknown("connect", `${whole}; could not see whether a program accepted the connection`);
   }
   return queued === 0
     ? ok(connection, "connect", whole)
@@ -60,8 +61,8 @@ function noFreePort({ from, to }: TracePlan): TraceFinding {
   return {
     cause: "route",
     step: bad("connect", `${from.label} has no free port`),
-    summary:
-      `A probe reaches ${to.label}, and a client cannot: ${from.label} has used up its range of ports.`,
+    summary: `A probe reaches ${to.label}, but a client cannot: ${from.label} has run out of ` +
+      "ephemeral ports.",
     remedy: { where: whereIs(from), command: "ss -s; sysctl net.ipv4.ip_local_port_range" },
   };
 }
@@ -71,9 +72,8 @@ function idleServer(plan: TracePlan, what: string): TraceFinding {
   return {
     cause: "listener",
     step: bad("listener", `the server ${what}`),
-    summary: `Packets arrive ${where}, and the server on ${
-      serviceWords(plan)
-    } does not take them. It may be paused, stuck or overloaded.`,
+    summary: `Packets arrive ${where}, but the server on ${serviceWords(plan)} is not reading ` +
+      "them. It may be paused, stuck or overloaded.",
     remedy: { where, command: `ss -ln${plan.service.protocol === "tcp" ? "t" : "u"}p` },
   };
 }
@@ -81,7 +81,7 @@ function idleServer(plan: TracePlan, what: string): TraceFinding {
 function judgeDatagramQueue(plan: TracePlan, seen: Observations): TraceFinding | null {
   const queued = seen.receiver.detail?.queued ?? 0;
   if (queued === 0 || !seen.hasStandingQueue) return null;
-  return idleServer(plan, `does not empty its queue: ${queued} bytes wait`);
+  return idleServer(plan, `is not draining its queue: ${queued} bytes pending`);
 }
 
 function broken(
@@ -99,15 +99,15 @@ function broken(
     return {
       cause: "refused",
       step: unknown("connect", "a reset follows the handshake"),
-      summary:
-        `${to.label} answers, and the connection is reset at once. The server may do that to a client that sends nothing, or a filter does it.`,
+      summary: `${to.label} responds, but the connection is reset immediately. Either the server ` +
+        "resets clients that send nothing, or a firewall does.",
       isUncertain: true,
     };
   }
   const found = isOpened ? last && judgeLoss(leg, last) : there.last && findCause(there, back);
   const lead = isOpened
-    ? "The first two packets of a connection pass, and the later ones do not."
-    : `A probe passes, and a connection from a port of ${from.label} does not.`;
+    ? "The first two packets of a connection pass, but later ones do not."
+    : `A probe passes, but a real connection from ${from.label} does not.`;
   if (found !== null && found.cause !== "unseen") {
     return { ...found, summary: `${lead} ${found.summary}` };
   }
@@ -115,9 +115,9 @@ function broken(
     cause: found?.cause ?? "lost",
     step: bad(
       "connect",
-      error === null ? "the handshake is not completed" : `it fails with ${error}`,
+      error === null ? "the handshake does not complete" : `it fails with ${error}`,
     ),
-    summary: `${lead} The trace has not seen why.`,
+    summary: `${lead} The trace could not determine why.`,
     remedy: found?.remedy,
   };
 }

@@ -51,7 +51,7 @@ export function judgeCount(plan: TracePlan, seen: Observations): TraceStep | Tra
   return {
     cause: "lost",
     step: bad("loss", `${share}, ${how}`),
-    summary: `${summary} The trace has not seen where.`,
+    summary: `${summary} The trace could not determine where.`,
     remedy: plan.world.onlyNodeId === null ? undefined : onManager(commandOf(plan)),
   };
 }
@@ -69,7 +69,7 @@ function locate(plan: TracePlan, seen: Observations): TraceFinding | null {
     return {
       ...finding,
       summary:
-        `${finding.summary} If it limits a rate, the probes themselves may have exceeded that.`,
+        `${finding.summary} If this is a rate limit, the probes themselves may have exceeded it.`,
     };
   }
   const passed = all.filter(({ sighting }) => sighting.hasPassed);

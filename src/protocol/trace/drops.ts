@@ -35,10 +35,9 @@ export function judgeDrop(leg: TraceLeg, station: Station, sighting: TraceSighti
     const isIpv6 = !sighting.isWrapped && leg.plan.to.address.family === 6;
     return {
       cause,
-      step: bad(subject, `${dropped} at the hook ${sighting.hook}, by no rule of nftables`),
-      summary:
-        `A filter ${where} drops ${what}. It is not of nftables: that leaves iptables-legacy, ` +
-        "a program that takes packets from a queue, or a full table of connections.",
+      step: bad(subject, `${dropped} at the ${sighting.hook} hook, but not by an nftables rule`),
+      summary: `A filter ${where} drops ${what}. It is not an nftables rule, which leaves ` +
+        "iptables-legacy, a program that takes packets from a queue, or a full conntrack table.",
       remedy: { where, command: `${isIpv6 ? "ip6" : "ip"}tables-legacy-save -c` },
     };
   }
@@ -71,8 +70,7 @@ function ownDrop(
     return {
       cause: "open",
       step: bad("open", `${hostname} has not opened ${serviceWords(plan)} to ${plan.network.name}`),
-      summary:
-        `A network reaches only those ports of a host that --open names, whatever the rules say.`,
+      summary: "A network can reach only the host ports listed in --open, regardless of its rules.",
       remedy: onHost(
         hostname,
         `agent host attach ${plan.network.name} ${
@@ -94,7 +92,7 @@ function ownDrop(
   if (plan.to.kind === "outside" && leg.packet === "probe") return noWayOut(plan, step);
   const reason = station.place === "network"
     ? "A rule allows it, so the host may not have the newest rules."
-    : "Either it must not go this way, or the host lacks something that the cluster wants.";
+    : "Either this path is not allowed, or the host is out of sync with the cluster.";
   return {
     cause: "guard",
     step,
@@ -119,10 +117,9 @@ function falseSender(
     : `a NAT between the hosts rewrites the address of ${sender}`;
   return {
     cause: "guard",
-    step: bad(side.hostname, `refused by the check of senders: ${reason}`),
-    summary:
-      `${side.hostname} takes an address of ${network.name} only from the host that has it. ` +
-      `Either one of the two hosts has not heard of a change, or ${change}.`,
+    step: bad(side.hostname, `refused by the source address check: ${reason}`),
+    summary: `${side.hostname} accepts a source address on ${network.name} only from the host ` +
+      `that owns it. Either one of the two hosts has missed an update, or ${change}.`,
     remedy: onManager("agent doctor"),
   };
 }
@@ -138,8 +135,9 @@ function isOpen({ service: { protocol, port } }: TracePlan, { side }: Station): 
 export function noWayOut(plan: TracePlan, step: TraceFinding["step"]): TraceFinding {
   const { world, network, from, to } = plan;
   if (network.internal) {
-    const summary = `${network.name} is internal, so ${from.label} has no egress. ` +
-      "Start it on a second network that is not.";
+    const summary =
+      `${network.name} is internal, so ${from.label} has no egress. Start it on a second ` +
+      "network that is not internal.";
     return { cause: "egress", step, summary };
   }
   // Several sites may have this address, so the summary names no mapped one.

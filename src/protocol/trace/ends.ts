@@ -239,8 +239,8 @@ function endsAt(
 function nobodyAt(address: string, network: string): TraceFinding {
   return {
     cause: "name",
-    step: bad("name", `${address} is an address of ${network} that nobody has`),
-    summary: `No workload of ${network} has the address ${address}.`,
+    step: bad("name", `${address} is an unassigned address on ${network}`),
+    summary: `No workload on ${network} has the address ${address}.`,
     remedy: onManager(`agent endpoint ls ${network}`),
   };
 }
@@ -256,8 +256,9 @@ function unknownName(
   const meant = closestTo(bare, names.slice(0, MAX_COMPARED));
   const scope = only?.name ?? (world.onlyNodeId === null ? "any network" : "this host's networks");
   const absent = bare.includes(".")
-    ? " For a machine outside, give its address."
-    : " It may be stopped, have no name, or be only on a network of its runtime, such as Docker's bridge.";
+    ? " For an external machine, specify its address."
+    : " It may be stopped, unnamed, or connected only to a container runtime's own network, " +
+      "such as Docker's bridge.";
   const hint = meant === undefined ? absent : `${absent} Did you mean ${meant}?`;
   return {
     cause: "name",
@@ -281,7 +282,7 @@ export function unattached(
   return {
     cause: "network",
     step: bad("network", text),
-    summary: `${text}. A host is on no network until it is attached.`,
+    summary: `${text}. A host is not on any network until it is attached.`,
     remedy: onHost(hostname, `agent host attach ${network ?? "NETWORK"}`),
   };
 }

@@ -76,7 +76,7 @@ function stepsOf(
     return [];
   }
   const steps = [
-    ok(route, "route", `${from.label} sends from ${route.address} by ${route.interfaceName}`),
+    ok(route, "route", `${from.label} sends from ${route.address} via ${route.interfaceName}`),
     ...station.side === near && back.last === null && finding?.step.subject === near.hostname
       ? []
       : departureSteps(there),
@@ -96,7 +96,7 @@ function stepsOf(
     to.kind !== "virtual" && hasLeft(sighting) && sighting.silentNeighbour === null &&
     station === there.stations.at(-1)
   ) {
-    steps.push(ok(sighting, far.hostname, `sent on by ${sighting.interfaceName}`));
+    steps.push(ok(sighting, far.hostname, `forwarded via ${sighting.interfaceName}`));
   } else if (far.sight.problem !== null && back.last?.hasArrived) {
     steps.push(unknown(far.hostname, far.sight.problem));
   }
@@ -106,13 +106,17 @@ function stepsOf(
   if (service.protocol !== "icmp" && (answer?.packet === "answer" || isHeard)) {
     const port = hasArrived ? sighting.port : service.port;
     steps.push(
-      ok(answer ?? sighting, "listener", `something listens on port ${port}/${service.protocol}`),
+      ok(
+        answer ?? sighting,
+        "listener",
+        `a socket is listening on port ${port}/${service.protocol}`,
+      ),
     );
   }
   if (answer !== undefined && isAnswered(back)) {
     steps.push(ok(answer, "answer", `came back to ${from.label}`));
   } else if (isHeard && service.protocol === "udp") {
-    steps.push(unknown("answer", "none, which UDP does not need; the way back was not tried"));
+    steps.push(unknown("answer", "none, which is normal for UDP; the return path was not tested"));
   }
   return steps;
 }
@@ -129,14 +133,14 @@ function departureSteps(there: TraceLeg): readonly TraceStep[] {
   if (proof === undefined) return [];
   const isNamed = left !== undefined && near.sight.path === null && near.sight.detail !== undefined;
   return [
-    ...isNamed ? [ok(left, "route", `${near.hostname} sends by ${left.interfaceName}`)] : [],
+    ...isNamed ? [ok(left, "route", `${near.hostname} sends via ${left.interfaceName}`)] : [],
     ok(proof, near.hostname, `sent to ${far.hostname} ${carrierWords(there)}`),
   ];
 }
 
 function carrierWords({ plan, sides: [near] }: TraceLeg): string {
   const { path } = near.sight;
-  if (path?.relayId) return `in ESP, by the relay ${plan.world.hostnameOf(path.relayId)}`;
+  if (path?.relayId) return `in ESP, via the relay ${plan.world.hostnameOf(path.relayId)}`;
   if (path !== null) {
     return `in ESP, ${path.way === "direct" ? "on the direct path" : "between sites"}`;
   }
@@ -159,8 +163,8 @@ export function judgeSize(plan: TracePlan, seen: Observations): TraceStep | Trac
       return {
         cause: "mtu",
         step: bad("size", `on the way back, ${echoed.text}`),
-        summary:
-          `Large packets reach ${to.label}, and the answers to large pings do not come back. The way back is probably narrower than the MTU of ${network.name}, so long answers hang.`,
+        summary: `Large packets reach ${to.label}, but replies to large pings are lost. The ` +
+          `return path probably has a lower MTU than ${network.name}, so large responses hang.`,
         remedy: onManager(`agent network check ${network.name}`),
       };
     }
@@ -189,10 +193,9 @@ export function judgeSize(plan: TracePlan, seen: Observations): TraceStep | Trac
   const isLowerable = sender.path === null && passedBytes > 0;
   return {
     cause: "mtu",
-    step: bad("size", `${passes}, and those of ${mtuBytes} are lost`),
-    summary:
-      `The path from ${from.label} to ${to.label} is narrower than the MTU of ${network.name}, ` +
-      "and no ICMP says so. Connections begin, and then hang.",
+    step: bad("size", `${passes}, but those of ${mtuBytes} are lost`),
+    summary: `The path from ${from.label} to ${to.label} has a lower MTU than ${network.name}, ` +
+      "and no ICMP error reports it. Connections open, and then hang.",
     remedy: onManager(
       isLowerable
         ? `agent network update ${network.name} --mtu ${passedBytes}`

@@ -43,7 +43,7 @@ Deno.test("the lines go up to where the probe was dropped", () => {
     "ok name: db is 10.64.0.3 on shop, on host2",
     "ok rules: shop is open",
     "ok route: web sends from 10.64.0.2 by eth0",
-    "ok host1: sent to host2 in ESP, by the relay cloud1",
+    "ok host1: sent to host2 in ESP, via the relay cloud1",
     "bad host2: dropped by the host's firewall: table ip filter, chain INPUT, rule 2",
   ]);
   assert.deepEqual([outcome, cause, remedy?.where], ["failed", "host-firewall", "on host2"]);
@@ -120,9 +120,9 @@ Deno.test("a probe that arrives is judged by the listeners and by its answer", (
     );
     return `${cause}: ${steps.at(-1)?.text}`;
   };
-  assert.match(said(closed, []), /^listener: nothing listens/);
+  assert.match(said(closed, []), /^listener: nothing is listening/);
   assert.match(said(closed, ["127.0.0.1", "::1"]), /^listener: .*loopback/);
-  assert.match(said(closed, ["::"]), /^listener: .*the other family/);
+  assert.match(said(closed, ["::"]), /^listener: .*the other address family/);
   assert.match(said(closed, ["10.64.9.9"]), /^listener: .*other addresses/);
   assert.match(said(ARRIVED, ["0.0.0.0"]), /^lost: db sends none/);
   assert.match(said(ARRIVED, ["0.0.0.0"], udp), /^null: /);

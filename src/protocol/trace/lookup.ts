@@ -15,23 +15,23 @@ export function judgeLookup(plan: TracePlan, sights: Sights): TraceStep | TraceF
   const asked = name.text;
   if (lookup === null || lookup.by === "nothing") {
     const why = lookup?.problem ?? whyUntried(plan, sights) ??
-      "the trace does not use the resolver of a host";
+      "the trace does not use a host's resolver";
     return unknown("lookup", `${asked} was not resolved ${whereIs(from)}: ${why}`);
   }
   const failure = (file: string, text: string): TraceFinding => ({
     cause: "name",
     step: bad("lookup", text),
-    summary:
-      `The address ${plan.to.address} works, and ${from.label} does not get it by the name ${asked}: ${text}.`,
+    summary: `The address ${plan.to.address} works, but ${from.label} cannot resolve ${asked} to ` +
+      `it: ${text}.`,
     remedy: { where: whereIs(from), command: `cat /etc/${file}` },
   });
   if (lookup.by === "nsswitch") {
-    return failure("nsswitch.conf", "its nsswitch.conf has no dns for hosts");
+    return failure("nsswitch.conf", "its nsswitch.conf does not list dns for hosts");
   }
   if (lookup.by === "permission") {
     const remedy = { where: whereIs(from), command: "ls -lL /etc/resolv.conf" };
     return {
-      ...failure("resolv.conf", "one of its processes may not read its resolv.conf"),
+      ...failure("resolv.conf", "one of its processes is not permitted to read its resolv.conf"),
       remedy,
     };
   }
@@ -46,11 +46,11 @@ export function judgeLookup(plan: TracePlan, sights: Sights): TraceStep | TraceF
     : ["hosts", "its /etc/hosts", ""];
   const { addresses } = lookup;
   if (addresses.length === 0) {
-    if (silent === "") return failure(file, `${giver} gives no address for ${asked}`);
+    if (silent === "") return failure(file, `${giver} returns no address for ${asked}`);
     return failure(file, `its name server ${silent} does not answer in time`);
   }
   const gives = (some: readonly string[]) =>
-    `${giver} gives ${some.slice(0, SHOWN).join(", ")}${
+    `${giver} returns ${some.slice(0, SHOWN).join(", ")}${
       some.length > SHOWN ? ", …" : ""
     } for ${asked}`;
   const wrong = addresses.filter((one) => !name.addresses.includes(one));
@@ -61,5 +61,5 @@ export function judgeLookup(plan: TracePlan, sights: Sights): TraceStep | TraceF
   const text = `${whereIs(from)}, ${gives(addresses)}`;
   return silent === ""
     ? ok(lookup, "lookup", text)
-    : warn("lookup", `${text}, after a wait for ${silent}`);
+    : warn("lookup", `${text}, after waiting for ${silent}`);
 }

@@ -62,8 +62,8 @@ function countsOf(side: Side, ...places: readonly Station["place"][]): readonly 
 export function countWords(counts: readonly KernelCount[]): string {
   const words = counts.map(({ name, packets, meaning }) => `${packets} × ${name} (${meaning})`);
   return counts.length === 0
-    ? " The kernel has counted no loss there."
-    : ` Meanwhile the kernel has counted there: ${words.join("; ")}.`;
+    ? " The kernel counted no drops there."
+    : ` Kernel counters there during the trace: ${words.join("; ")}.`;
 }
 
 function lacksKey(leg: TraceLeg, side: Side, prefix: "XfrmIn" | "XfrmOut"): TraceFinding | null {
@@ -72,12 +72,12 @@ function lacksKey(leg: TraceLeg, side: Side, prefix: "XfrmIn" | "XfrmOut"): Trac
   const [near, far] = leg.sides;
   const text = prefix === "XfrmOut"
     ? `has no key to encrypt ${nounOf(leg)} for ${far.hostname}`
-    : `has no key that fits the ESP of ${near.hostname}`;
+    : `has no key that matches the ESP packets from ${near.hostname}`;
   return {
     cause: "key",
     step: bad(side.hostname, text),
-    summary: `${side.hostname} ${text}. Nothing is sent in the clear.${countWords(counts)} ` +
-      "Lost keys come back by themselves, unless a program keeps deleting them.",
+    summary: `${side.hostname} ${text}. Nothing is sent in the clear.${countWords(counts)} Lost ` +
+      "keys are restored automatically, unless a program keeps deleting them.",
     remedy: onHost(side.hostname, "agent status"),
   };
 }
@@ -89,9 +89,8 @@ function noNeighbour(leg: TraceLeg, { station, sighting }: LastSeen): TraceFindi
   return {
     cause: "neighbour",
     step: bad(subject, `${silentNeighbour} does not answer on ${interfaceName}`),
-    summary:
-      `${subject} cannot pass ${nounOf(leg)} on: no machine on ${interfaceName} says that it ` +
-      `has ${silentNeighbour}. That one may be off, or not on this link.`,
+    summary: `${subject} cannot forward ${nounOf(leg)}: no machine on ${interfaceName} responds ` +
+      `for ${silentNeighbour}. That machine may be off, or not on this link.`,
     remedy: {
       where: `${workload === null ? "on" : "in"} ${subject}`,
       command: "ip neighbour",
@@ -109,13 +108,13 @@ function betweenHosts(leg: TraceLeg, last: LastSeen): TraceFinding {
   const check = onManager(`agent network check ${network.name}`);
   const { path } = near.sight;
   const relay = path?.relayId ? world.hostnameOf(path.relayId) : null;
-  const sent = `${nounOf(leg)} has left ${near.hostname}, and does not arrive`;
+  const sent = `${nounOf(leg)} left ${near.hostname}, but did not arrive`;
   if (path?.way === "none") {
     return {
       cause: "path",
       step: bad(near.hostname, `has no path to ${far.hostname}`),
       summary: `${near.hostname} and ${far.hostname} have no direct path, and no relay that both ` +
-        `reach. See whether the relays run, and whether UDP port ${CARRIER_PORT} reaches them.`,
+        `reach. Check that the relays are running and reachable on UDP port ${CARRIER_PORT}.`,
       remedy: check,
     };
   }
@@ -125,7 +124,7 @@ function betweenHosts(leg: TraceLeg, last: LastSeen): TraceFinding {
   const keyless = lacksKey(leg, far, "XfrmIn");
   if (keyless !== null) return keyless;
   if (path !== null) {
-    const way = relay === null ? "The direct path" : `The path by the relay ${relay}`;
+    const way = relay === null ? "The direct path" : `The path via the relay ${relay}`;
     const isDead = path.relayId !== null && world.isSilent(path.relayId);
     return {
       cause: "path",
@@ -133,7 +132,7 @@ function betweenHosts(leg: TraceLeg, last: LastSeen): TraceFinding {
       summary: `${way} from ${near.hostname} to ${far.hostname} loses packets. ` +
         (isDead
           ? `${relay} does not answer the leader either.`
-          : `It is UDP port ${CARRIER_PORT}.`),
+          : `It uses UDP port ${CARRIER_PORT}.`),
       remedy: check,
     };
   }
@@ -142,22 +141,22 @@ function betweenHosts(leg: TraceLeg, last: LastSeen): TraceFinding {
   const isRead = leg.sides.every((side) => placeAt({ side, place: "host" })?.filters !== undefined);
   const [hop, peer] = [sighting.nextHop, far.sight.detail?.underlay];
   const arp = hop && peer?.mac && hop.address === peer.address && hop.mac !== peer.mac
-    ? ` ARP may be wrong, too: ${near.hostname} sends to ${hop.mac}, and ${far.hostname} has ${peer.mac}.`
+    ? ` ARP may be wrong, too: ${near.hostname} sends to ${hop.mac}, but ${far.hostname} ` +
+      `has ${peer.mac}.`
     : "";
   const example = sighting.round === "repeat"
     ? "a faulty or overloaded link"
-    : "a cloud's security group";
+    : "a cloud security group";
   const carrier = sighting.protocol === PROTOCOLS.esp
     ? "ESP (IP protocol 50)"
     : `UDP port ${sighting.port}`;
   return {
     cause: "underlay",
     step: bad(far.hostname, sent),
-    summary: `The ${leg.packet} leaves ${near.hostname} by ${sighting.interfaceName}. ` +
-      `Probably something between ${near.hostname} and ${far.hostname} drops ${carrier}, such as ${example}.${arp} ` +
-      `On the hosts, the trace has not seen ${
-        isRead ? "eBPF at tcx" : "tc, eBPF"
-      } and chains of the family netdev.` +
+    summary: `The ${leg.packet} leaves ${near.hostname} via ${sighting.interfaceName}. Probably ` +
+      `something between ${near.hostname} and ${far.hostname} drops ${carrier}, such as ` +
+      `${example}.${arp} On the hosts, the trace could not inspect ` +
+      `${isRead ? "eBPF at tcx" : "tc, eBPF"} or netdev chains.` +
       countWords([...countsOf(near, "host"), ...countsOf(far, "host")]),
     remedy: check,
   };
@@ -185,9 +184,9 @@ function unseen({ plan }: TraceLeg, hostname: string, problem: string): TraceFin
   return {
     cause: "unseen",
     step: unknown(hostname, problem),
-    summary: `The probe has left this side, and no answer has come${
-      isUdp ? ", which UDP does not need" : ""
-    }. What became of it is not known: ${hostname} ${problem}.`,
+    summary: "The probe left this host, but no reply " +
+      `arrived${isUdp ? ", which is normal for UDP" : ""}. The trace could not follow it ` +
+      `further: ${hostname} ${problem}.`,
     remedy: plan.world.onlyNodeId === null
       ? onHost(hostname, "agent status")
       : onManager(commandOf(plan)),
@@ -199,15 +198,16 @@ function unseen({ plan }: TraceLeg, hostname: string, problem: string): TraceFin
 export function beyond({ plan }: TraceLeg, { station, sighting }: LastSeen): TraceFinding {
   const { network, to, service } = plan;
   const via = workloadAt(plan, station) ?? station.side.hostname;
-  const how = hasLeft(sighting) ? `left ${via} by ${sighting.interfaceName}` : `come to ${via}`;
-  const left = `The probe has ${how}, and no answer has come`;
+  const how = hasLeft(sighting) ? `left ${via} via ${sighting.interfaceName}` : `reached ${via}`;
+  const left = `The probe has ${how}, but no reply has arrived`;
   const { hostname, sight } = station.side;
   if (to.kind === "outside" && sight.lacksMasquerade) {
     return {
       cause: "egress",
-      step: bad(hostname, "Docker's masquerading is gone"),
-      summary:
-        `${left}. It still has the container's address, because ${hostname} has lost Docker's rules, as after \`nft flush ruleset\`. dockerd makes them at its start.`,
+      step: bad(hostname, "Docker's masquerading rules are missing"),
+      summary: `${left}. It still has the container's address, because ${hostname} has lost ` +
+        "Docker's rules, for example after `nft flush ruleset`. dockerd recreates them when it " +
+        "starts.",
       remedy: onHost(hostname, "systemctl restart docker"),
     };
   }
@@ -215,7 +215,7 @@ export function beyond({ plan }: TraceLeg, { station, sighting }: LastSeen): Tra
     return {
       cause: "unseen",
       step: unknown(to.label, "no answer, and no refusal"),
-      summary: `${left}, which UDP does not need. The trace does not see where it went.`,
+      summary: `${left}, which is normal for UDP. The trace cannot see where it went.`,
       isUncertain: true,
     };
   }
@@ -224,11 +224,9 @@ export function beyond({ plan }: TraceLeg, { station, sighting }: LastSeen): Tra
     return {
       cause: "way-back",
       step,
-      summary:
-        `${left}. It may still have its source address, so ${to.label} or its router needs a ` +
-        `route to ${
-          subnetsOf(network).join(" and ")
-        } by ${via}. If that is there, a firewall of ${to.label} drops it.`,
+      summary: `${left}. It may still have its original source address, so ${to.label} or its ` +
+        `router needs a route to ${subnetsOf(network).join(" and ")} via ${via}. If that route ` +
+        `exists, a firewall on ${to.label} is dropping the probe.`,
       remedy: onHost(to.label, `ip route get ${plan.from.address}`),
     };
   }
@@ -253,9 +251,9 @@ function lost(leg: TraceLeg, { station, sighting }: LastSeen): TraceFinding {
           subject,
           `its route does not use its own address and link on ${plan.network.name}`,
         ),
-        summary:
-          `${subject} sends to ${plan.to.label} from ${route.address} by ${interfaceName}. ` +
-          `${plan.network.name} takes only packets from ${plan.from.address}, by the link that has it.`,
+        summary: `${subject} sends to ${plan.to.label} from ${route.address} via ` +
+          `${interfaceName}. ${plan.network.name} accepts packets only from ` +
+          `${plan.from.address}, on the interface with that address.`,
         remedy: { where: `in ${subject}`, command: `ip route get ${plan.to.address}` },
       };
     }
@@ -272,8 +270,8 @@ function lost(leg: TraceLeg, { station, sighting }: LastSeen): TraceFinding {
     ? `in ${inside[place]} on ${side.hostname}`
     : `${workload === null ? "on" : "in"} ${subject}`;
   const how = isLeaving
-    ? `leaving by ${interfaceName}`
-    : `after the hook ${hook}, ${
+    ? `leaving via ${interfaceName}`
+    : `after the ${hook} hook, ${
       hook === "output" || hook === "forward" ? "for" : "from"
     } ${interfaceName}`;
   const counts = [
@@ -282,9 +280,10 @@ function lost(leg: TraceLeg, { station, sighting }: LastSeen): TraceFinding {
   ];
   const isUnsent = place === "network" && next?.isWrapped === true && side !== leg.sides[1];
   const hint = blindness
-    ? ` Not all could be watched: ${blindness}.`
+    ? ` Part of the path could not be observed: ${blindness}.`
     : hook === "prerouting" && place !== "network"
-    ? " Routing comes next: it needs a route, forwarding, and the consent of rp_filter."
+    ? " The next step is routing, which needs a route, IP forwarding, and an rp_filter " +
+      "setting that accepts the packet."
     : isUnsent
     ? ` ${side.hostname} may have no route to ${leg.sides[1].hostname}.`
     : "";

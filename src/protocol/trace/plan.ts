@@ -180,7 +180,7 @@ function findPair(request: TraceRequest, world: TraceWorld): Pair | TraceFinding
   const sources = named.filter(({ kind }) => ["workload", "host", "pod"].includes(kind));
   const [first] = sources;
   if (first === undefined) {
-    return wrongName(`${request.from} is no workload, pod or host, so no probe can start there`);
+    return wrongName(`${request.from} is not a workload, pod or host, so no probe can start there`);
   }
   const found = findEnds(request.to, world, sources);
   if ("cause" in found) return found;
@@ -193,7 +193,7 @@ function findPair(request: TraceRequest, world: TraceWorld): Pair | TraceFinding
   if (shared.length > 1) {
     const names = shared.map(({ name }) => name).sort();
     return wrongName(
-      `${first.label} is on ${names.join(" and ")}: choose one, as in ${first.label}.${names[0]}`,
+      `${first.label} is on ${names.join(" and ")}. Choose one, such as ${first.label}.${names[0]}`,
     );
   }
   // Of replicas: one that this host can see, or else one whose host answers.
@@ -208,7 +208,7 @@ function findPair(request: TraceRequest, world: TraceWorld): Pair | TraceFinding
   const [own, other] = [from[0]?.endpoint?.spoke, asked.endpoint?.spoke];
   if (!knowEachOther(own, other)) {
     const text = `${first.label} is in the spoke ${own}, and ${asked.label} in ${other}`;
-    const summary = `${text}. No packet passes between two spokes.`;
+    const summary = `${text}. Spokes cannot reach each other.`;
     return { cause: "network", step: bad("network", text), summary };
   }
   const replicas = asked.virtual
@@ -229,11 +229,15 @@ function findPair(request: TraceRequest, world: TraceWorld): Pair | TraceFinding
 function outsideEnds(text: string, sources: readonly End[]): readonly End[] | TraceFinding {
   const address = present(addressIn(text), "The address");
   if (NO_TARGETS.some((prefix) => Cidr.parse(prefix).contains(address))) {
-    return wrongName(`${address} is a loopback, link-local or group address, which is not traced`);
+    return wrongName(
+      `${address} is a loopback, link-local or multicast address, which cannot be traced`,
+    );
   }
   const inside = sources.filter(({ kind }) => kind !== "host");
   if (inside.length === 0) {
-    return wrongName(`${address} is on no network, and a host is traced only into its networks`);
+    return wrongName(
+      `${address} is not on any network, and a trace from a host must target one of its networks`,
+    );
   }
   // A workload has one way out, if any of its networks has one.
   const open = inside.filter(({ network }) => !network.internal);
@@ -261,8 +265,9 @@ function apart(sources: readonly End[], targets: readonly End[], world: TraceWor
       "network",
       `${from.label} is on ${namesOf(sources)}, and ${to.label} on ${namesOf(targets)}`,
     ),
-    summary: `${from.label} and ${to.label} have no common network, and networks are apart. ` +
-      `Start ${from.label} on ${to.network.name}, too.`,
+    summary:
+      `${from.label} and ${to.label} have no common network, and networks are isolated from ` +
+      `each other. Start ${from.label} on ${to.network.name}, too.`,
   };
 }
 
@@ -284,7 +289,7 @@ function lacksFamily({ from, to }: Pair, family: IpFamily): TraceFinding {
   return {
     cause: "network",
     step: bad("network", text),
-    summary: `${text}, so ${from.label} does not reach ${to.label} by it.`,
+    summary: `${text}, so ${from.label} cannot use it to reach ${to.label}.`,
     remedy: isOfNetwork ? onManager(`agent network update ${name} --ipv6`) : undefined,
   };
 }
@@ -306,7 +311,7 @@ function describe(end: ProbeEnd, world: TraceWorld): string {
       const mapping = route?.to === undefined
         ? ""
         : `, which maps it to ${mapAddress(address, Cidr.parse(route.to))}`;
-      return `${address} is behind the route ${route?.prefix} of ${network.name}, by ${via}${hostname}${mapping}`;
+      return `${address} is behind the route ${route?.prefix} of ${network.name}, via ${via}${hostname}${mapping}`;
     }
     case "service":
       return `${address} is the address of a Service on ${network.name}`;
@@ -321,10 +326,10 @@ function obstacleOf(probe: AskedConnection & Pick<TracePlan, "world">): TraceFin
   const { world, from, to } = probe;
   const closed = [from, to].find(({ route, endpoint }) => route && endpoint === undefined);
   if (closed !== undefined) {
-    const text = `The route ${closed.route?.prefix} has no endpoint now`;
+    const text = `The route ${closed.route?.prefix} currently has no endpoint`;
     return {
       cause: "route",
-      step: bad("route", "its workload does not run, or its host is not attached"),
+      step: bad("route", "its workload is not running, or its host is not attached"),
       summary: `${text}, so it is down.`,
       remedy: onManager(`agent route ls ${to.network.name}`),
     };
@@ -334,8 +339,10 @@ function obstacleOf(probe: AskedConnection & Pick<TracePlan, "world">): TraceFin
   const hostname = world.hostnameOf(nodeId);
   return {
     cause: "unseen",
-    step: { subject: hostname, state: "unknown", text: "this host sends no probe from there" },
-    summary: `${from.label} is on a different host. Trace there, or on a manager with a leader.`,
+    step: { subject: hostname, state: "unknown", text: "this host cannot send a probe from there" },
+    summary:
+      `${from.label} is on a different host. Run the trace there, or on a manager that can ` +
+      "reach the leader.",
     remedy: onHost(hostname, commandOf(probe)),
     isUncertain: true,
   };

@@ -46,16 +46,16 @@ Deno.test("of replicas, one is taken that can be watched", () => {
 
 Deno.test("what is wrong without a probe is named", () => {
   const cases = {
-    "web db": /^name: web is on bank and shop: choose one, as in web\.bank/,
+    "web db": /^name: web is on bank and shop\. Choose one, such as web\.bank/,
     "wbe.shop db": /^name: No workload or host on shop is called "wbe"/,
     "web jobs": /^name: .*Did you mean job\?/,
     "web job-3": /^name: .*may be stopped.*Docker's bridge/,
-    "web example.com": /^name: .*give its address/,
+    "web example.com": /^name: .*specify its address/,
     "web 10.64.0.9": /^name: No workload of shop has the address/,
     "192.168.7.9 web": /^name: .*no probe can start there/,
     "web 169.254.169.254": /^name: .*link-local/,
     "web ::ffff:127.0.0.1": /^name: .*loopback/,
-    "host2 198.51.100.1": /^name: .*only into its networks/,
+    "host2 198.51.100.1": /^name: .*must target one of its networks/,
     "db.shop job": /^network: db and job have no common network/,
     "job host2": /^network: .*agent host attach bank$/,
     "job host:host3": /^network: .*agent host attach bank$/,
@@ -94,5 +94,5 @@ Deno.test("the rules' line names the rule that fits in ends, port and hosts", ()
     "agent rule add shop --from web --to 192.168.7.9/32 --protocol icmp",
   );
   assert.equal(said({ port: 5432 }, { nodeIds: ["host1"] }), "agent rule ls shop");
-  assert.equal(said({ to: "198.51.100.1" }), "the rules do not govern egress");
+  assert.equal(said({ to: "198.51.100.1" }), "the rules do not apply to egress");
 });

@@ -33,9 +33,9 @@ export function judgeRules(plan: TracePlan): RulesVerdict {
   const isOutside = to.kind === "outside";
   const projected = isOutside ? egressRulesOf(plan) : world.rulesOf(network.id);
   if (projected === undefined) {
-    return allowed(isOutside ? "the rules do not govern egress" : `${network.name} is open`);
+    return allowed(isOutside ? "the rules do not apply to egress" : `${network.name} is open`);
   }
-  if (to.kind === "virtual") return allowed("they judge the connection to the replica");
+  if (to.kind === "virtual") return allowed("they apply to the connection to the replica");
   const { rule, distrusting } = findRule(plan, projected.rules);
   if (rule !== undefined) {
     const verdict = allowed(`allowed by "${formatRule(spellRule(rule, world.hostnameOf))}"`);
@@ -50,20 +50,21 @@ export function judgeRules(plan: TracePlan): RulesVerdict {
       step,
       refusal: {
         ...refusal,
-        summary: `${refusal.summary} outside:public leaves out the host's own LAN.`,
+        summary: `${refusal.summary} outside:public excludes the host's own LAN.`,
       },
     };
   }
   const refusal = refusalOf(plan, distrusting);
   if (isOutside && projected.rules.some(({ to }) => to.kind === "outside" && to.name)) {
     const text =
-      `none has the address ${to.address}; one for a name holds once ${from.label} has asked for it`;
+      `no rule matches the address ${to.address}; a rule for a name applies only after ` +
+      `${from.label} has resolved that name`;
     return { step: { subject: "rules", state: "warn", text }, refusal };
   }
   if (projected.defaultAction === "deny") {
     return { step: { ...refusal.step, state: "warn" }, refusal };
   }
-  const text = `none allows it, and it passes only because ${network.name} counts`;
+  const text = `no rule allows it; it passes only because ${network.name} is in count mode`;
   return { step: { subject: "rules", state: "warn", text }, refusal };
 }
 
@@ -104,7 +105,7 @@ export function refusalOf(plan: RuledConnection, distrusting: string | undefined
   const listing = onManager(`agent rule ls ${network.name}`);
   if (distrusting !== undefined) {
     const summary =
-      `${closed} The rule ${distrusting} would, but only on the hosts that it trusts.`;
+      `${closed} The rule ${distrusting} would allow it, but only on the hosts that it trusts.`;
     return { ...finding, summary, remedy: listing };
   }
   if (from.kind === "outside" && `${from.address}` === UNKNOWN_ADDRESS) {

@@ -32,12 +32,12 @@ export function judgeVirtual(
   }
   if (virtual?.backends.length === 0) return failure("listener", "no replica is ready");
   if (back.last?.hasArrived) return failure("refused", `${serviceWords(plan)} is refused there`);
-  if (protocol !== "udp") return failure("unseen", "no answer comes from it");
+  if (protocol !== "udp") return failure("unseen", "it does not reply");
   return {
     cause: "unseen",
     step: unknown("service", "no answer, and no refusal"),
-    summary:
-      `No answer comes from ${label}, which UDP does not need. The trace does not see which replica gets the probe.`,
+    summary: `No reply from ${label}, which is normal for UDP. The trace cannot see which ` +
+      "replica receives the probe.",
     isUncertain: true,
   };
 }

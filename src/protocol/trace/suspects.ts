@@ -37,7 +37,7 @@ function translationsOn(there: TraceLeg) {
     const { address, port, rule } = sighting.translation;
     if (isOwnRule(rule) || (station.isWrapped && station.side.sight.path !== null)) return [];
     const to = port === null ? address : `${address} port ${port}`;
-    const by = rule === null ? "no rule of nftables was seen to do it" : ruleWords(rule);
+    const by = rule === null ? "no matching nftables rule was seen" : ruleWords(rule);
     return [{
       station,
       sighting,
@@ -60,7 +60,7 @@ export function suspectSteps(there: TraceLeg): readonly TraceStep[] {
       (place?.filters ?? []).map((one) =>
         unknown(
           subjectAt(plan, station),
-          `has ${filterWords(one)}, into which the trace cannot look`,
+          `has ${filterWords(one)}, which the trace cannot inspect`,
         )
       )
     ),
@@ -84,8 +84,8 @@ export function judgeRedirect(there: TraceLeg, finding: TraceFinding | null): Tr
   };
   if (finding === null) {
     if (station.place !== "source" || last?.hasArrived) return null;
-    const summary =
-      `${redirects}, which answers. Whether that passes connections on to ${plan.to.label} was not tried.`;
+    const summary = `${redirects}, which answers. The trace did not test whether it forwards ` +
+      `connections to ${plan.to.label}.`;
     return { cause: "unseen", step: unknown(subject, text), summary, remedy, isUncertain: true };
   }
   const isAnswered = placeAt(station)?.sightings.some(({ packet }) => packet === "answer");
@@ -100,10 +100,10 @@ export function judgeRedirect(there: TraceLeg, finding: TraceFinding | null): Tr
 }
 
 function filterWords({ interfaceName, at, kind }: TracedFilter): string {
-  if (at === "xdp") return `a program of XDP on ${interfaceName}`;
+  if (at === "xdp") return `an XDP program on ${interfaceName}`;
   return at === "qdisc"
-    ? `the queue ${kind} of tc on ${interfaceName}`
-    : `a filter of tc (${kind}) at the ${at} of ${interfaceName}`;
+    ? `the ${kind} qdisc on ${interfaceName}`
+    : `a tc filter (${kind}) at the ${at} of ${interfaceName}`;
 }
 
 function listingOfFilter({ interfaceName, at }: TracedFilter): string {
@@ -137,10 +137,10 @@ function strayLink(
   ) return null;
   return {
     cause: "route",
-    step: bad(hostname, `the ${leg.packet} leaves by ${interfaceName}, and does not arrive`),
-    summary:
-      `${hostname} sends to ${far.hostname} by ${interfaceName}, though its address ${own.address} is on ${own.interfaceName}. ` +
-      "That route is the likely cause: a VPN may have set it.",
+    step: bad(hostname, `the ${leg.packet} leaves via ${interfaceName}, but does not arrive`),
+    summary: `${hostname} sends to ${far.hostname} via ${interfaceName}, though its address ` +
+      `${own.address} is on ${own.interfaceName}. That route is the likely cause: a VPN may ` +
+      "have set it.",
     remedy: onHost(hostname, `ip rule; ip route show table all dev ${shellWord(interfaceName)}`),
   };
 }
@@ -168,7 +168,7 @@ function wrongNeighbour(
     cause: "neighbour",
     step: bad(
       subject,
-      `sends to ${nextHop.address} at ${nextHop.mac}, and ${owner.label} has ${owner.mac}`,
+      `sends to ${nextHop.address} at ${nextHop.mac}, but ${owner.label} has ${owner.mac}`,
     ),
     summary:
       `${subject} has a wrong neighbour entry for ${owner.label}, so the ${leg.packet} goes to a different MAC address.`,
@@ -214,13 +214,9 @@ function filtered(leg: TraceLeg, { station, sighting }: LastSeen): TraceFinding 
       subjectAt(leg.plan, first.station),
       `the ${leg.packet} was last seen before ${filterWords(first.filter)}`,
     ),
-    summary:
-      `The ${leg.packet} was last seen ${
-        whereAt(leg.plan, station)
-      }, leaving by ${sighting.interfaceName}. ` +
-      `It may be taken by ${words.join(", or by ")}${
-        isBetween ? ", or by something between the hosts" : ""
-      }.`,
+    summary: `The ${leg.packet} was last seen ${whereAt(leg.plan, station)}, leaving via ` +
+      `${sighting.interfaceName}. It may have been dropped or redirected by ` +
+      `${words.join(", or by ")}${isBetween ? ", or by something between the hosts" : ""}.`,
     remedy: remedyAt(leg, first.station, listingOfFilter(first.filter)),
   };
 }

@@ -34,7 +34,7 @@ export function whyUntried(
   { isProbeOnly, world, from }: TracePlan,
   { sender }: Sights,
 ): string | null {
-  if (isProbeOnly) return "--probe-only leaves that out";
+  if (isProbeOnly) return "--probe-only skips this";
   if (sender.detail !== undefined) return null;
   return `${world.hostnameOf(from.endpoint.nodeId)} ${
     sender.problem ?? "runs a version that sends only the probe"

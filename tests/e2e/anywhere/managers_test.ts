@@ -195,7 +195,7 @@ Deno.test("a change after which managers could not dial each other is refused, a
 
     // A public address is not believed: the router does not forward the port yet.
     await manager.must(...update(home, "--public", world.site("home").address));
-    await assertRefused(manager, promote, /Nothing answers at 192\.0\.2\.33:7443/);
+    await assertRefused(manager, promote, /No response from 192\.0\.2\.33:7443/);
     await world.site("home").forwardPort(home, "tcp", 7443);
     await manager.must(...update(manager, "--no-public"));
     await assertRefused(manager, promote, /it does not reach the manager cloud1/);

@@ -50,7 +50,7 @@ Deno.test("how hosts get their places", (t) =>
         );
         await refused(
           cloud1,
-          /different address of this host's own subnet/,
+          /another address in this host's own subnet/,
           "init",
           "--public",
           cloud2.address,

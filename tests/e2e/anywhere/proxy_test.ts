@@ -30,7 +30,7 @@ Deno.test("a host behind a proxy", (t) =>
         assert.notEqual(status, 0);
         assert.match(
           stderr.replace(/\s+/g, " "),
-          /the proxy \S+ wants a different user or password/,
+          /the proxy \S+ requires a different user or password/,
         );
         assert.doesNotMatch(stdout + stderr, /mistyped/);
       });

@@ -69,7 +69,7 @@ Deno.test("Docker's containers stay behind their border when their endpoint or t
       const enter = (one: Guest, port: number) =>
         talks.open(world, one, host.address, port, { server: { ip: "0.0.0.0", port: 80 } });
       await talks.expect({ pass: [enter(bystanders[0], 8081)], stop: [enter(pay, 8080)] });
-      assert.match(lastWords, /stay cut off/);
+      assert.match(lastWords, /remain disconnected/);
     });
 
     await step("they stay so when that host is cleaned up, and when they restart", async () => {
@@ -89,7 +89,7 @@ Deno.test("Docker's containers stay behind their border when their endpoint or t
         await startDocker(manager);
         await manager.must("docker", "enable");
         const old = await runOnManager("old");
-        assert.match((await manager.agent("docker", "disable")).stderr, /remove them first/);
+        assert.match((await manager.agent("docker", "disable")).stderr, /Remove them first/);
         const { items } = await manager.socket.get("/v1/attachments");
         await manager.socket.delete(`/v1/attachments/${items[0].id}`);
         await manager.must("docker", "disable");
@@ -109,7 +109,10 @@ Deno.test("Docker's containers stay behind their border when their endpoint or t
         await assertNoRemains(manager);
         await expect([bystanders[1]], [till]);
         assert.equal(status, 0);
-        assert.match(stderr.replace(/\s+/g, " "), /stay cut off.* \(veth\w+\).*docker rm -f/);
+        assert.match(
+          stderr.replace(/\s+/g, " "),
+          /remain disconnected.* \(veth\w+\).*docker rm -f/,
+        );
         await manager.sh("docker rm -f till");
         assert.equal(await manager.sh("ip -o link show master docker_gwbridge"), "");
       },

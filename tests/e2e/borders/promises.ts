@@ -248,7 +248,7 @@ async function refusedTable(scene: Scene, { pay, job }: Pair): Promise<void> {
   using talks = new Talks();
   const open = (from: Party) => talks.open(from, world, "203.0.113.10", 443, UDP);
   try {
-    await scene.prints("doctor", /rules\s+of\s+the\s+border/);
+    await scene.prints("doctor", /border rules/);
     await talks.expect({ pass: [open(bystander)], stop: [open(job)] });
   } finally {
     await host.sh("touch /run/released");

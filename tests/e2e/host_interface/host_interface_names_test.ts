@@ -66,7 +66,7 @@ Deno.test(
           const { status, stderr } = await one.agent("host", "attach", "shop");
           assert.match(
             stderr,
-            /resolved does not run.*server=\/shop\.agent\.internal\/10\.64\.0\.1/,
+            /resolved is not running.*server=\/shop\.agent\.internal\/10\.64\.0\.1/,
           );
           assert.deepEqual([status, await files()], [0, before]);
         },
@@ -76,7 +76,7 @@ Deno.test(
         const path = one.lab.path("/run/systemd/resolve/io.systemd.Resolve");
         const listener = Deno.listen({ transport: "unix", path });
         const wasAsked = listener.accept().then((one) => (one.close(), true), () => false);
-        assert.match((await attachHost(one, "shop")).names, /resolved does not run/);
+        assert.match((await attachHost(one, "shop")).names, /resolved is not running/);
         listener.close();
         assert.equal(await wasAsked, false);
         await one.sh("rm -rf /run/systemd/resolve");
@@ -132,7 +132,7 @@ Deno.test(
         async () => {
           await stop(resolved);
           resolved = await startResolved(one, "DNSOverTLS=yes");
-          assert.match((await attachHost(one, "shop")).names, /^Write NAME\.shop\.agent\.internal/);
+          assert.match((await attachHost(one, "shop")).names, /^Use NAME\.shop\.agent\.internal/);
           await finds("far.shop.agent.internal");
           assert.match(await one.sh("resolvectl domain ag-shop"), /: ~agent\.internal$/m);
         },

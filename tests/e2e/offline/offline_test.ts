@@ -101,7 +101,7 @@ Deno.test("a shop works without its manager", (t) =>
       await front.must("netns", "rm", "guest");
       const { status, stderr } = await front.agent("exec", "shop", "--name", "new", "--", "true");
       assert.equal(status, 4);
-      assert.match(stderr, /only a workload that ran here starts/);
+      assert.match(stderr, /a workload can start only if it ran here before/);
     });
 
     await step("the leader's return disturbs nothing, and frees what has ended", async () => {

@@ -123,13 +123,13 @@ async function yields({ entry, near, outside }: Scene): Promise<void> {
     publish: [{ mode: "ingress", hostPort: 80, port: 80 }],
   });
   const status = async () => (await entry.agent("status")).stdout;
-  await waitFor("the alarm", async () => /port 80 is taken by deno/.test(await status()));
+  await waitFor("the alarm", async () => /port 80 is in use by deno/.test(await status()));
   // Else no host with such a program could join.
   assert.match(await status(), /Ready +yes/);
   assert.equal(await ask(outside, entry.address), `${entry.name} sees ${outside.address}`);
   assert.match(await ask(outside, entry.address, 8080) ?? "", /^web/);
   await other.detach();
-  await waitFor("the alarm to go", async () => !/port 80 is taken/.test(await status()));
+  await waitFor("the alarm to go", async () => !/port 80 is in use/.test(await status()));
 }
 
 async function movesOn(scene: Scene): Promise<void> {

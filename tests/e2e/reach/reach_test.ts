@@ -119,7 +119,7 @@ async function isolates({ host, outside, web, vault }: Scene): Promise<void> {
 async function refusesTakenPort({ host, outside }: Scene): Promise<void> {
   const refused = await host.agent("exec", "shop", "--publish", "80:80", "--", "true");
   assert.notEqual(refused.status, 0);
-  assert.match(refused.stderr, /port 80 is taken by deno \(pid \d+\)/);
+  assert.match(refused.stderr, /port 80 is in use by deno \(pid \d+\)/);
   assert.equal(await ask(outside, host.address), `${host.name} sees ${outside.address}`);
   await waitFor("the refused endpoint to be gone", async () => (await host.plan()).length === 0);
 }

@@ -120,7 +120,7 @@ const STEPS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
       ip saddr ${rogue.ip} ip saddr set ${trusted.ip}; }; }'`;
     await planted(rogue.host, [rewrite, `${nft} delete table bridge planted`], async () => {
       for (const [to, host] of [["near", "cloud1"], ["far", "home1"]]) {
-        const words = `bad ${host}: refused by the check of senders: .* not belong to cloud2`;
+        const words = `bad ${host}: refused by the source address check: .* not belong to cloud2`;
         await isBlamed(manager, `rogue ${to}`, "guard", new RegExp(words));
       }
     });

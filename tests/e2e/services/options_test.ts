@@ -173,7 +173,7 @@ Deno.test("the options of a service", (t) =>
         await addService(one, options);
         await hasState(one, "web1", state);
       }
-      await waitFor("the cause", async () => /TLS fails/.test((await one.agent("doctor")).stdout));
+      await waitFor("the cause", async () => /TLS failed/.test((await one.agent("doctor")).stdout));
     });
 
     await t.step("IPv6 is refused at the first SYN while no replica listens on it", async () => {

@@ -41,7 +41,7 @@ Deno.test("two shops share a network with the cloud, and nothing with each other
       }
       assert.equal(await till1.reaches(stock2.ip), false);
       const traced = await cloud.agent("trace", "till.shop1", "stock.shop2");
-      assert.match(traced.stdout + traced.stderr, /No packet passes between two spokes/);
+      assert.match(traced.stdout + traced.stderr, /Spokes cannot reach each other/);
     });
 
     await t.step("the cloud knows a shop's workload only with its site", async () => {

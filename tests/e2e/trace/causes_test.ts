@@ -79,7 +79,7 @@ const HEALTHY: Cases = {
     await isHealthy(one, "host:host2 cache 6379", /sends from .* by ag-shop/);
   },
   "an address outside": async ({ one, outside }) => {
-    await isHealthy(one, `db ${outside.address} 80`, /by gw0/, /host2: sent on by eth0/);
+    await isHealthy(one, `db ${outside.address} 80`, /by gw0/, /host2: forwarded via eth0/);
     await isHealthy(one, `web ${outside.address}`);
   },
   "a server of UDP that never answers, and gets no large datagram": async ({ one, db }) => {
@@ -108,13 +108,13 @@ const CAUSES: Cases = {
     isBlamed(one, "teller teller --ipv6", "network", /update bank --ipv6/),
   "nothing listens": async ({ one }) => {
     for (const port of ["5433", "5433/udp", "5433 --ipv6"]) {
-      await isBlamed(one, `web db ${port}`, "listener", /nothing listens/, /in db: ss -ln/);
+      await isBlamed(one, `web db ${port}`, "listener", /nothing is listening/, /in db: ss -ln/);
     }
   },
   "a listener on loopback": ({ one }) =>
     isBlamed(one, "web db 6000", "listener", /only to loopback: 127\.0\.0\.1/),
   "a listener of the other family": ({ one }) =>
-    isBlamed(one, "web db 6004 --ipv6", "listener", /other family: 0\.0\.0\.0/),
+    isBlamed(one, "web db 6004 --ipv6", "listener", /other address family: 0\.0\.0\.0/),
   "a port that lacks --open, which the offered command opens": async ({ one, two }) => {
     const command = await isBlamed(one, "web host2 9000", "open", /^on host2: /m);
     assert.equal(command, "agent host attach shop --open 8000 --open 9000");
@@ -200,7 +200,7 @@ const CAUSES: Cases = {
           one,
           "web db 5432",
           "host-firewall",
-          /at the hook input/,
+          /at the input hook/,
           /on host2: iptables-legacy-save/,
         ),
     ),
@@ -247,7 +247,7 @@ const CAUSES: Cases = {
         one,
         "web db 5432",
         "lost",
-        /last seen in db, after the hook prerouting/,
+        /last seen in db, after the prerouting hook/,
         /× TcpExtIPReversePathFilter/,
       )),
   "an internal network has no way out": ({ one, outside }) =>
@@ -274,7 +274,7 @@ const CAUSES: Cases = {
       one,
       `web ${PRINTER} 80`,
       /behind the route 192\.168\.7\.0\/24/,
-      /sent on by lan0/,
+      /forwarded via lan0/,
       /ok size/,
     );
     await isBlamed(
@@ -301,14 +301,14 @@ const CAUSES: Cases = {
     await change("route add shop 172.30.0.0/24 --via db");
     await isHealthy(one, "web 172.30.0.9 5432", /by db on host2/);
     await isBlamed(one, "web 172.30.0.9 5433", "listener");
-    await isBlamed(one, "web 172.30.0.10 80", "lost", /last seen in db, after the hook prerouting/);
+    await isBlamed(one, "web 172.30.0.10 80", "lost", /last seen in db, after the prerouting hook/);
   },
   "a rule that trusts a different host, and a network that only counts": async (
     { one, change },
   ) => {
     await one.must("rule", "add", "shop", "--from", "web", "--to", "db", "--node", "host1");
     await change("network update shop --default count");
-    await isHealthy(one, "web db 5432", /warn rules: none allows it/);
+    await isHealthy(one, "web db 5432", /warn rules: no rule allows it/);
     await change("network update shop --default deny");
     await isBlamed(one, "web db 5432", "rule", /only on the hosts that it trusts/);
   },

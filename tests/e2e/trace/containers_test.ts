@@ -56,11 +56,11 @@ Deno.test("a trace starts and ends in Docker's containers and in pods", (t) =>
       await isBlamed(one, "pinned db", "name", /its \/etc\/hosts gives 10\.64\.0\.77/);
       await isHealthy(one, "pinned db.shop", /ok lookup: .* 127\.0\.0\.11 gives/);
       await one.sh("docker exec -u 0 pinned chmod 600 /etc/resolv.conf");
-      await isBlamed(one, "pinned db.shop", "name", /may not read its resolv\.conf/);
+      await isBlamed(one, "pinned db.shop", "name", /is not permitted to read its resolv\.conf/);
       await one.sh(
         "docker exec -u 0 pinned sh -c 'rm -f /etc/nsswitch.conf; busybox mkfifo /etc/nsswitch.conf'",
       );
-      await isHealthy(one, "pinned db.shop", /unknown lookup: .*no regular file/);
+      await isHealthy(one, "pinned db.shop", /unknown lookup: .*not a regular file/);
     });
 
     await one.must("network", "create", "pods", "--kubernetes");

@@ -107,11 +107,11 @@ Deno.test("a trace between sites names the relay, also when it is dead", (t) =>
     const pair = `${home.plain.ip} ${shop.plain.ip}`;
 
     await t.step("healthy: by the relay", async () => {
-      await isHealthy(manager, pair, /sent to shop1 in ESP, by the relay hub1/, /ok size/);
+      await isHealthy(manager, pair, /sent to shop1 in ESP, via the relay hub1/, /ok size/);
       await isHealthy(
         world.host("home1"),
         `${home.vault.ip} ${shop.vault.ip}`,
-        /by the relay hub1/,
+        /via the relay hub1/,
       );
     });
     await t.step(

@@ -73,7 +73,7 @@ Deno.test("a trace connects, counts, and tries each replica", (t) =>
       await isHealthy(
         manager,
         "web db 5432",
-        /warn address: db at fd.*other family/,
+        /warn address: db at fd.*other address family/,
         /IPv6 is refused/,
       );
     });
@@ -111,8 +111,8 @@ Deno.test("a trace connects, counts, and tries each replica", (t) =>
         isHealthy(
           manager,
           "web db",
-          /unknown host3: has a program of XDP on eth0/,
-          /the queue pfifo of tc/,
+          /unknown host3: has an XDP program on eth0/,
+          /the pfifo qdisc/,
         )));
 
     await t.step(

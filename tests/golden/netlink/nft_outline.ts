@@ -6,7 +6,7 @@ import type { Conversation } from "./transcript.ts";
 /** The datagram with which requests are sent as a batch. */
 export function batch(requests: readonly Request[]): Uint8Array {
   const transport = new ReplayTransport({ command: "it never answers", datagrams: [] });
-  assert.throws(() => new Connection(transport).transact(requests), /answer was lost/);
+  assert.throws(() => new Connection(transport).transact(requests), /reply was lost/);
   return transport.sent[0]?.bytes ?? assert.fail("nothing was sent");
 }
 

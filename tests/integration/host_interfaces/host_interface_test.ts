@@ -135,7 +135,7 @@ sceneTest("a host whose table cannot be made has no link", async (scene, lab) =>
     const { problems, attached } = await lab.reconciler(1).settled();
     assert.match(
       problems.map(({ message }) => message).join(),
-      /refused the guard of the host's interfaces/,
+      /rejected the guard for the host's interfaces/,
     );
     assert.equal(attached.length, 1);
     assert.doesNotMatch(await scene.sh(1, "ip link"), /ag-/);

@@ -269,7 +269,7 @@ sceneTest(
     );
     await until("the fault", async () => {
       assert.equal(await scene.knock("far", PRINTER), CLOSED);
-      return /chain through of table ip strict accept what comes from ag-shop/
+      return /chain through of table ip strict to accept traffic to and from ag-shop/
         .test(JSON.stringify(lab.reconciler(1).result.faults));
     });
     await scene.sh(1, "nft delete table ip strict");
@@ -295,7 +295,7 @@ sceneTest("a firewall that comes later is opened for pods, or named", async (sce
   await scene.sh(1, "iptables-nft -A FORWARD -j REJECT");
   await until("the fault", async () => {
     assert.equal(await scene.knock("pod1", POD2), CLOSED);
-    return /FORWARD of table ip filter accept what comes from ag-pods and cni0/
+    return /FORWARD of table ip filter to accept traffic to and from ag-pods and cni0/
       .test(JSON.stringify(lab.reconciler(1).result.faults));
   });
   await scene.sh(1, "iptables-nft -F FORWARD; iptables-nft -P FORWARD DROP");

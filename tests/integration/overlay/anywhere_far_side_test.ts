@@ -157,8 +157,14 @@ overlayTest("a far side that cannot be made is named, and stops no near peer", 3
   for (const host of lab.hosts) {
     for (const name of ["bank", "shop"]) await lab.addWorkload(`${name}${host}`);
   }
-  assert.match(`${await show(lab, 1, mixed)}`, /namespace agent_far that is not the agent's/);
-  assert.match(`${await show(lab, 2, mixed)}`, /UDP port 19998 is held by the VXLAN device other/);
+  assert.match(
+    `${await show(lab, 1, mixed)}`,
+    /namespace agent_far exists but does not belong to the agent/,
+  );
+  assert.match(
+    `${await show(lab, 2, mixed)}`,
+    /UDP port 19998 is in use by the VXLAN device other/,
+  );
   assert.deepEqual(await show(lab, 3, mixed), []);
   assert.deepEqual(await talks(lab, 1, 2), BOTH);
   for (const keys of [BANK_ID, TRANSIT_ID]) {
@@ -195,7 +201,7 @@ overlayTest(
       await until("the device is gone", async () => !await hasDevice());
       assert.match(
         `${await show(lab, 1, TWO)}`,
-        /filter of packets from other sites/,
+        /filter for packets from other sites/,
       );
       assert.deepEqual(await talks(lab, 1, 2), [true, false]);
     } finally {
@@ -269,7 +275,7 @@ overlayTest(
     await until("a fault", async () => {
       assert.deepEqual(await talks(lab, 1, 2), NEITHER);
       const faults = JSON.stringify(lab.reconciler(1).result.faults);
-      return /cleartext-dropped.*agent_far.*transit keys.*policy of a different program/.test(
+      return /cleartext-dropped.*agent_far.*transit keys.*another program's IPsec policy/.test(
         faults,
       );
     });

@@ -99,7 +99,7 @@ overlayTest("bursts: without the limit, no new key is used", 2, async (lab) => {
   loadAfterNextSa(lab, host);
   assert.deepEqual(await show(lab, 2, { ...SECOND, received: [1] }), []);
   assert.match(`${await show(lab, 1, SECOND)}`, /the kernel ignores .* gso_max_segs 1/);
-  assert.match(`${await show(lab, 1, SECOND)}`, /Cannot set up the limit on GSO bursts/);
+  assert.match(`${await show(lab, 1, SECOND)}`, /Cannot set up the GSO burst limit/);
   assert.deepEqual(await sending(lab), before);
   assert.deepEqual(await talks(lab, 1, 2), [true, true]);
   host.ignoresLimit = false;

@@ -115,4 +115,4 @@ guardTest(
 );
 
 Deno.test("overlay, guard: an encrypted network is refused without a guard unless that is allowed", () =>
-  Lab.run(2, (lab) => unguarded(lab, BANK, /leave in the clear when a different program/)));
+  Lab.run(2, (lab) => unguarded(lab, BANK, /leave in the clear if another program/)));

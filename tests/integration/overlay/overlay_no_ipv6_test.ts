@@ -47,7 +47,7 @@ overlayTest("a host without IPv6 goes on with IPv4 when its network gets IPv6", 
     );
     assert.match(
       JSON.stringify([...(await overlay.settled()).problems]),
-      /the kernel of this host has no IPv6/,
+      /IPv6 is unavailable in its kernel/,
     );
   } finally {
     await overlay.close();

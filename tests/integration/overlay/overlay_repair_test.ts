@@ -96,7 +96,7 @@ overlayTest("a foreign namespace with our name stays, and is reported", 1, async
   const { problems, attached } = await reconciler.settled();
   assert.deepEqual(attached, []);
   assert.equal(problems.length, 1);
-  assert.match(problems[0]?.message ?? "", /network shop.*namespace that is not ours/);
+  assert.match(problems[0]?.message ?? "", /network shop.*exists but does not belong to the agent/);
   assert.deepEqual(await reconciler.removeAll(), []);
   assert.equal(await run(`ip -n ${box} -o link`), before);
 });
@@ -109,7 +109,7 @@ overlayTest("a foreign namespace that replaces a running sandbox stays", 1, asyn
   await until("it is reported", () => {
     return Promise.resolve(lab.reconciler(1).result.problems.length === 1);
   });
-  assert.match(lab.reconciler(1).result.problems[0]?.message ?? "", /that is not ours/);
+  assert.match(lab.reconciler(1).result.problems[0]?.message ?? "", /does not belong to the agent/);
   assert.deepEqual(lab.reconciler(1).result.attached, []);
   assert.match(await run(`ip -n ${box} link show lo`), /alias theirs/);
   // The whole sandbox is removed, so its workloads do not keep half a network.
@@ -157,7 +157,7 @@ overlayTest("a UDP port in use is reported with the process that uses it", 1, as
     const { problems, attached } = await reconciler.settled();
     assert.deepEqual(attached, []);
     const expected = new RegExp(
-      `EADDRINUSE.*UDP port 19999 is held by process ${holder.pid} \\(deno`,
+      `EADDRINUSE.*UDP port 19999 is in use by process ${holder.pid} \\(deno`,
     );
     assert.match(problems[0]?.message ?? "", expected);
   } finally {
@@ -182,7 +182,7 @@ overlayTest("a foreign VXLAN device with our VNI and port is reported", 1, async
   const { problems } = await reconciler.settled();
   assert.match(
     problems[0]?.message ?? "",
-    /VNI 4096 on UDP port 19999 is taken by the device theirs/,
+    /VNI 4096 on UDP port 19999 is in use by the device theirs/,
   );
   await run(`ip -n ${lab.host(1)} link show theirs`);
 });

@@ -56,7 +56,7 @@ overlayTest(
     const { problems } = await reconciler.settled();
     assert.match(
       problems[0]?.message ?? "",
-      /network shop: the host's kernel cannot enforce rules .* nf_conntrack_bridge/,
+      /network shop: the host's kernel cannot enforce rules\..* nf_conntrack_bridge/,
     );
     await shop.talks.expect({ stop: talks });
     assert.doesNotMatch(await lab.in(lab.workload("late"), "ip link"), /eth0/);

@@ -121,7 +121,7 @@ export class Project {
         !mayLack.includes(one) || !failures.some(({ needs }) => needs.includes(one))
       );
       assert.deepEqual(wrong, [], said.join("\n"));
-      assert.doesNotMatch(said.join(), /in spite of a restart policy/);
+      assert.doesNotMatch(said.join(), /despite a restart policy/);
       return said;
     }, 60_000);
   }

@@ -154,7 +154,7 @@ export const FAULTS: Readonly<Record<string, (walk: Walk, call: Call) => Planted
     return {
       at,
       scripts: [plant, `ip rule delete ${rule}; ip link delete tun0`],
-      said: /leaves by tun0/,
+      said: /leaves via tun0/,
     };
   },
   neighbourOfHost(walk, call) {
@@ -192,6 +192,6 @@ export const FAULTS: Readonly<Record<string, (walk: Walk, call: Call) => Planted
   nameServer: (_, { from }) => ({
     at: from,
     scripts: ownFile(from, "resolv.conf", `nameserver ${ROUTER}`),
-    said: /gives no address/,
+    said: /returns no address/,
   }),
 };

@@ -193,7 +193,7 @@ export class KeptProjection {
       if (file === null) return null;
       const { clusterId, node, incarnation } = file.projection;
       if (clusterId !== record.clusterId || node.id !== record.nodeId) {
-        throw new VoidFileError("is of a different host");
+        throw new VoidFileError("belongs to a different host");
       }
       this.#options.onRead?.(file.projection);
       if (incarnation !== record.incarnation?.id) {
@@ -209,7 +209,10 @@ export class KeptProjection {
       const reason = error instanceof VoidFileError || error instanceof DamagedFileError
         ? error.message
         : `cannot be read (${messageOf(error)})`;
-      this.#fail(place, `${reason}. It is not used, and the next leader replaces it`);
+      this.#fail(
+        place,
+        `${reason}. It is ignored, and will be replaced when a leader is reachable`,
+      );
       return null;
     }
   }

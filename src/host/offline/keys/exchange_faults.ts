@@ -2,17 +2,19 @@ import type { KnownFault, Projection } from "../../../model/mod.ts";
 import { hostsOf, reachIn, TRANSIT_NAME } from "../../../protocol/mod.ts";
 import type { ClosedPair } from "./key_exchange.ts";
 
-const FAR =
-  "Only a leader passes its new key on to other sites, unless their hosts answer on this LAN or at a public address.";
+const FAR = "Only a leader can distribute its new key to other sites, unless their hosts are " +
+  "reachable on this LAN or at a public address.";
 
 const WORDS: Readonly<Record<ClosedPair["reason"], (peer: ClosedPair["peer"]) => string>> = {
   "silent": ({ address, port }) =>
-    `${address} does not answer: is its agent running, and UDP ${port} open on both hosts?`,
-  "no-sas": ({ address }) => `${address} answers, and has not set this network up.`,
+    `${address} is not responding. Check that its agent is running and that UDP port ` +
+    `${port} is open on both hosts.`,
+  "no-sas": ({ address }) => `${address} is reachable, but has not set up this network.`,
   "no-common-epoch": ({ address }) =>
     `${address} has no epoch in common with this host: one of the two has missed a rotation. Reboot either; both need release 0.5.0.`,
   "set-back": ({ address }) =>
-    `${address} knows of keys that this host has forgotten. If this machine was set back to a snapshot, reboot it.`,
+    `${address} knows of keys that this host has forgotten. If this machine was rolled ` +
+    "back to a snapshot, reboot it.",
 };
 
 /**
@@ -47,7 +49,7 @@ export function exchangeFaults(
       } else if (encryption !== null && !peers.has(host.nodeId)) {
         reasons.set(
           name,
-          `Only a leader passes its new key on to ${host.vtepAddress}, whose agent is older.`,
+          `Only a leader can send its new key to ${host.vtepAddress}, whose agent is older.`,
         );
       }
     }

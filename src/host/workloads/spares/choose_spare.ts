@@ -66,16 +66,16 @@ export function chooseSpares(
     const use = { name, aliases, ports: publish.map(publishedPortOf) };
     requireFreeNames(use, null, network, facts, field);
     if (use.ports.some(({ mode }) => mode === "ingress")) {
-      wait("A spare endpoint has no ingress port");
+      wait("A spare endpoint cannot publish an ingress port");
     }
     requireFreePorts(use.ports, facts, field);
     const free = own.filter((one) =>
       isFree(one) && !chosen.some(({ id }) => id === one.id) &&
       endpointOf(one, facts.projection)?.isSpare === true
     );
-    if (free.length === 0) wait(`No spare endpoint of ${network.name} is left on this host`);
+    if (free.length === 0) wait(`This host has no spare endpoints left on ${network.name}`);
     const fitting = free.filter((one) => hasAddresses(endpointOf(one, facts.projection), asked));
-    if (fitting.length === 0) wait("A spare endpoint has no chosen address");
+    if (fitting.length === 0) wait("A spare endpoint cannot have a fixed address");
     chosen.push(withUse(bestOf(fitting, use, user, network, facts), use, user.key));
   });
   return chosen;
@@ -100,7 +100,7 @@ export function requireFreeNames(
     if (taken === undefined) continue;
     throw new HostError(
       "name-taken",
-      `An endpoint of ${network.name} has the name ${quote(taken)} already`,
+      `An endpoint on ${network.name} already has the name ${quote(taken)}`,
       {
         field: field +
           (taken === names.name ? "/name" : `/aliases/${names.aliases.indexOf(taken)}`),
@@ -133,7 +133,8 @@ export function requireFreePorts(
       return;
     }
     const message =
-      `${port.protocol.toUpperCase()} port ${port.hostPort} of this host forwards to an endpoint already`;
+      `${port.protocol.toUpperCase()} port ${port.hostPort} on this host already forwards ` +
+      "to an endpoint";
     throw new HostError("port-taken", message, { field: `${field}/publish/${index}/hostPort` });
   });
 }
@@ -163,8 +164,9 @@ function bestOf(
   const best = ordered.find(isClean) ??
     (network.rules?.defaultAction === "deny" ? undefined : ordered[0]);
   return best ?? wait(
-    `The spare endpoints of ${network.name} that are left have had different names. They are free when the ` +
-      `agent at ${unconfirmedOn(network.id).join(", ")} answers on its UDP port`,
+    `The remaining spare endpoints on ${network.name} were last used under other names. ` +
+      `They become available once the agent at ${unconfirmedOn(network.id).join(", ")} responds ` +
+      "on its UDP port",
   );
 }
 

@@ -133,7 +133,7 @@ Deno.test(
     await host.reboot();
     assert.equal((await start({ networks })).interfaces[0].endpointId, endpoints()[0].id);
     assert.equal(host.agent.projection().networks[0].endpoints.length, 2);
-    await assert.rejects(start({ networks }), /No spare endpoint of shop is left on this host/);
+    await assert.rejects(start({ networks }), /This host has no spare endpoints left on shop/);
   },
 );
 

@@ -153,7 +153,8 @@ export class Spares {
     if (JSON.stringify(namesOf(next)).length > MAX_NAME_BYTES) {
       throw new HostError(
         "unavailable",
-        `The names on this host's spare endpoints may have ${MAX_NAME_BYTES} bytes together`,
+        `The names on this host's spare endpoints are limited to ${MAX_NAME_BYTES} bytes ` +
+          "in total",
       );
     }
     this.#put(next);

@@ -71,11 +71,8 @@ export class GuardAlarm {
       network !== null && this.#offered.has(port) ? [network.name] : []
     );
     if (names.length === 0) return null;
-    return `cleartext of encrypted networks (${
-      names.join(", ")
-    }) was about to leave this host, and the guard ` +
-      `dropped it: ${
-        this.#cause ?? "the host's IPsec policies had been changed, and are in place again"
-      }`;
+    return `cleartext from encrypted networks (${names.join(", ")}) was about to leave this ` +
+      "host, and the guard dropped it: " +
+      `${this.#cause ?? "the host's IPsec policies had been changed, and have been restored"}`;
   }
 }

@@ -27,8 +27,8 @@ export async function findBypass(context: BypassContext, family: IpFamily): Prom
   const policy = policies.find((one) => isBypass(one, family));
   if (policy !== undefined) {
     const { selector: { source, destination }, priority } = policy;
-    return `an IPsec policy of a different program lets them pass (src ${source} dst ${destination} dir out ` +
-      `priority ${priority}): give it a priority above ${PEER_PRIORITY}, or delete it`;
+    return `another program's IPsec policy lets it pass (src ${source} dst ${destination} dir ` +
+      `out priority ${priority}). Give it a priority above ${PEER_PRIORITY}, or delete it`;
   }
   // IPv6 has no such setting, and the loopback link leads to no other host.
   const links = family === 6 ? [] : await route.dumpInParts(dumpLinks(), pause);
@@ -36,7 +36,7 @@ export async function findBypass(context: BypassContext, family: IpFamily): Prom
     `net/ipv4/conf/${name}/disable_xfrm`
   );
   for (const [name, value] of host.readSysctls(namespace, settings)) {
-    if (value !== "0") return `the kernel's setting ${name} is ${value}: set it to 0`;
+    if (value !== "0") return `the sysctl ${name} is ${value}. Set it to 0`;
   }
   return null;
 }

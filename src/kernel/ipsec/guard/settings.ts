@@ -62,8 +62,8 @@ export class HostSettings {
     );
     for (const [setting, value] of this.#host.readSysctls(this.#namespace, settings)) {
       if (value === "0") continue;
-      return `the kernel's setting ${setting} is ${value}, so packets would pass by its IPsec ` +
-        `policies: set it to 0 (sysctl -w ${setting.replaceAll("/", ".")}=0)`;
+      return `the sysctl ${setting} is ${value}, so packets would bypass the IPsec policies. Set ` +
+        `it to 0 (sysctl -w ${setting.replaceAll("/", ".")}=0)`;
     }
     return null;
   }

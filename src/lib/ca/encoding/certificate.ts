@@ -61,7 +61,8 @@ export function readCertificate(der: Uint8Array): Certificate {
   if (der.length > MAX_CERTIFICATE_BYTES) {
     throw new CertificateError(
       "not-a-certificate",
-      `A certificate of ${der.length} bytes is over the limit of ${MAX_CERTIFICATE_BYTES}`,
+      `The certificate is ${der.length} bytes, which exceeds the limit of ` +
+        `${MAX_CERTIFICATE_BYTES}`,
     );
   }
   try {
@@ -71,7 +72,7 @@ export function readCertificate(der: Uint8Array): Certificate {
     if (!(cause instanceof DerError)) throw cause;
     throw new CertificateError(
       "not-a-certificate",
-      `The bytes are not one X.509 certificate in DER: ${cause.message}`,
+      `Expected a single DER-encoded X.509 certificate: ${cause.message}`,
       { cause },
     );
   }

@@ -71,7 +71,7 @@ export class DerReader {
   /** The content of a BIT STRING of whole bytes. */
   bits(): Uint8Array {
     const content = this.content(TAG.bitString);
-    if (content[0] !== 0) throw new DerError("A bit string is not of whole bytes");
+    if (content[0] !== 0) throw new DerError("A bit string is not a whole number of bytes");
     return content.subarray(1);
   }
 
@@ -106,7 +106,7 @@ export class DerReader {
       if (length < (count === 1 ? 0x80 : 0x100)) throw new DerError("A length is not minimal");
     }
     const end = offset + length;
-    if (end > bytes.length) throw new DerError("An element is cut short");
+    if (end > bytes.length) throw new DerError("An element is truncated");
     this.#offset = end;
     return { content: bytes.subarray(offset, end), element: bytes.subarray(start, end) };
   }

@@ -24,6 +24,6 @@ export function readTime(reader: DerReader): number {
   const real = date.getUTCMonth() === month && date.getUTCDate() === two(2) &&
     date.getUTCHours() === two(4) && date.getUTCMinutes() === two(6) &&
     date.getUTCSeconds() === two(8);
-  if (!real) throw new DerError("A time is not on the calendar");
+  if (!real) throw new DerError("A timestamp is not a valid date");
   return timeMs;
 }

@@ -24,10 +24,10 @@ const MAX_ROOT_BYTES = 1024;
 export function readExternalRoot(external: ExternalRoot, earlier: Trust, nowMs: number): Root {
   const der = readOnlyCertificate(external.certificate);
   if (clusterIdOfRoot(der) !== earlier.clusterId) {
-    throw new RootRejectedError("wrong-cluster", "The root CA is made for a different cluster");
+    throw new RootRejectedError("wrong-cluster", "The root CA was created for a different cluster");
   }
   if (der.length > MAX_ROOT_BYTES) {
-    throw new RootRejectedError("not-a-root", `The root CA has more than ${MAX_ROOT_BYTES} bytes`);
+    throw new RootRejectedError("not-a-root", `The root CA is larger than ${MAX_ROOT_BYTES} bytes`);
   }
   const { certificate } = readRoot(der);
   if (!certificate.extensions.has(EXTENSION.subjectKeyIdentifier)) {
@@ -40,15 +40,14 @@ export function readExternalRoot(external: ExternalRoot, earlier: Trust, nowMs: 
   if (certificate.notAfterMs - nowMs < MIN_LIFE_MS) {
     throw new RootRejectedError(
       "expired",
-      `The root CA ends at ${plainTime(certificate.notAfterMs)}, but must last for ${
-        plainDuration(MIN_LIFE_MS)
-      }`,
+      `The root CA expires at ${plainTime(certificate.notAfterMs)}, but must remain valid ` +
+        `for ${plainDuration(MIN_LIFE_MS)}`,
     );
   }
   if (earlier.roots.some((old) => equalBytes(readRoot(old).certificate.spki, certificate.spki))) {
     throw new RootRejectedError(
       "wrong-key",
-      "This cluster has had a root CA with this key already",
+      "This cluster has already used a root CA with this key",
     );
   }
   return { certificate: der, privateKey: readKeyOf(certificate, external.key) };
@@ -71,7 +70,7 @@ function readOnlyCertificate(pem: string): Bytes {
   }
   throw new RootRejectedError(
     "not-a-certificate",
-    "The root CA must be exactly one certificate in PEM",
+    "The root CA must be exactly one PEM certificate",
   );
 }
 
@@ -86,7 +85,7 @@ function readKeyOf({ tbs, spki }: Certificate, pem: string): Bytes {
     // Without its cause: an error must hold nothing that has seen a private key.
     throw new RootRejectedError(
       "wrong-key",
-      "The key is not a P-256 key in PEM without a passphrase",
+      "The key must be a PEM-encoded P-256 key without a passphrase",
     );
   }
   throw new RootRejectedError("wrong-key", "The key does not belong to the root CA");

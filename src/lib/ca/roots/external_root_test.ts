@@ -62,7 +62,7 @@ const UNFIT: Readonly<Record<string, readonly [string, RegExp]>> = {
     `${COMMAND} && mv root.pem ca.pem && mv root.key ca.key && ${COMMAND} -CA ca.pem -CAkey ca.key`,
     /not signed by its own key/,
   ],
-  "a short life": [COMMAND.replace("-days 3650", "-days 89"), /must last/],
+  "a short life": [COMMAND.replace("-days 3650", "-days 89"), /must remain valid/],
   "too large": [`${COMMAND} -addext nsComment=${"x".repeat(600)}`, /more than 1024 bytes/],
   "no key identifier": [
     `${COMMAND} -addext subjectKeyIdentifier=none -addext authorityKeyIdentifier=none`,
@@ -92,6 +92,6 @@ Deno.test("a root from outside is refused before its time, and a second time", a
   const roots = [readExternalRoot(external, trust, Date.now()).certificate];
   assert.throws(
     () => readExternalRoot(external, { ...trust, roots }, Date.now()),
-    /this key already/,
+    /already used a root CA/,
   );
 });

@@ -136,7 +136,7 @@ export function readRoot(der: Uint8Array): ReadRoot {
   ) {
     throw new RootRejectedError(
       "wrong-name",
-      "The root CA's subject, issuer and name constraint are not those of one cluster",
+      "The root CA's subject, issuer and name constraint do not name the same cluster",
     );
   }
   return { certificate, clusterId };
@@ -177,11 +177,11 @@ export function caFault(certificate: Certificate, basicConstraints: string): str
   if (
     constraints?.kind !== "critical" || encodeHex(constraints.value) !== basicConstraints
   ) {
-    return "basic constraints are missing, or not those of its place in the chain";
+    return "basic constraints are missing, or wrong for its position in the chain";
   }
   const usage = extensions.get(EXTENSION.keyUsage);
   if (usage?.kind !== "critical" || encodeHex(usage.value) !== VALUE.caKeyUsage) {
-    return "key usage is not to sign certificates and revocation lists";
+    return "key usage must be certificate signing and CRL signing";
   }
   return extensions.has(EXTENSION.extendedKeyUsage) ? "it has an extended key usage" : null;
 }

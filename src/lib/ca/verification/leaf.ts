@@ -21,7 +21,7 @@ const LEAF_EXTENSIONS: ReadonlySet<string> = new Set([
 export function memberOf(leaf: Certificate, clusterId: Id): Member {
   for (const [id, { kind }] of leaf.extensions) {
     if (kind === "critical" && !LEAF_EXTENSIONS.has(id)) {
-      throw new PeerRejectedError("bad-extension", `Critical extension ${id} is unknown here`);
+      throw new PeerRejectedError("bad-extension", `Unknown critical extension ${id}`);
     }
   }
   checkNoAuthority(leaf);
@@ -31,13 +31,14 @@ export function memberOf(leaf: Certificate, clusterId: Id): Member {
   if (member === null) {
     throw new PeerRejectedError(
       "bad-identity",
-      `The certificate has ${names.uris.length} URIs, not one that names a member`,
+      `The certificate has ${names.uris.length} URIs, but needs exactly one, which names ` +
+        "a member",
     );
   }
   if (member.clusterId !== clusterId) {
     throw new PeerRejectedError(
       "wrong-cluster",
-      "The certificate is of a different cluster's member",
+      "The certificate belongs to a member of a different cluster",
     );
   }
   const servers = member.role === "manager" ? managerServerName(clusterId) : "";
@@ -65,13 +66,16 @@ function checkNoAuthority(leaf: Certificate): void {
   if (value !== VALUE.notCa) {
     // SEQUENCE { BOOLEAN TRUE …: RFC 5280 section 4.2.1.9.
     if (/^30..0101ff/.test(value)) {
-      throw new PeerRejectedError("is-ca", "The certificate is an authority's, not a member's");
+      throw new PeerRejectedError(
+        "is-ca",
+        "Expected a member's certificate, but got a CA certificate",
+      );
     }
     throw new PeerRejectedError("bad-extension", "The basic constraints are malformed");
   }
   const usage = leaf.extensions.get(EXTENSION.keyUsage);
   if (usage === undefined || encodeHex(usage.value) !== VALUE.leafKeyUsage) {
-    throw new PeerRejectedError("wrong-usage", "The key usage is not digital signature alone");
+    throw new PeerRejectedError("wrong-usage", "The key usage must be digital signature only");
   }
 }
 
@@ -131,7 +135,7 @@ function ascii(content: Uint8Array): string {
 
 function checkIpAddress(content: Uint8Array): void {
   if (content.length !== 4 && content.length !== 16) {
-    throw new DerError("An IP address has not 4 or 16 bytes");
+    throw new DerError("An IP address must be 4 or 16 bytes long");
   }
 }
 

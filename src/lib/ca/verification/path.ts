@@ -39,7 +39,8 @@ export function findPath(
   }
   throw new PeerRejectedError(
     "unknown-issuer",
-    "The certificate's issuer is not a root CA of this cluster: it is self-signed, or of a different cluster",
+    "The certificate's issuer is not a root CA of this cluster: it is self-signed, or " +
+      "from a different cluster",
   );
 }
 
@@ -67,7 +68,9 @@ function readIntermediate(der: Uint8Array): Certificate {
     return readCertificate(der);
   } catch (cause) {
     if (!(cause instanceof CertificateError)) throw cause;
-    throw new PeerRejectedError("bad-chain", `Of the chain: ${cause.message}`, { cause });
+    throw new PeerRejectedError("bad-chain", `Invalid certificate chain: ${cause.message}`, {
+      cause,
+    });
   }
 }
 
@@ -79,10 +82,13 @@ function rootOf(intermediate: Certificate, anchors: Anchors): Certificate {
   }
   const fault = caFault(intermediate, VALUE.intermediateCa);
   if (fault !== null) {
-    throw new PeerRejectedError("bad-chain", `The issuer in the chain is no authority: ${fault}`);
+    throw new PeerRejectedError("bad-chain", `The issuer in the chain is not a CA: ${fault}`);
   }
   if (!constrainedTo(intermediate, anchors.clusterId)) {
-    throw new PeerRejectedError("bad-chain", "The issuer in the chain is not held to this cluster");
+    throw new PeerRejectedError(
+      "bad-chain",
+      "The issuer in the chain is not constrained to this cluster",
+    );
   }
   return root;
 }

@@ -200,7 +200,7 @@ function checkDates({ identity, authorities }: Verified, nowMs: number): void {
   for (const authority of authorities) {
     const fault = dateFault(authority, nowMs);
     if (fault === null) continue;
-    throw new PeerRejectedError(fault.code, `The authority above its certificate ${fault.why}`, {
+    throw new PeerRejectedError(fault.code, `The issuer of its certificate ${fault.why}`, {
       outdated: identity,
     });
   }

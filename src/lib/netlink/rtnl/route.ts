@@ -218,7 +218,7 @@ export function getRoute(lookup: RouteLookup): Query<Route> {
     payload: writer.finish(),
     decode(message) {
       const route = decodeRoute(message);
-      if (route === null) throw new DecodeError(`The route to ${destination} is no IP route`);
+      if (route === null) throw new DecodeError(`The route to ${destination} is not an IP route`);
       return route;
     },
   };

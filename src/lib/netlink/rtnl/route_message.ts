@@ -161,7 +161,7 @@ function readVia(bytes: Uint8Array): IpAddress | null {
   const view = headView(bytes, 2, "rtvia");
   if (ipFamily(view.getUint16(0, true)) === null) return null;
   if (bytes.length !== 6 && bytes.length !== 18) {
-    throw new DecodeError(`A gateway of ${bytes.length - 2} bytes is no IP address`);
+    throw new DecodeError(`A gateway of ${bytes.length - 2} bytes is not an IP address`);
   }
   return IpAddress.fromBytes(bytes.subarray(2));
 }

@@ -131,7 +131,9 @@ export function getPolicy(id: PolicyId): Query<Policy> {
     payload: encodePolicyId(id),
     decode(message) {
       const policy = decodePolicy(message.payload);
-      if (policy === null) throw new DecodeError(`The answer to get ${describePolicy(id)} is none`);
+      if (policy === null) {
+        throw new DecodeError(`The reply to get ${describePolicy(id)} is not a policy`);
+      }
       return policy;
     },
   };

@@ -16,7 +16,7 @@ export function parseXfrmStat(text: string): ReadonlyMap<string, number> {
     if (line === "") continue;
     const match = /^(\w+)\s+(\d+)\s*$/.exec(line);
     if (match === null) {
-      throw new DecodeError(`A line of xfrm_stat is no counter: ${JSON.stringify(line)}`);
+      throw new DecodeError(`A line of xfrm_stat is not a counter: ${JSON.stringify(line)}`);
     }
     const [, name = "", value = ""] = match;
     counters.set(name, Number(value));

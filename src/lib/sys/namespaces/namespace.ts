@@ -159,7 +159,7 @@ const EXIT_SOFTWARE = 70;
 /** Ends the process, because this thread cannot leave a namespace: all that it did would be done in there. */
 export function endProcess(namespace: string, error: unknown): never {
   try {
-    const message = `Cannot return to the host's ${namespace}: ${error}; ending at once\n`;
+    const message = `Cannot return to the host's ${namespace}: ${error}; exiting immediately\n`;
     Deno.stderr.writeSync(encodeUtf8(message));
   } finally {
     // Not Deno.exit: its handlers would still run, in the wrong network.

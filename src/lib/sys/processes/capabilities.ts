@@ -11,11 +11,14 @@ export function hasCapability(name: keyof typeof BITS): boolean {
 
 /** Why this process cannot make networks, and what to do; null if it can. */
 export function privilegeProblem(): string | null {
-  if (!isRoot()) return "Only root can make networks: run this as root, for example with sudo";
+  if (!isRoot()) {
+    return "Only root can create networks. Run this command as root, for example with sudo";
+  }
   const lacking = (["CAP_NET_ADMIN", "CAP_SYS_ADMIN"] as const).filter((one) =>
     !hasCapability(one)
   );
   if (lacking.length === 0) return null;
   const names = lacking.join(" and ");
-  return `Root lacks ${names} here, and cannot make networks: run this on the host, not in a container`;
+  return `Cannot create networks: root lacks ${names} here. Run this command on the host, not in ` +
+    "a container";
 }

@@ -131,7 +131,9 @@ export async function needingRoot<T>(what: string, action: () => Promise<T>): Pr
     const isDenied = cause instanceof Deno.errors.PermissionDenied ||
       isErrno(cause, "EACCES", "EPERM");
     if (isRoot() || !isDenied) throw cause;
-    throw new Error(`Only root may ${what}: run this as root, for example with sudo`, { cause });
+    throw new Error(`Only root may ${what}. Run this command as root, for example with sudo`, {
+      cause,
+    });
   }
 }
 

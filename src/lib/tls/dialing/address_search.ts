@@ -111,10 +111,10 @@ function failureOf(
   const errors = [...faults.values()];
   const code = errors.includes(null) ? "timeout" : errors[0]?.code ?? "closed";
   const silenceAt = (tried: string): string => {
-    if (isNamedAddress(tried)) return `The name server gives no answer for ${tried}`;
+    if (isNamedAddress(tried)) return `The name server did not respond to a query for ${tried}`;
     return connected.has(tried)
-      ? `${tried} has accepted the connection, but does not answer`
-      : `Nothing answers at ${tried}`;
+      ? `${tried} accepted the connection, but did not respond`
+      : `No response from ${tried}`;
   };
   const reasons = [...faults].map(([tried, error]) =>
     error?.message ?? proxySilence(tried, timeoutMs) ??

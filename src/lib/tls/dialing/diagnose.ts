@@ -30,7 +30,7 @@ export async function diagnose(
   return new TlsDialError(
     "peer-rejected",
     address,
-    `Cannot trust ${address}: the TLS library refuses its certificate`,
+    `Cannot trust ${address}: the TLS library rejected its certificate`,
     { cause },
   );
 }

@@ -55,18 +55,21 @@ export class TlsDialError extends Error {
 const CONNECTION_ERRORS: Readonly<Record<string, [TlsDialErrorCode, string]>> = {
   ECONNREFUSED: [
     "connection-refused",
-    "nothing listens there. `agent status` on that host says why",
+    "connection refused. Run `agent status` on that host to see why",
   ],
-  EHOSTUNREACH: ["unreachable", "no route to that host: check address and network"],
-  EHOSTDOWN: ["unreachable", "that host does not answer: check address and network"],
-  ENETUNREACH: ["unreachable", "no route to that network: check address and network"],
+  EHOSTUNREACH: ["unreachable", "no route to host. Check the address and the network"],
+  EHOSTDOWN: ["unreachable", "the host is not responding. Check the address and the network"],
+  ENETUNREACH: ["unreachable", "the network is unreachable. Check the address and the routes"],
   EADDRNOTAVAIL: ["unreachable", "this host has no address to reach it from"],
-  EACCES: ["unreachable", "this host's own rules forbid it: check the firewall"],
-  EPERM: ["unreachable", "this host's own rules forbid it: check the firewall"],
-  ETIMEDOUT: ["timeout", "that host does not answer: check address, network and firewall"],
-  ECONNRESET: ["closed", "the connection ended before the answer was complete"],
-  ECONNABORTED: ["closed", "the connection ended before the answer was complete"],
-  EPIPE: ["closed", "the connection ended before the answer was complete"],
+  EACCES: ["unreachable", "blocked by this host's own rules. Check the firewall"],
+  EPERM: ["unreachable", "blocked by this host's own rules. Check the firewall"],
+  ETIMEDOUT: [
+    "timeout",
+    "the host is not responding. Check the address, the network and the firewall",
+  ],
+  ECONNRESET: ["closed", "the connection closed before the response was complete"],
+  ECONNABORTED: ["closed", "the connection closed before the response was complete"],
+  EPIPE: ["closed", "the connection closed before the response was complete"],
 };
 
 /** The typed error of a failed connection, or `null` when the error may be about a certificate. */
@@ -82,7 +85,8 @@ export function connectionError(address: string, cause: unknown): TlsDialError |
 export function rejectionError(address: string, cause: PeerRejectedError): TlsDialError {
   const isClock = cause.code === "expired" || cause.code === "not-yet-valid";
   const advice = isClock
-    ? "Compare the clocks of both hosts; where both are right, that host renews its certificate by itself"
+    ? "Compare the clocks on both hosts. If both are correct, that host will renew its " +
+      "certificate automatically"
     : "Is this the right address?";
   return new TlsDialError(
     isClock ? "clock" : "peer-rejected",
@@ -97,7 +101,7 @@ export function notManagerError(address: string, role: string): TlsDialError {
   return new TlsDialError(
     "not-a-manager",
     address,
-    `Cannot trust ${address}: its certificate is a ${role}'s; give the address of a manager`,
+    `Cannot trust ${address}: it has a ${role}'s certificate. Use the address of a manager`,
   );
 }
 
@@ -105,8 +109,8 @@ export function timeoutError(address: string, timeoutMs: number): TlsDialError {
   return new TlsDialError(
     "timeout",
     address,
-    `Cannot talk to ${address}: no complete answer within ${plainDuration(timeoutMs)}; ` +
-      "check address, network and firewall",
+    `Cannot talk to ${address}: timed out after ${plainDuration(timeoutMs)}. Check the ` +
+      "address, the network and the firewall",
   );
 }
 
@@ -115,16 +119,14 @@ export function lateAnswerError(address: string, timeoutMs: number): TlsDialErro
   return new TlsDialError(
     "timeout",
     address,
-    `${address} has accepted the connection, but gave no complete answer within ${
-      plainDuration(timeoutMs)
-    }; ` +
-      "that manager is busy, or has stopped since",
+    `${address} accepted the connection, but did not finish responding within ` +
+      `${plainDuration(timeoutMs)}. That manager is busy or has stopped`,
     { isLate: true },
   );
 }
 
 export function closedError(address: string, cause?: unknown): TlsDialError {
-  const [code, why] = ["closed", "the connection ended before the answer was complete"] as const;
+  const [code, why] = ["closed", "the connection closed before the response was complete"] as const;
   return new TlsDialError(code, address, `Cannot talk to ${address}: ${why}`, { cause });
 }
 
@@ -138,8 +140,8 @@ export function requestTimeoutError(address: string): TlsDialError {
   return new TlsDialError(
     "closed",
     address,
-    `Cannot talk to ${address}: it stopped waiting for the request before all of it had come; ` +
-      "is one of the two hosts overloaded?",
+    `Cannot talk to ${address}: it timed out before it received the whole request. Check ` +
+      "whether either host is overloaded",
   );
 }
 

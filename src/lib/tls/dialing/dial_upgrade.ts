@@ -75,7 +75,7 @@ function clockError(address: string, fault: string): TlsDialError {
   return new TlsDialError(
     "clock",
     address,
-    `Cannot talk to the manager at ${address}: ${fault}. Set the clock that is wrong`,
+    `Cannot talk to the manager at ${address}: ${fault}. Correct whichever clock is wrong`,
   );
 }
 

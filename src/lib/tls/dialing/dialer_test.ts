@@ -163,7 +163,7 @@ test("the answer 408 counts as no answer", async () => {
     ]
   ) {
     const { message } = await failsWith("closed", asked);
-    assert.match(message, /stopped waiting for the request/);
+    assert.match(message, /timed out before it received the whole request/);
   }
   dialer.closeAll();
   await server.close();

@@ -138,7 +138,7 @@ Deno.test("a later process finds the manager where its name has last led, and na
   using forgetful = dialerFor([name], { clock: hand, lookUp });
   const refused = assert.rejects(
     forgetful.get(),
-    /name server gives no answer for manager\.example/,
+    /name server did not respond to a query for manager\.example/,
   );
   hand.pass(3_500);
   await refused;
@@ -195,5 +195,5 @@ Deno.test("a request that ends before its search calls a manager that has accept
   ) => message = error.message);
   await eventually(() => slow.seen.connections > 0);
   await eventually(() => (hand.pass(100), message !== ""));
-  assert.match(message, /that manager is busy/);
+  assert.match(message, /That manager is busy/);
 });

@@ -37,6 +37,6 @@ export async function resolveAddress(
   throw new TlsDialError(
     "unreachable",
     address,
-    `This host finds no address for the name ${name}: check its spelling, and the name server`,
+    `Cannot resolve ${name}. Check the spelling and this host's name server`,
   );
 }

@@ -121,7 +121,7 @@ export function proxySilence(address: string, timeoutMs: number): string | null 
   if (used === null || history === undefined || history.way === "direct") return null;
   const proxy = `the proxy ${used.proxy.server.address}`;
   return history.problem === null
-    ? `Nothing answers at ${address} through ${proxy} within ${plainDuration(timeoutMs)}`
+    ? `No response from ${address} through ${proxy} within ${plainDuration(timeoutMs)}`
     : `Cannot talk to ${address}: ${proxy} ${history.problem}`;
 }
 
@@ -139,11 +139,11 @@ export function blameProxy(error: TlsDialError, certificate: Bytes | null = null
   if (history.way === "direct" && code !== "closed") history.isDirectFalse = true;
   const proxy = `the proxy ${used.proxy.server.address}`;
   const words = history.way === "direct"
-    ? `That was the direct way, because ${proxy} ${history.problem}`
+    ? `The agent tried a direct connection, because ${proxy} ${history.problem}`
     : issuer === null
     ? `The connection went through ${proxy}`
-    : `Its certificate came through ${proxy}, and is issued by "${issuer}". ` +
-      `If that proxy opens TLS, it needs an exception for ${address} and for *.agent.internal`;
+    : `Its certificate came through ${proxy}, and was issued by "${issuer}". If that proxy ` +
+      `intercepts TLS, it needs an exception for ${address} and for *.agent.internal`;
   return new TlsDialError(code, address, `${message.replace(/[^.?]$/, "$&.")} ${words}`, { cause });
 }
 

@@ -74,8 +74,8 @@ Deno.test("the addresses of a name in NO_PROXY are dialled directly", async () =
 Deno.test("after a refusal the manager is dialled directly; if that fails, the error is the proxy's", async () => {
   for (
     const [answer, words] of [
-      ["HTTP/1.1 407 Who", /the proxy \S+ wants a different user or password/],
-      ["HTTP/1.1 403 No", /refuses the connection \(403\)\. Many allow only port 443/],
+      ["HTTP/1.1 407 Who", /the proxy \S+ requires a different user or password/],
+      ["HTTP/1.1 403 No", /refused the connection \(403\)\. Many proxies allow only port 443/],
       ['HTTP/1.1 407 Who\r\nProxy-Authenticate: NTLM, Basic realm="a, b"', /a different user/],
       [
         'HTTP/1.1 407 Who\r\nproxy-authenticate: NTLM\r\nProxy-Authenticate: Digest realm="a, Basic b", qop=auth',
@@ -148,7 +148,7 @@ Deno.test("a search hears that the proxy has accepted the connection, and a time
   const onConnected = () => queueMicrotask(() => ended.abort());
   await assert.rejects(
     sightManager(address, { clusterId, identity: null, signal: ended.signal, onConnected }),
-    /ended before the answer was complete/,
+    /closed before the response was complete/,
   );
   await assert.rejects(
     fetchRootUnverified({ address, timeoutMs: 1, clock }),
@@ -188,7 +188,7 @@ Deno.test("a proxy that opens TLS is named, with the issuer of its certificate",
     for (const address of ["far.test:443", `127.0.0.1:${scene.port}`]) {
       await assert.rejects(
         scene.get(address),
-        /through the proxy \S+ and is issued by "O=Firewall"/,
+        /through the proxy \S+ and was issued by "O=Firewall"/,
       );
     }
   } finally {

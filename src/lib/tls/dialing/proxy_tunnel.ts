@@ -18,7 +18,7 @@ const MAX_ANSWER_BYTES = 16 * 1024;
 /** How long the connection may be silent before the kernel probes it. */
 const PROBE_AFTER_MS = 20_000;
 
-const IS_LATE = "does not answer in time";
+const IS_LATE = "timed out";
 
 /** What the connections to one server have met. Each tunnel reads and updates it. */
 export interface TunnelHistory {
@@ -98,7 +98,7 @@ export class ProxyTunnel extends Duplex {
         Object.assign(history, { way: null, problem: IS_LATE, lateAtMs: clock.monotonicMs() });
         if (socket.connecting || !history.isDirectFalse) this.#dialDirectly();
       }),
-      clock.schedule(PROXY_MS, () => fail("gives no answer")),
+      clock.schedule(PROXY_MS, () => fail("did not respond")),
     );
     const request = (headers: string): void => {
       const { address } = this.#server;
@@ -117,7 +117,7 @@ export class ProxyTunnel extends Duplex {
       if (!/\n\r?\n/.test(answer) && answer.length <= MAX_ANSWER_BYTES) return;
       socket.off("data", read);
       const [, status] = /^HTTP\/1\.[01] (\d{3})/.exec(answer) ?? [];
-      if (status === undefined) return fail(`does not speak HTTP: check ${proxy.origin}`);
+      if (status === undefined) return fail(`does not speak HTTP. Check ${proxy.origin}`);
       const ofLogin = loginRefusalOf(status, answer, proxy);
       if (proxy.authorization !== null) login.answered(ofLogin);
       if (status.startsWith("2")) this.#use(socket);
@@ -126,9 +126,9 @@ export class ProxyTunnel extends Duplex {
     socket.on("data", read);
     socket.on(
       "error",
-      (error) => fail(`is not reached (${messageOf(error)}): check ${proxy.origin}`),
+      (error) => fail(`is unreachable (${messageOf(error)}). Check ${proxy.origin}`),
     );
-    socket.once("close", () => fail("has ended the connection without an answer"));
+    socket.once("close", () => fail("closed the connection without responding"));
   }
 
   #proxyFailed(problem: string): void {
@@ -202,13 +202,15 @@ function loginRefusalOf(status: string, answer: string, { origin }: Proxy): stri
     .flatMap(([, value = ""]) => value.replace(/"(\\.|[^"\\])*"/g, "").split(","))
     .flatMap((part) => /^\s*([\w-]{1,20})(?:\s*$|\s+[^=\s])/.exec(part)?.[1] ?? []);
   return schemes.length === 0 || schemes.some((scheme) => scheme.toLowerCase() === "basic")
-    ? `wants a different user or password (${status}): give them in ${origin}`
-    : `offers only ${schemes.slice(0, 4).join(" and ")}, and the agent knows only Basic ` +
-      "authentication: ask for an exception, or use a local proxy that logs in for the agent";
+    ? `requires a different user or password (${status}). Set them in ${origin}`
+    : `offers only ${schemes.slice(0, 4).join(" and ")}, but the agent supports only Basic ` +
+      "authentication. Ask for an exception, or use a local proxy that logs in for the agent";
 }
 
 function refusalOf(status: string, { port }: SocketAddress): string {
-  if (status.startsWith("5")) return `does not reach it (${status})`;
-  const advice = port === 443 ? "" : ". Many allow only port 443: forward that to the manager";
-  return `refuses the connection (${status})${advice}`;
+  if (status.startsWith("5")) return `cannot reach it (${status})`;
+  const advice = port === 443
+    ? ""
+    : ". Many proxies allow only port 443, so try forwarding that port to the manager";
+  return `refused the connection (${status})${advice}`;
 }

@@ -38,7 +38,7 @@ export function createExchange(options: ExchangeOptions): ServeExchange {
   const respond = getRequestListener(
     (request, { incoming }) => {
       const exchange = exchanges.get(incoming);
-      if (exchange === undefined) return problem("internal", "The request got lost.");
+      if (exchange === undefined) return problem("internal", "The request was lost.");
       return exchange.refusal ?? answer(options, request, exchange);
     },
     // `discardRest` deals with the rest of a refused body.
@@ -96,7 +96,10 @@ async function answer(
       peer: guest.peer.address,
       error: String(error),
     });
-    return problem("internal", "The request failed; the agent's log on this manager says why.");
+    return problem(
+      "internal",
+      "The request failed. See the agent's log on this manager for details.",
+    );
   }
 }
 
@@ -177,7 +180,7 @@ function forbidden(guest: Guest): Response {
   const sender = identity === null ? "This connection" : `${identity.role} ${identity.id}`;
   const refusal = problem(
     "not-permitted",
-    `${sender} is no longer a member of this cluster, or not in that role.`,
+    `${sender} is no longer a member of this cluster, or its role has changed.`,
   );
   // The certificate is at fault, and not the request (RFC 9110 section 11.6.1).
   refusal.headers.set("www-authenticate", 'Certificate realm="agent"');
@@ -188,7 +191,7 @@ function forbidden(guest: Guest): Response {
 function unknownKey(): Response {
   const refusal = problem(
     "unavailable",
-    "The certificate is not valid now, and its key is not on record here.",
+    "The certificate is expired or not yet valid, and its key is not on record here.",
   );
   refusal.headers.set("www-authenticate", 'Certificate realm="agent", error="unknown-key"');
   return refusal;
@@ -197,7 +200,7 @@ function unknownKey(): Response {
 function tooLarge(limitBytes: number): Response {
   return problem(
     "body-too-large",
-    `The request's body is longer than ${limitBytes} bytes: send less.`,
+    `The request body exceeds the limit of ${limitBytes} bytes.`,
   );
 }
 

@@ -287,7 +287,7 @@ export class Listener {
     const key = standing === "recovering" ? peer.presentedSpkiHash : null;
     return this.#quota.takeStranger(socket, key ?? undefined)
       ? null
-      : "too many strangers are connected";
+      : "too many unauthenticated clients are connected";
   }
 
   #serve(incoming: IncomingMessage, outgoing: ServerResponse): void {
@@ -333,12 +333,12 @@ export class Listener {
 
   #refusalOfRequest(guest: Guest): string | null {
     const isMember = guest.standing === "member";
-    if (guest.notAfterMs <= this.#options.clock.nowMs()) return "its certificate has run out";
+    if (guest.notAfterMs <= this.#options.clock.nowMs()) return "its certificate has expired";
     if (!this.#isStillProved(guest) || !this.#keepsStanding(guest)) {
       return "it has lost its standing";
     }
     if (guest.requestsUnderWay >= (isMember ? this.#limits.requestsPerConnection : 1)) {
-      return "it has too many requests under way";
+      return "it has too many requests in flight";
     }
     return !isMember && guest.requestsServed > 0 ? "it had its one request" : null;
   }

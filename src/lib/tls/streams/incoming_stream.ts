@@ -63,7 +63,7 @@ export class IncomingStream {
       for (const frame of this.#decoder.push(bytes)) {
         if (frame.kind === PING_KIND) isPinged = true;
         else if (frame.kind < 240) deliver(frame);
-        else throw new FrameError(`Frames of kind ${frame.kind} are not known here`);
+        else throw new FrameError(`Unknown frame kind ${frame.kind}`);
       }
     } catch (error) {
       if (!(error instanceof FrameError)) throw error;

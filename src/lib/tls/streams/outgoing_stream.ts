@@ -138,7 +138,7 @@ export class OutgoingStream {
     if (current === null) return;
     current.heardAtMs = withoutStall(current.heardAtMs, monotonicMs, options.stalledMs);
     if (monotonicMs - current.heardAtMs >= limits.deadAfterMs) {
-      this.#options.logger.warn("A manager does not answer: connecting again", {
+      this.#options.logger.warn("A manager is not responding; reconnecting", {
         manager: this.#options.to,
         address: current.address,
       });

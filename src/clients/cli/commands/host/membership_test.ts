@@ -37,7 +37,7 @@ function joining(): { given: Given; told: JoinOptions[] } {
     lifecycle: {
       join: (options, say) => {
         told.push(options);
-        say("Asking for a certificate");
+        say("Requesting a certificate");
         const more = { ...MEMBERSHIP, role: "worker" };
         return Promise.resolve(more);
       },
@@ -79,7 +79,7 @@ for (const [line, options] of JOINS) {
       waitMs: 0,
       ...options,
     }]);
-    assert.match(ran.stderr, /Asking for a certificate/);
+    assert.match(ran.stderr, /Requesting a certificate/);
   });
 }
 

@@ -15,7 +15,7 @@ function end(metavar: string): Value<string> {
     if (text === "") throw new SyntaxError("the name is empty");
     const [, name, port] = /^(?!host:|name:)([^:]+):([0-9]+)$/.exec(text) ?? [];
     if (port === undefined) return text;
-    throw new SyntaxError(`the port is an argument of its own: write ${name} ${port}`);
+    throw new SyntaxError(`the port is a separate argument. Use ${name} ${port}`);
   };
   return { metavar, read };
 }
@@ -27,7 +27,7 @@ const service: Value<Pick<TraceRequest, "port" | "protocol">> = {
     const port = Number(digits);
     if (port >= 1 && port <= 65535) return { port, protocol: name === "udp" ? "udp" : "tcp" };
     throw new SyntaxError(
-      `${quote(text)} is not a port such as 5432 or 53/udp. For a ping, give none`,
+      `${quote(text)} is not a port such as 5432 or 53/udp. For a ping, omit the port`,
     );
   },
 };
