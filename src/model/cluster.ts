@@ -21,9 +21,9 @@ export interface Settings {
   readonly managerTiming: ManagerTiming;
   /** Pool for subnets that are chosen automatically, `10.64.0.0/11`. */
   readonly addressPool: string;
-  /** Length of the subnets that are cut from the pool, 8 … 29; 24 by default. */
+  /** Prefix length of the subnets that are allocated from the pool, 8 … 29; 24 by default. */
   readonly subnetPrefixLength: number;
-  /** Maximum share of a subnet's addresses that the endpoints on one worker have, 1 … 100. */
+  /** Maximum share of a subnet's addresses that the endpoints on one worker may use, 1 … 100. */
   readonly workerSubnetPercent: number;
   /** Minimum underlay MTU to which a host can lower that of its networks, 576 … 65535 bytes. */
   readonly minUnderlayMtuBytes: number;
@@ -31,9 +31,9 @@ export interface Settings {
   readonly siteMtuBytes?: number | undefined;
   /** Whether hosts keep their last desired state, and start workloads again without a leader. Absent: `on`. */
   readonly workAlone?: "on" | "off" | undefined;
-  /** Link-local addresses of IPv4 that pods may reach on every port, at most 16. Absent: none. */
+  /** IPv4 link-local addresses that pods may reach on every port, at most 16. Absent: none. */
   readonly podLinkLocal?: readonly string[] | undefined;
-  /** Maximum number of addresses that a host of a spoke has on a network that other sites may use, 1 … 16384. Absent: 32. */
+  /** Maximum number of addresses that a spoke host may have on a network that other sites may use, 1 … 16384. Absent: 32. */
   readonly spokeAddresses?: number | undefined;
   /** With `auto`, a pair of hosts uses ChaCha20-Poly1305 if one of them has no AES instructions. Absent: `aes-gcm`. */
   readonly cipher?: "aes-gcm" | "auto" | undefined;
@@ -77,7 +77,7 @@ export interface ClockSkew {
 
 /** Whether managers lock their disks. */
 export interface Autolock {
-  /** The public half of the unlock key: X25519, 32 bytes in base64url. Null: they do not. */
+  /** The public half of the unlock key: X25519, 32 bytes in base64url. Null disables autolock. */
   readonly lockKey: string | null;
   /** Revision at which this was set; 0: never. */
   readonly revision: number;

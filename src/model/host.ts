@@ -24,7 +24,7 @@ export interface AttachmentNetworkRequest {
   readonly network: string;
   /** By default the lowest free address of the network. */
   readonly ip?: string | undefined;
-  /** By default it follows from the IP address. */
+  /** By default it is derived from the IP address. */
   readonly mac?: string | undefined;
   /** Name of the interface in the workload; by default the first free `ethN`. */
   readonly interface?: string | undefined;
@@ -36,7 +36,7 @@ export interface PublishRequest {
   readonly mode?: "host" | "ingress" | undefined;
   /** `tcp` by default. */
   readonly protocol?: "tcp" | "udp" | undefined;
-  /** Address of the host; by default all of IPv4. `::` stands for all of IPv6. */
+  /** Address of the host; by default all IPv4 addresses. `::` means all IPv6 addresses. */
   readonly hostAddress?: string | undefined;
   /** 1 … 65535. */
   readonly hostPort: number;
@@ -51,20 +51,20 @@ export interface AttachmentRequest {
   /** Pid of a process on this host, whose network namespace is attached. */
   readonly pid?: number | undefined;
   /**
-   * The interfaces are made in the host's namespace, down and without an address. The client moves them into its
+   * The interfaces are created in the host's namespace, down and without an address. The client moves them into its
    * workload and sets them up. The attachment ends with them, and has no egress.
    */
   readonly handover?: true | undefined;
   /**
-   * Says that the workload is a container: 1 to 512 characters by which its runtime finds the attachment again. A
+   * Marks the workload as a container: 1 to 512 characters by which its runtime finds the attachment again. A
    * reboot ends such an attachment. The runtime, not the agent, keeps other programs from its published ports.
    */
   readonly container?: string | undefined;
-  /** 1 … 16, all or none. */
+  /** 1 … 16 networks, attached atomically. */
   readonly networks: readonly AttachmentNetworkRequest[];
   /** Name of the endpoint on each network. */
   readonly name?: string | undefined;
-  /** Further names of the endpoint on the first network, at most 8. */
+  /** Additional names of the endpoint on the first network, at most 8. */
   readonly aliases?: readonly string[] | undefined;
   /** Ports of this host that forward to the endpoint on the first network, at most 256. */
   readonly publish?: readonly PublishRequest[] | undefined;

@@ -9,9 +9,9 @@ export interface HostInterfaceRequest {
   readonly ip?: string | undefined;
   /** All ports of the host that the network may use, at most 64 ranges; by default none. */
   readonly openPorts?: readonly OpenPorts[] | undefined;
-  /** Makes the host a node of Kubernetes on this network, with a prefix for its pods. */
+  /** Makes the host a Kubernetes node on this network, with a prefix for its pods. */
   readonly hasPods?: true | undefined;
-  /** Also if the host would lose machines that it uses in the network's routes and ranges. */
+  /** Continue even if the host would lose access to addresses that it uses in the network's routes and ranges. */
   readonly force?: boolean | undefined;
 }
 

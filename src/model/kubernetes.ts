@@ -1,16 +1,16 @@
 /** Makes this host a node of Kubernetes on a network. */
 export interface KubernetesRequest {
-  /** Name of a network that was made for Kubernetes. */
+  /** Name of a network that was created for Kubernetes. */
   readonly network: string;
-  /** Where the runtime reads CNI configurations; by default what containerd's settings name, or `/etc/cni/net.d`. */
+  /** Where the runtime reads CNI configurations; by default the directory in containerd's settings, or `/etc/cni/net.d`. */
   readonly configDirectory?: string | undefined;
-  /** Where the runtime finds CNI plugins; by default what containerd's settings name, or `/opt/cni/bin`. */
+  /** Where the runtime finds CNI plugins; by default the directory in containerd's settings, or `/opt/cni/bin`. */
   readonly pluginDirectory?: string | undefined;
-  /** Also if the host would lose machines that it uses in the network's ranges. */
+  /** Continue even if the host would lose access to addresses that it uses in the network's ranges. */
   readonly force?: boolean | undefined;
 }
 
-/** What this host has for the pods of Kubernetes. */
+/** The status of this host's Kubernetes pod network. */
 export interface KubernetesStatus {
   /** Name of the pod network; null: there is none on this host. */
   readonly network: string | null;

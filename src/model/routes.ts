@@ -106,7 +106,7 @@ export interface OpenPorts {
   readonly protocol: "tcp" | "udp";
   /** 1 … 65535. */
   readonly first: number;
-  /** Not below the first. */
+  /** Must not be less than `first`. */
   readonly last: number;
 }
 

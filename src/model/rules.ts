@@ -44,7 +44,7 @@ export interface BorderActions {
 export interface PortRange {
   /** 1 … 65535. */
   readonly first: number;
-  /** Not below the first. */
+  /** Must not be less than `first`. */
   readonly last: number;
 }
 
@@ -80,7 +80,7 @@ export interface Rule extends RuleTerms {
 export interface SpelledRule {
   /** Who begins the connection: `web`, `host:host2`, `10.64.0.0/28` or `any`. */
   readonly from: string;
-  /** To whom, in the same way. */
+  /** The destination, in the same format. */
   readonly to: string;
   /** `icmp` stands for both families. */
   readonly protocol: RuleTerms["protocol"];

@@ -22,9 +22,9 @@ export interface ServiceCheck {
   readonly port: number;
   /** It sends a GET for this path, and expects a status of 200 to 399. Absent: the connection is enough. */
   readonly path?: string | undefined;
-  /** True: the request goes in TLS. The certificate is not checked. */
+  /** True: the request uses TLS. The certificate is not checked. */
   readonly isHttps?: boolean | undefined;
-  /** The name in the request, and in the handshake of TLS. Absent: the replica's address. */
+  /** The name in the request, and in the TLS handshake. Absent: the replica's address. */
   readonly host?: string | undefined;
   /** Absent: 2 s. */
   readonly intervalMs?: number | undefined;

@@ -69,7 +69,7 @@ export interface Approval {
   readonly newSite?: boolean | undefined;
   /** The name of its node. Absent: its hostname, if that is free. */
   readonly hostname?: string | undefined;
-  /** They come on top of those of its token. */
+  /** Labels to add to those from its token. */
   readonly labels?: Labels | undefined;
 }
 

@@ -6,15 +6,15 @@ import type { OpenPorts } from "./routes.ts";
 export interface TraceRequest {
   /** Where the probe starts: a workload's name, alias or address, a pod's address, or `host:HOSTNAME`. `web.shop` is `web` on `shop`. */
   readonly from: string;
-  /** The same, or the address of a routed machine, or one outside. */
+  /** The target: the same forms as `from`, a routed machine's address, or an external address. */
   readonly to: string;
   /** Absent: the probe is a ping. */
   readonly port?: number | undefined;
-  /** Of the port; `tcp` by default. */
+  /** The port's protocol; `tcp` by default. */
   readonly protocol?: "tcp" | "udp" | undefined;
-  /** Whether names stand only for their IPv6 addresses. */
+  /** Whether names resolve only to IPv6 addresses. */
   readonly ipv6?: boolean | undefined;
-  /** Whether to leave out the connection, the DNS query and the count of loss, which a server can notice. */
+  /** Whether to skip the connection, the DNS query and the loss measurement, which a server can notice. */
   readonly probeOnly?: boolean | undefined;
 }
 

@@ -12,8 +12,8 @@ export const listTargets: Route<ClusterContext> = clusterRoute({
   method: "GET",
   path: "/v1/targets",
   operationId: "listTargets",
-  summary:
-    "Workloads of all hosts, for `http_sd_configs` of Prometheus; every manager answers from its own copy of the state",
+  summary: "List all workloads for Prometheus `http_sd_configs`; each manager serves its own " +
+    "copy of the state",
   access: "operator",
   status: 200,
   problems: ["not-found"],

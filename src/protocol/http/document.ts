@@ -41,7 +41,7 @@ const PATH_PARAMETERS: Readonly<Record<string, string>> = {
   host: "Fingerprint of the waiting host, or its `site`.",
   node: "Id or hostname of the node.",
   operator: "Id or name of the operator.",
-  sha256: "SHA-256 of the program, in hexadecimal digits.",
+  sha256: "SHA-256 of the binary, in hexadecimal.",
   site: "Name of the site.",
   token: "Id of the token.",
 };
@@ -69,7 +69,7 @@ const CERTIFICATE = {
 };
 
 const ETAG = {
-  description: "For `If-Match` of a change at the same path.",
+  description: "Send it as `If-Match` when you update the same path.",
   schema: { type: "string" },
 };
 
@@ -124,7 +124,7 @@ function operationOf(route: Described, requests: Schemas, answers: Schemas): Jso
     operationId: route.operationId,
     summary: route.summary,
     description: route.access === "local-root"
-      ? "On the host's own socket, for its root."
+      ? "Available to root on the host's own socket."
       : `For ${ACCESS[route.access].audience}.`,
     ...(route.access === "local-root" && { servers: [SOCKET], security: [] }),
     ...(route.access === "anyone" && { security: [] }),
@@ -173,8 +173,8 @@ function parametersOf(route: Described): JsonObject[] {
     parameters.push({
       name: "If-Match",
       in: "header",
-      description:
-        'The `ETag` that a `GET` of the object or the list has given: `"42"`. If that has changed, the answer is 412.',
+      description: 'The `ETag` from a `GET` of the object or list, such as `"42"`. If it has ' +
+        "changed, the response is 412.",
       schema: { type: "string", pattern: IF_MATCH.source },
     });
   }
@@ -182,8 +182,8 @@ function parametersOf(route: Described): JsonObject[] {
     parameters.push({
       name: "Idempotency-Key",
       in: "header",
-      description: "A retry with the same key within a day gets the same " +
-        "answer, and changes nothing. For the cluster's routes, it may come by the socket of a different host.",
+      description: "A retry with the same key within a day gets the same response, and changes " +
+        "nothing. For the cluster's routes, the retry may use another host's socket.",
       schema: { type: "string", pattern: "^[!-~]{1,64}$" },
     });
   }

@@ -21,7 +21,7 @@ export function documentRoute<Context>(
     method: "GET",
     path: "/openapi.json",
     operationId: "getOpenApiDocument",
-    summary: "This document",
+    summary: "Get this OpenAPI document",
     access,
     status: 200,
     problems: [],

@@ -14,7 +14,7 @@ export function metricsRoute<Context>(
     method: "GET",
     path: "/metrics",
     operationId: "getMetrics",
-    summary: "Metrics of this agent for Prometheus; the leader adds those of the cluster",
+    summary: "Get this agent's Prometheus metrics; the leader also includes cluster metrics",
     access,
     status: 200,
     streamType: METRICS_TYPE,

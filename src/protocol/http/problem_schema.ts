@@ -11,9 +11,9 @@ export const problemDocument = named(
   shape({
     type: [z.string(), "`urn:agent:problem:<code>`."],
     title: [z.string(), "What `code` means; always the same text for a code."],
-    status: [z.int(), "Status of the answer."],
+    status: [z.int(), "The HTTP status code."],
     detail: [z.string(), "What happened, to which object, why, and what to do next."],
-    code: [code, "Reason of the refusal, for programs."],
+    code: [code, "Machine-readable error code."],
     field: [
       z.string().optional(),
       "JSON pointer (RFC 6901) to the invalid value; for a parameter or header, its name.",
@@ -22,7 +22,7 @@ export const problemDocument = named(
       z.enum(["path", "query", "header"]).optional(),
       "Where the field is; absent for the body.",
     ],
-    details: [jsonObject.optional(), "Further data for programs."],
+    details: [jsonObject.optional(), "Additional machine-readable data."],
   }),
 );
 export type ProblemDocument = z.output<typeof problemDocument>;

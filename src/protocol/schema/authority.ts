@@ -9,7 +9,8 @@ const pendingRenewal = shape({
   alive: [z.boolean(), "Whether it reports to the leader."],
   reason: [
     z.enum(["rotation", "given-up", "asked"]),
-    "`rotation`: the rotation waits for it. `given-up`: it no longer does. `asked`: a person has asked.",
+    "`rotation`: the rotation is waiting for this node. `given-up`: the rotation skips " +
+    "it. `asked`: a user requested the renewal.",
   ],
 });
 export type PendingRenewal = z.output<typeof pendingRenewal>;
@@ -24,17 +25,18 @@ export const authorityView = named(
   shape({
     rootNumber: [
       wholeNumber,
-      "Number of the root CA that signs: 0 for the cluster's first, and one more with each rotation.",
+      "Number of the active root CA. Starts at 0 and increases with each rotation.",
     ],
-    since: [timestamp, "Since when that root CA signs."],
-    roots: [z.array(root), "The trusted root CAs; the first signs."],
+    since: [timestamp, "When that root CA became active."],
+    roots: [z.array(root), "The trusted root CAs; the first is the active one."],
     rotation: [
       z.enum(["none", "due", "under-way"]),
-      "`due`: a manager has departed or has locked its disk, and the new root CA is not made yet.",
+      "`due`: a manager has departed or has locked its disk, and the new root CA has not " +
+      "been created yet.",
     ],
     knownTo: [
       z.array(z.string()),
-      "Hostnames of former managers that have had the key of the root CA that signs.",
+      "Hostnames of former managers that had access to the active root CA's key.",
     ],
     nodes: [wholeNumber, "Number of members."],
     pending: [
@@ -52,7 +54,7 @@ export const rootRotationRequest = named(
   shape({
     external: [
       modelShape("ExternalRoot", { certificate: pem, key: pem }).optional(),
-      "A root CA from outside, with its key. Absent: the leader makes the new root CA.",
+      "An external root CA and its key. If omitted, the leader generates one.",
     ],
   }),
 );
@@ -75,6 +77,6 @@ export const giveUpRequest = shape({
 export const departureQuery = shape({
   rotate: [
     z.enum(["true", "false"]).optional(),
-    "`false`: the root CA stays although a manager departs.",
+    "`false`: do not rotate the root CA when a manager leaves.",
   ],
 });

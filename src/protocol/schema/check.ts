@@ -7,8 +7,8 @@ import { modelShape, named, shape } from "./shape.ts";
 
 const share = z.enum(["all", "some", "none"]);
 const shares = shape({
-  small: [share, "How many of the frames of 64 bytes came through."],
-  full: [share, "How many of the frames as large as the MTU allows came through."],
+  small: [share, "How many of the 64-byte frames arrived."],
+  full: [share, "How many of the MTU-sized frames arrived."],
 });
 const epochs = listOf(z.int().min(1).max(Number.MAX_SAFE_INTEGER), 0, 8);
 const loss = modelShape("FrameLoss", { sent: wholeNumber, lost: wholeNumber }).exactOptional();
@@ -80,11 +80,12 @@ const summary = {
 export const networkCheck = named(
   "NetworkCheck",
   shape({
-    id: [id, "Names this check."],
+    id: [id, "Identifies this check."],
     ...summary,
     cause: [
       z.enum(["asked", "new-pair", "changed", "fault", "turn"]),
-      "Why it began. Unless a client has asked for it, it checks only the pairs that the cause concerns.",
+      "What triggered the check. Unless a client requested it, it covers only the " +
+      "affected pairs.",
     ],
     startedAt: [timestamp, "When it began, by the leader's clock."],
     verdicts: [

@@ -56,7 +56,7 @@ export const clusterView = named(
     incarnation: [id, "Changes with each recovery and each restore."],
     level: [
       wholeNumber.optional(),
-      "Format level: it rises when all managers are upgraded. A leader of level 2 does not name it.",
+      "Format level: it rises when all managers are upgraded. A level 2 leader omits it.",
     ],
     settings: [settings, "Current settings."],
     revision: [wholeNumber, "Revision of the last change of settings."],
@@ -107,7 +107,10 @@ export const caReply = shape({
     wholeNumber.optional(),
     "The cluster's format level. A joining host sends nothing newer. Absent: 2.",
   ],
-  incarnation: [incarnation.optional(), "The incarnation of this manager; only members get it."],
+  incarnation: [
+    incarnation.optional(),
+    "The incarnation of this manager; returned only to members.",
+  ],
 });
 export type CaReply = z.output<typeof caReply>;
 
@@ -118,7 +121,7 @@ const autolockView = modelShape("Autolock", {
   revision: wholeNumber,
   pending: [
     z.array(z.string()),
-    "Hostnames of the managers whose disks are still as they were before, ordered.",
+    "Sorted hostnames of the managers that have not yet applied the change to their disks.",
   ],
 });
 export type AutolockView = z.output<typeof autolockView>;
@@ -153,7 +156,7 @@ export const managersView = named(
   "Managers",
   shape({
     term: [wholeNumber, "The leader's term; each election begins a new one."],
-    leaderId: [id, "The leader, which gives this answer."],
+    leaderId: [id, "The leader, which serves this response."],
     commitIndex: [wholeNumber, "Index up to which log entries are committed."],
     mayLose: [
       wholeNumber,
@@ -169,7 +172,7 @@ export const managersView = named(
 export type ManagersView = z.output<typeof managersView>;
 
 export const healthView = shape({
-  status: [z.literal("ok"), "Always `ok`: otherwise the answer is a problem document."],
+  status: [z.literal("ok"), "Always `ok`: otherwise the response is a problem document."],
 });
 
 const tokenGrants = {
@@ -187,7 +190,8 @@ const tokenGrants = {
   ],
   needsApproval: [
     z.boolean().optional(),
-    "True: a host waits until an operator approves it, and only that spends a use. Such a token is for spokes, may be public, and outlasts a CA rotation that a person begins.",
+    "If true, each host waits for an operator's approval, and only an approval counts as " +
+    "a use. Such a token is for spokes, may be public, and survives a manual CA rotation.",
   ],
 } as const;
 
@@ -206,7 +210,9 @@ export const tokenRequest = named(
     ...tokenGrants,
     replacesNode: [
       reference.optional(),
-      "Id or hostname of a worker. The token's one node gets its name, site, labels, routes and rules, and the worker is removed. The join is refused while the worker reports.",
+      "Id or hostname of a worker to replace. The joining node inherits its name, site, " +
+      "labels, routes and rules, and the worker is removed. The join is refused while the " +
+      "worker is still reporting.",
     ],
   }),
 );
@@ -215,7 +221,7 @@ export type TokenRequest = z.output<typeof tokenRequest>;
 const tokenFields = {
   id: common.id,
   role: [role, "Role of the nodes that join with it."],
-  usesLeft: [wholeNumber, "How many further nodes may join with it."],
+  usesLeft: [wholeNumber, "How many more nodes may join with it."],
   ...tokenGrants,
   replacesNode: [common.id[0].optional(), "Id of the worker that its node replaces. Absent: none."],
   dead: [
@@ -223,7 +229,7 @@ const tokenFields = {
     "True when its root CA was replaced: no node can join with it. Otherwise absent.",
   ],
   createdAt: common.createdAt,
-  expiresAt: [timestamp, "From then on no node can join with it."],
+  expiresAt: [timestamp, "When the token expires."],
   revision: common.revision,
 } as const;
 
@@ -235,7 +241,7 @@ export const tokenCreated = named(
   "TokenCreated",
   shape({
     ...tokenFields,
-    token: [z.string(), "`AGTKN-1-…`. No other answer has it."],
+    token: [z.string(), "`AGTKN-1-…`. Returned only in this response."],
   }),
 );
 export type TokenCreated = z.output<typeof tokenCreated>;

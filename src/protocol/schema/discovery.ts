@@ -20,8 +20,9 @@ export const targetGroups = z.array(named(
     targets: [z.array(z.string()), "The IPv4 address of one endpoint, with the port."],
     labels: [
       z.record(z.string(), z.string()),
-      "`__meta_agent_` and then `network`, `name`, `aliases`, `node`, `site`, `kind`, `endpoint_id` or `ip6`. " +
-      "The aliases have a comma before and after each. The kind is `workload` or `host`.",
+      "Labels with the prefix `__meta_agent_`: `network`, `name`, `aliases`, `node`, " +
+      "`site`, `kind`, `endpoint_id` and `ip6`. Each alias is surrounded by commas. The kind " +
+      "is `workload` or `host`.",
     ],
   }),
 ));

@@ -55,18 +55,18 @@ export const publishedPorts: z.ZodType<readonly PublishedPort[]> = listOf(
 
 export const aliases: z.ZodType<readonly string[]> = listOf(alias, 0, MAX_ALIASES);
 
-const IS_HOST = "True when it is its host's own interface.";
-const HAS_PODS = "True when the node's prefix of the pod range lies behind it.";
+const IS_HOST = "True if the endpoint is the host's own interface.";
+const HAS_PODS = "True if the node's pod prefix is routed to this endpoint.";
 
 const IS_SPARE = "True while its host may give it to a workload without asking a leader.";
 
 const chosen = {
-  node: [reference.optional(), "Id or hostname; by default the node that the call comes from."],
+  node: [reference.optional(), "Id or hostname; by default the calling node."],
   name: [
     endpointName.optional(),
-    "Unique in its network; only on its host if it is also among `aliases`.",
+    "Unique in its network, or just on its host if it is also listed in `aliases`.",
   ],
-  aliases: [aliases.optional(), "Further names. Several endpoints can have the same alias."],
+  aliases: [aliases.optional(), "Additional names. Several endpoints can have the same alias."],
   publish: [publishRequests.optional(), "Ports of the node that forward to the endpoint."],
   ip: [
     addressText.optional(),
@@ -87,7 +87,8 @@ const networkEndpointRequest = shape({
   network: [reference, "Id or name of its network."],
   id: [
     id.optional(),
-    "128 random bits, drawn by the caller. With them it can delete an endpoint even if the answer was lost.",
+    "128 random bits chosen by the caller, so that it can delete the endpoint even if the " +
+    "response is lost.",
   ],
   ...chosen,
   isSpare: [z.boolean().optional(), `${IS_SPARE} Hosts ask for these themselves.`],
@@ -102,7 +103,7 @@ export const endpointsRequest = named(
   shape({
     endpoints: [
       listOf(networkEndpointRequest, 1, MAX_ENDPOINTS),
-      "All of them are made, or none. The answer has the same order.",
+      "The endpoints are created atomically, and returned in the same order.",
     ],
   }),
 );
@@ -120,7 +121,8 @@ export const endpointPatch = named(
     claim: [
       shape({ publish: [publishRequests, "Ports of the node that forward to the endpoint."] })
         .optional(),
-      "Makes a spare an ordinary endpoint. Its host does that. Any other endpoint then stays as it is.",
+      "Converts a spare into an ordinary endpoint. Used by the spare's host. If the " +
+      "endpoint is not a spare, nothing changes.",
     ],
   }),
 );
@@ -129,15 +131,15 @@ export const endpointView = named(
   "Endpoint",
   shape({
     id: common.id,
-    networkId: [id, "Network that it is on."],
-    nodeId: [id, "Host that it is on."],
+    networkId: [id, "The endpoint's network."],
+    nodeId: [id, "The endpoint's host."],
     name: [
       endpointName.nullable(),
-      "Unique in its network; only on its host if it is also among `aliases`.",
+      "Unique in its network, or just on its host if it is also listed in `aliases`.",
     ],
-    aliases: [aliases, "Further names."],
+    aliases: [aliases, "Additional names."],
     ports: [publishedPorts, "Ports of its node that forward to the endpoint."],
-    ip: [addressText, "Its address, without a length."],
+    ip: [addressText, "Its address, without a prefix length."],
     ip6: [addressText.optional(), "Its IPv6 address. Absent: the network has only IPv4."],
     mac: [addressText, "Its MAC address: six pairs of digits."],
     isHost: [z.boolean().optional(), IS_HOST],
@@ -145,15 +147,17 @@ export const endpointView = named(
     isSpare: [z.boolean().optional(), IS_SPARE],
     spoke: [
       site.optional(),
-      "The site of its node, if that is a spoke. Its names count only there. Otherwise absent.",
+      "The site of its node, if that is a spoke. Its names are valid only in that site. " +
+      "Otherwise absent.",
     ],
     isKept: [
       z.boolean().optional(),
-      "True for the kept endpoint of a stopped workload. Its names and ports are those that it had, and are not in effect.",
+      "True for the kept endpoint of a stopped workload. Its former names and ports are " +
+      "listed, but inactive.",
     ],
     attachment: [
       z.enum(["attached", "unattached"]),
-      "Whether a workload is attached; always `unattached` in answers to a `POST`.",
+      "Whether a workload is attached; always `unattached` in responses to a `POST`.",
     ],
     createdAt: common.createdAt,
     revision: common.revision,
@@ -172,13 +176,14 @@ export const endpointsQuery = shape({
   ...pageFields,
   kept: [
     z.enum(["true", "false"]).optional(),
-    "`true`: the kept endpoints of stopped workloads, instead of the other endpoints.",
+    "`true`: list the kept endpoints of stopped workloads, instead of the other endpoints.",
   ],
 });
 
 export const deletionQuery = shape({
   force: [
     z.enum(["true", "false"]).optional(),
-    "`true`: also a spare, or a node of Kubernetes, whose pods lose their interfaces.",
+    "`true`: delete the endpoint even if it is a spare or a Kubernetes node, whose pods " +
+    "lose their interfaces.",
   ],
 });

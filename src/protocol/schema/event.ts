@@ -4,7 +4,10 @@ import { modelShape, named, shape } from "./shape.ts";
 
 export const eventQuery = shape({
   after: [inQuery(wholeNumber).optional(), "Only events with a higher revision."],
-  limit: [inQuery(listLimit).optional(), "Only this many of the newest. Absent: all."],
+  limit: [
+    inQuery(listLimit).optional(),
+    "Maximum number of recent events to return; all by default.",
+  ],
 });
 export type EventQuery = z.output<typeof eventQuery>;
 
@@ -17,7 +20,8 @@ const eventView = named(
     at: [timestamp, "When it happened."],
     text: [
       z.string(),
-      "One line for people, without the time: `operator alice changed node host2: role worker → manager`.",
+      "A human-readable line, without the time: " +
+      "`operator alice changed node host2: role worker → manager`.",
     ],
     actor: modelShape("Actor", {
       kind: z.enum(["node", "operator", "cluster"]),
@@ -36,6 +40,6 @@ export type EventView = z.output<typeof eventView>;
 
 export const eventsView = shape({
   items: [z.array(eventView), "Oldest first."],
-  incarnation: [id, "The cluster's incarnation. In a different one, revisions may have gone back."],
+  incarnation: [id, "The cluster's incarnation. When it changes, revisions may go backwards."],
 });
 export type EventsView = z.output<typeof eventsView>;

@@ -119,7 +119,7 @@ export const attachments = shape({ items: [z.array(attachment), "All attachments
 export const planView = shape({
   operations: [
     z.array(z.string()),
-    "One line for each operation, for people. Empty when the kernel is as it should be.",
+    "One human-readable line per operation. Empty when the kernel is up to date.",
   ],
 });
 export type PlanView = z.output<typeof planView>;
@@ -129,7 +129,8 @@ export const dockerRequest = named(
   shape({
     networks: [
       z.array(networkName).max(1000).optional(),
-      "Names of the networks that Docker gets; none: all that this host may join, also later ones.",
+      "Names of the networks to make available in Docker. If empty, all current and " +
+      "future networks that this host may join.",
     ],
   }),
 );
@@ -302,8 +303,8 @@ export const projection = named(
       vtepAddresses: z.array(addressText),
       standby: z.array(addressText),
       nodeIds: shape({
-        serving: [z.array(id), "One node for each endpoint that serves."],
-        standby: [z.array(id), "One node for each other endpoint."],
+        serving: [z.array(id), "The node of each serving endpoint."],
+        standby: [z.array(id), "The node of each remaining endpoint."],
       }).optional(),
       isEncrypted: z.boolean().optional(),
       switchover: z.enum(SWITCHOVER_STEPS).optional(),

@@ -54,7 +54,7 @@ const defaultAction = z.enum(["allow", "count", "deny"]);
 const multicastRequest = shape({
   packetsPerSecond: [
     packetsPerSecond.optional(),
-    `Maximum rate of such packets from one workload; ${usual} at first.`,
+    `Maximum rate of such packets from one workload; ${usual} by default.`,
   ],
 });
 
@@ -65,45 +65,52 @@ type OptionFields = Readonly<Record<keyof NetworkOptions, readonly [z.ZodType, s
 const askedOptions = {
   multicast: [
     multicastRequest.optional(),
-    "Has it carry multicast and broadcast, also if it is empty.",
+    "Enables multicast and broadcast. An empty object is enough.",
   ],
   ipv6: [
     z.boolean().optional(),
-    "Gives it a /64 of the cluster's unique local prefix, beside IPv4. That cannot be undone.",
+    "Adds an IPv6 /64 from the cluster's unique local prefix, alongside IPv4. This cannot " +
+    "be undone.",
   ],
-  subnet6: [addressText.optional(), "Gives it this IPv6 prefix, a /64, instead."],
+  subnet6: [addressText.optional(), "Uses this IPv6 /64 prefix instead."],
   defaultAction: [
     defaultAction.optional(),
-    "What happens to a connection within it that no rule allows; `allow` at first. `count` lets it pass, and counts it.",
+    "What happens to a connection within the network that no rule allows; `allow` by " +
+    "default. `count` lets it pass, and counts it.",
   ],
   spare: [
     spare.optional(),
-    "Number of endpoints that each of its hosts keeps for workloads that start without a leader; 0 at first.",
+    "Number of endpoints that each of its hosts keeps for workloads that start without a " +
+    "leader; 0 by default.",
   ],
   egress: [
     defaultAction.optional(),
-    "What happens to a connection to the outside that no rule allows; `allow` at first.",
+    "What happens to a connection to the outside that no rule allows; `allow` by default.",
   ],
   ingress: [defaultAction.optional(), "The same for a connection to a published port."],
   ipRange: [
     addressText.nullish(),
-    "The part of its subnet from which the cluster chooses addresses. The rest is for fixed ones. Null, as at first: all of it.",
+    "The part of the subnet from which the cluster allocates addresses. The rest is for " +
+    "fixed addresses. Null (the default): the whole subnet.",
   ],
   compose: [
     z.boolean().optional(),
-    "Whether Docker Compose makes its Docker network on each host, in place of the agent. False at first.",
+    "Whether Docker Compose, rather than the agent, creates the Docker network on each " +
+    "host. False by default.",
   ],
   guardsBridges: [
     z.boolean().optional(),
-    "Whether `egress` and `ingress` also hold for a container's ports on Docker's own bridges. It becomes true when the network gets its first border.",
+    "Whether `egress` and `ingress` also apply to a container's ports on Docker's own " +
+    "bridges. It becomes true when the network gets its first border.",
   ],
   banned: [
     banned.optional(),
-    "The addresses and prefixes of outside clients that no published port lets in, whatever the rules say. It replaces the list.",
+    "External addresses and prefixes that are banned from all published ports, regardless " +
+    "of the rules. Replaces the whole list.",
   ],
   addedSubnets: [
     addedSubnets.optional(),
-    "Subnets beside `subnet`. The network keeps those that it has, also if the list leaves them out.",
+    "Subnets in addition to `subnet`. Existing subnets are kept even if the list omits them.",
   ],
 } as const satisfies OptionFields & { readonly ipv6: unknown };
 
@@ -111,7 +118,7 @@ const askedOptions = {
 const shownOptions = {
   addedSubnets: [
     addedSubnets.optional(),
-    "The subnets that it has beside `subnet`, oldest first. Absent: none.",
+    "Subnets in addition to `subnet`, oldest first. Absent: none.",
   ],
   subnet6: [
     addressText.optional(),
@@ -119,11 +126,11 @@ const shownOptions = {
   ],
   multicast: [
     modelShape("Multicast", { packetsPerSecond }).optional(),
-    "Absent: it carries no multicast and no broadcast.",
+    "Absent if multicast and broadcast are disabled.",
   ],
   defaultAction: [
     defaultAction.optional(),
-    "What happens to a connection within it that no rule allows. Absent: `allow`.",
+    "What happens to a connection within the network that no rule allows. Absent: `allow`.",
   ],
   spare: [
     spare.optional(),
@@ -136,19 +143,19 @@ const shownOptions = {
   ingress: [defaultAction.optional(), "The same for a connection to a published port."],
   ipRange: [
     addressText.optional(),
-    "The part of its subnet from which the cluster chooses addresses. Absent: all of it.",
+    "The part of its subnet from which the cluster allocates addresses. Absent: all of it.",
   ],
   compose: [
     z.boolean().optional(),
-    "Whether Docker Compose makes its Docker network on each host. Absent: the agent does.",
+    "Whether Docker Compose creates its Docker network on each host. Absent: the agent does.",
   ],
   guardsBridges: [
     z.boolean().optional(),
-    "Whether `egress` and `ingress` also hold on Docker's own bridges. Absent: no.",
+    "Whether `egress` and `ingress` also apply to Docker's own bridges. Absent: no.",
   ],
   banned: [
     banned.optional(),
-    "The prefixes of outside clients that no published port lets in. Absent: none.",
+    "External prefixes that are banned from all published ports. Absent: none.",
   ],
 } as const satisfies OptionFields;
 
@@ -156,7 +163,7 @@ const changeable = {
   labels: [labels.optional(), "Chosen by operators; none by default."],
   mtuBytes: [
     mtuBytes.nullish(),
-    "MTU of its workloads; by default the largest that the underlay of every member carries.",
+    "MTU of its workloads; by default the largest that every member's underlay supports.",
   ],
   allowedNodes: [allowedNodesRequest.optional(), "Nodes that may attach; `any` by default."],
   unguardedNodes: [nodes.optional(), `${UNGUARDED} Ids or hostnames; none by default.`],
@@ -169,7 +176,8 @@ const changeable = {
 const kubernetesRequest = shape({
   podRange: [
     addressText.optional(),
-    `Each node gets a prefix of it for its pods; by default \`${DEFAULT_KUBERNETES_RANGES.podRange}\`.`,
+    "Each node gets a prefix from this range for its pods; by default " +
+    `\`${DEFAULT_KUBERNETES_RANGES.podRange}\`.`,
   ],
   serviceRange: [
     addressText.optional(),
@@ -199,7 +207,7 @@ export const networkFields = {
   ],
   kubernetes: [
     kubernetesRequest.optional(),
-    "Makes it a pod network of Kubernetes, also if it is empty.",
+    "Makes this a Kubernetes pod network. An empty object is enough.",
   ],
   ...askedOptions,
   ...changeable,
@@ -220,11 +228,11 @@ export const networkPatch = named(
   shape({
     labels: [
       labelsPatch.optional(),
-      "A label that is null is removed; null for all of them removes all.",
+      "Set a label to null to remove it, or the whole field to null to remove all labels.",
     ],
     mtuBytes: [
       mtuBytes.nullish(),
-      "MTU of its workloads. Null: the largest that the underlay carries.",
+      "MTU of its workloads. Null: the largest that the underlay supports.",
     ],
     allowedNodes: [allowedNodesPatch.optional(), "Nodes that may attach. Null: any."],
     unguardedNodes: [
@@ -249,12 +257,12 @@ export const networkPatch = named(
     ],
     grow: [
       z.boolean().optional(),
-      "True: add a subnet from the pool, at least as large as all that it has.",
+      "True: add a subnet from the pool, at least as large as the existing subnets combined.",
     ],
     ...askedOptions,
     multicast: [
       multicastRequest.nullish(),
-      "Has it carry multicast and broadcast, also if it is empty. Null: no longer.",
+      "Enables multicast and broadcast. An empty object is enough. Null disables them.",
     ],
   }),
 );
@@ -268,7 +276,7 @@ export const switchoverPreview = shape({
 });
 
 const epochView = shape({
-  epoch: [wholeNumber, "Its number, 1 and above."],
+  epoch: [wholeNumber, "The epoch number, starting at 1."],
   since: [timestamp, "When it began, by the leader's clock."],
   installed: [z.array(id), "Nodes that have all its inbound SAs."],
   missing: [
@@ -312,11 +320,12 @@ export const networkView = named(
     labels: [labels, "Chosen by operators."],
     mtuBytes: [
       mtuBytes.nullable(),
-      "The MTU that an operator has chosen; null: the largest that the underlay carries.",
+      "The MTU that an operator has chosen; null: the largest that the underlay supports.",
     ],
     effectiveMtuBytes: [
       wholeNumber.optional(),
-      "The MTU that its workloads have now. Absent: it is on no host, or this is an answer to a `POST`.",
+      "The current MTU of its workloads. Absent if no host has the network, and in " +
+      "responses to a `POST`.",
     ],
     allowedNodes: [allowedNodes, "Nodes that may attach."],
     unguardedNodes: [ids, UNGUARDED],
@@ -327,13 +336,13 @@ export const networkView = named(
     encrypted: [z.boolean(), "Whether its packets are encrypted between hosts."],
     encryption: [
       encryptionView.nullable(),
-      "Null when it is not encrypted. State at the time of the answer; answers to a `POST` list no members.",
+      "Null when it is not encrypted. State at the time of the response; responses to a `POST` list no members.",
     ],
-    kubernetes: [kubernetesRanges.optional(), "Absent: it is no pod network."],
+    kubernetes: [kubernetesRanges.optional(), "Absent unless this is a pod network."],
     ...shownOptions,
     set: [
       name.optional(),
-      "The set of `agent apply` that has made it, and may prune it. Absent: none.",
+      "The `agent apply` set that created the network and may prune it. Absent: none.",
     ],
     switchover: [
       shape({
@@ -348,7 +357,7 @@ export const networkView = named(
           "True: the network becomes plain again after this step.",
         ],
       }).optional(),
-      "Present while a plain network becomes encrypted, and until all hosts that it has given up are back.",
+      "Present while a plain network is being encrypted, and until all skipped hosts are back.",
     ],
     warnings: [
       z.array(z.string()).optional(),
@@ -356,25 +365,25 @@ export const networkView = named(
     ],
     addresses: [
       shape({
-        used: [wholeNumber, "Those of running endpoints, spares and services."],
+        used: [wholeNumber, "Addresses used by running endpoints, spares and services."],
         total: [
           wholeNumber,
           "The addresses that the cluster assigns automatically. `ipRange` limits those of the first subnet.",
         ],
       }).optional(),
-      "Absent: less than 80 % are in use, or this is no answer to a `GET`.",
+      "Present only in responses to a `GET`, when at least 80 % of the addresses are in use.",
     ],
     serviceCount: [
       wholeNumber.optional(),
-      "Number of its services. Absent: none, or this is no answer to a `GET`.",
+      "Number of services. Present only in responses to a `GET`, and omitted if zero.",
     ],
     routeCount: [
       wholeNumber.optional(),
-      "Number of its routes. Absent: none, or this is no answer to a `GET`.",
+      "Number of routes. Present only in responses to a `GET`, and omitted if zero.",
     ],
     ruleCount: [
       wholeNumber.optional(),
-      "Number of its rules. Absent: none, or this is no answer to a `GET`.",
+      "Number of rules. Present only in responses to a `GET`, and omitted if zero.",
     ],
     createdAt: common.createdAt,
     revision: common.revision,

@@ -84,10 +84,10 @@ export const machineFields = {
 
 const LABELS = "Chosen by operators. `allowedNodes` of a network can name them.";
 const ROLE = "A manager votes with the others, and keeps all of the cluster's state.";
-const SITE =
-  "Hosts of one site reach each other at their own addresses. Between sites everything is encrypted.";
+const SITE = "Hosts in the same site reach each other at their own addresses. Between sites " +
+  "everything is encrypted.";
 const PUBLIC = "Addresses or names, with a port, at which hosts of other sites reach it.";
-const RELAY = "Whether it passes on the packets of pairs that have no direct path.";
+const RELAY = "Whether it relays traffic between hosts that have no direct path.";
 
 /** A JSON Merge Patch (RFC 7396). */
 export const nodePatch = named(
@@ -95,11 +95,11 @@ export const nodePatch = named(
   shape({
     labels: [
       labelsPatch.optional(),
-      "A label that is null is removed; null for all of them removes all.",
+      "Set a label to null to remove it, or the whole field to null to remove all labels.",
     ],
     role: [role.optional(), ROLE],
     site: [site.optional(), `${SITE} It has to exist, unless \`newSite\` is true.`],
-    newSite: [z.boolean().optional(), "Whether `site` is one that no other node is in."],
+    newSite: [z.boolean().optional(), "Whether `site` is a new site, with no other nodes."],
     publicAddresses: [
       publicAddresses.nullable().optional(),
       `${PUBLIC} The default port is its own. Null removes all.`,
@@ -221,7 +221,8 @@ export const nodeView = named(
     labels: [labels, LABELS],
     claimedLabels: [
       z.array(z.string()).optional(),
-      "Keys of the labels that a worker gave itself at its join. They allow it on no network until a `PATCH` sets them. Absent: none.",
+      "Keys of the labels that a worker gave itself when it joined. They grant no network " +
+      "access until a `PATCH` sets them. Absent: none.",
     ],
     ...factFields,
     site: [z.string().optional(), `${SITE} An older leader leaves this and the next two out.`],
@@ -237,25 +238,28 @@ export const nodeView = named(
     ],
     ruleCount: [
       wholeNumber.exactOptional(),
-      "Number of rules that name it, as an end or as a trusted host. Absent: none.",
+      "Number of rules that name it, as a source, as a destination or as a trusted host. " +
+      "Absent: none.",
     ],
     contestedAddresses: [
       z.array(z.string()).optional(),
-      "Addresses that have gone from its workloads to those of other hosts, which it has not confirmed. Absent: none.",
+      "Addresses that were reassigned from this node to other hosts without its " +
+      "confirmation. Absent: none.",
     ],
     withheldNetworks: [
       z.array(z.string()).exactOptional(),
-      "Names of networks that it has endpoints on and does not get, because its agent is too old for them. Absent: none.",
+      "Names of networks that are withheld from the node, although it has endpoints on " +
+      "them, because its agent is too old. Absent: none.",
     ],
     certificates: [z.array(certificateView), "Its certificates, newest first."],
     joinedAt: [timestamp, "When it joined, by the leader's clock."],
     tokenId: [
       id.optional(),
-      "The join token with which it joined. Absent: it has created or restored the cluster.",
+      "The join token with which it joined. Absent if it created or restored the cluster.",
     ],
     machine: [
       modelShape("MachineClaims", machineFields).optional(),
-      "What its host has claimed when it was approved. Absent: it has needed no approval.",
+      "The details that the host claimed when it was approved. Absent if it needed no approval.",
     ],
     revision: common.revision,
     alive: [z.boolean(), "Whether it reports to the leader now."],
@@ -269,7 +273,8 @@ export const nodeView = named(
     ],
     lastSeenAt: [
       timestamp.nullable(),
-      "Time of its last report. Null when it has never reported, or has not since an election of the last two minutes.",
+      "Time of its last report. Null when it has never reported, or has not reported " +
+      "since an election in the last two minutes.",
     ],
     hostFaults: [
       hostFaults.optional(),
@@ -277,7 +282,7 @@ export const nodeView = named(
     ],
     lastError: [
       longText.nullable(),
-      "The reason of the most serious fault that keeps it from doing what the cluster wants.",
+      "The cause of the most serious fault that keeps the node from reaching its desired state.",
     ],
     faults: [
       peerFaults,

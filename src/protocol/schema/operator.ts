@@ -25,10 +25,10 @@ const fields = {
   role,
   state: [
     z.enum(["invited", "active", "expired"]),
-    "`invited`: it has not logged in yet. `expired`: its rights have ended, or its unused token has.",
+    "`invited`: it has not logged in yet. `expired`: its access or its unused token has expired.",
   ],
   createdAt: common.createdAt,
-  expiresAt: [timestamp, "When its rights end."],
+  expiresAt: [timestamp, "When the operator's access expires."],
   revision: common.revision,
 } as const;
 
@@ -37,7 +37,10 @@ export type OperatorView = z.output<typeof operatorView>;
 
 export const operatorCreated = modelShape("Operator", {
   ...fields,
-  token: [z.string(), "`AGTOP-1-…`: good for one machine and 24 hours. No other answer has it."],
+  token: [
+    z.string(),
+    "`AGTOP-1-…`: valid for one machine and 24 hours. Returned only in this response.",
+  ],
 });
 export type OperatorCreated = z.output<typeof operatorCreated>;
 

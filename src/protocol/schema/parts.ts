@@ -166,8 +166,8 @@ export const listLimit = z.int({ error: "A limit is a whole number from 1 to 100
 
 /** `?limit` and `?after` of a list. */
 export const pageFields = {
-  limit: [inQuery(listLimit.default(100)), "Maximum number of items in the answer."],
-  after: [id.optional(), "Only items with a higher id: `next` of the page before."],
+  limit: [inQuery(listLimit.default(100)), "Maximum number of items in the response."],
+  after: [id.optional(), "Return only items with a higher id. Use `next` from the previous page."],
 } as const;
 
 export const pageQuery = shape(pageFields);
@@ -184,7 +184,7 @@ export type Page<Item> = z.output<ReturnType<typeof pageOf<Item>>>;
 /** Fields that most objects have. */
 export const common = {
   id: [id, "Never changes."],
-  createdAt: [timestamp, "When it was made, by the leader's clock."],
+  createdAt: [timestamp, "When it was created, by the leader's clock."],
   revision: [wholeNumber, "Revision of its last change, and its `ETag`."],
 } as const;
 

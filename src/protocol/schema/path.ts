@@ -36,14 +36,15 @@ export const pathsView = named(
   shape({
     items: [
       z.array(modelShape("PeerPath", {
-        from: [id, "The host that sends."],
-        to: [id, "The host of a different site that it sends to."],
+        from: [id, "The sending host."],
+        to: [id, "The receiving host, in another site."],
         ...pathFields,
         isIdle: z.boolean(),
       })),
-      "One for each direction, at most 1,000: first those without a path, then those by TCP, relayed, direct and idle ones.",
+      "One entry per direction, at most 1,000, in this order: no path, TCP, relayed, " +
+      "direct, idle.",
     ],
-    total: [wholeNumber, "Number of all directions. An unreachable host has none."],
+    total: [wholeNumber, "Total number of directions. An unreachable host has none."],
   }),
 );
 export type PathsView = z.output<typeof pathsView>;

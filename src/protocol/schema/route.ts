@@ -4,7 +4,7 @@ import { named, shape } from "./shape.ts";
 
 const PREFIX = "The addresses behind the endpoint: `192.168.7.0/24`.";
 const KEEPS_SOURCE =
-  "Whether connections into a LAN keep their source address, and do not get the host's.";
+  "Whether connections into a LAN keep their source address instead of using the host's.";
 const TO =
   "The real prefix of a host's LAN, to which the host maps `prefix` one to one: `192.168.1.0/24`.";
 
@@ -20,12 +20,12 @@ export const routeRequest = named(
       reference.optional(),
       "Id or hostname of the endpoint's node. With it, the endpoint need not exist yet.",
     ],
-    nodeId: [reference.optional(), "The same, as answers name it."],
+    nodeId: [reference.optional(), "The same field, under the name that responses use."],
     keepsSource: [z.boolean().optional(), `${KEEPS_SOURCE} False by default.`],
     to: [addressText.optional(), `${TO} By default the route is not mapped.`],
     standby: [
       z.boolean().optional(),
-      "True: the prefix has a route, and this router is added to its standbys.",
+      "If true, adds this router as a standby for the prefix's existing route.",
     ],
   }),
 );
@@ -48,7 +48,7 @@ export const routeView = named(
   "Route",
   shape({
     prefix: [addressText, `${PREFIX} No other route of the cluster overlaps it.`],
-    networkId: [id, "Network whose members get it."],
+    networkId: [id, "The network whose members use the route."],
     kind: [
       z.enum(["workload", "lan", "pods"]),
       "Where the route goes: to a workload, or through a host's own interface to a LAN or to the node's pods.",
@@ -71,8 +71,11 @@ export type RouteView = z.output<typeof routeView>;
 
 /** Routes have no ids, so their pages go by prefix. */
 export const routePageQuery = shape({
-  limit: [inQuery(listLimit.default(100)), "Maximum number of items in the answer."],
-  after: [addressText.optional(), "Only routes with a higher prefix: `next` of the page before."],
+  limit: [inQuery(listLimit.default(100)), "Maximum number of items in the response."],
+  after: [
+    addressText.optional(),
+    "Return only routes with a higher prefix. Use `next` from the previous page.",
+  ],
 });
 
 export const routePage = shape({
@@ -84,9 +87,9 @@ export const routePage = shape({
 });
 
 export const routeQuery = shape({
-  prefix: [addressText, "That of the route: `192.168.7.0/24`."],
+  prefix: [addressText, "The route's prefix: `192.168.7.0/24`."],
   node: [
     reference.optional(),
-    "Id or hostname: only the router on that node goes, and the others move up.",
+    "Id or hostname. Removes only the router on that node, and the others move up.",
   ],
 });

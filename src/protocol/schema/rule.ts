@@ -33,9 +33,10 @@ const TOO_MANY_PORTS =
 const ports = listOf(portRange, 0, MAX_RULES.portRanges, TOO_MANY_PORTS);
 
 const FROM =
-  "Who begins the connection: a workload's name or alias, `host:HOSTNAME`, a subnet, an address, or `any`. Beyond the border: `outside:` and an address, a prefix or `any`.";
-const TO =
-  "To whom, in the same way. `outside:` can also have a name of DNS, or `*.` and a domain.";
+  "The source of the connection: a workload's name or alias, `host:HOSTNAME`, a subnet, " +
+  "an address, or `any`. Beyond the border: `outside:` and an address, a prefix or `any`.";
+const TO = "The destination, in the same format. `outside:` also accepts a DNS name, or `*.` " +
+  "followed by a domain.";
 const DEFAULT_ACTION = "What happens to a connection that no rule allows.";
 
 /** @param absent what it means if one of them is */
@@ -60,7 +61,8 @@ export const ruleFields = {
   ports: [
     listOf(z.union([rulePort, portText, portRange]), 0, MAX_RULES.portRanges, TOO_MANY_PORTS)
       .optional(),
-    'Of the destination: `5432`, `"8000-8100"`, `{"first": 8000, "last": 8100}`. Absent or empty: all.',
+    'Destination ports: `5432`, `"8000-8100"`, `{"first": 8000, "last": 8100}`. ' +
+    "Absent or empty: all.",
   ],
   nodes: [
     listOf(
@@ -69,7 +71,8 @@ export const ruleFields = {
       MAX_RULES.hosts,
       `A rule lists at most ${MAX_RULES.hosts} hosts: give them a label`,
     ).optional(),
-    "Ids or hostnames. The rule's names count only on these hosts, and on those of `nodeLabels`. With both absent, or both empty: on all.",
+    "Ids or hostnames. The rule's names match only on these hosts and those selected by " +
+    "`nodeLabels`. If both are absent or both are empty, they match on all hosts.",
   ],
   nodeLabels: [labels.optional(), "A host is trusted if a manager has given it all of these."],
 } as const;
@@ -80,14 +83,17 @@ export type RuleRequest = z.output<typeof ruleRequest>;
 const ruleView = named(
   "Rule",
   modelShape("SpelledRule", {
-    id: [ruleId, "Follows from what the rule says."],
+    id: [ruleId, "Derived from the rule's content."],
     from: end,
     to: end,
     protocol,
     ports,
     nodes: z.array(z.string()),
     nodeLabels: labels,
-    warnings: [z.array(z.string()), "Why it allows nothing at present, in sentences for people."],
+    warnings: [
+      z.array(z.string()),
+      "Human-readable reasons why the rule currently allows nothing.",
+    ],
   }),
 );
 export type RuleView = z.output<typeof ruleView>;
@@ -99,14 +105,14 @@ const ruleRequests = listOf(
   `A network has at most ${MAX_RULES.network} rules`,
 );
 
-export const ruleAddition = shape({ rules: [ruleRequests, "All are added, or none."] });
+export const ruleAddition = shape({ rules: [ruleRequests, "The rules are added atomically."] });
 
 export const ruleReplacement = shape({
   rules: [
     ruleRequests.optional(),
-    "All rules that the network has afterwards. Required, unless there is `items`.",
+    "The network's complete new rule set. Required unless `items` is given.",
   ],
-  items: [ruleRequests.optional(), "The same, as `GET` names it."],
+  items: [ruleRequests.optional(), "The same field, under the name that `GET` uses."],
   defaultAction: [defaultAction.optional(), `${DEFAULT_ACTION} Absent: it does not change.`],
   ...borderFields("it does not change"),
 });
@@ -115,10 +121,10 @@ export type RuleReplacement = Omit<z.output<typeof ruleReplacement>, "rules" | "
 };
 
 export const ruleChangeQuery = shape({
-  dryRun: [z.enum(["true", "false"]).optional(), "True: only says what would change."],
+  dryRun: [z.enum(["true", "false"]).optional(), "If true, only reports what would change."],
 });
 
-export const ruleQuery = shape({ id: [ruleId, "That of the rule."] });
+export const ruleQuery = shape({ id: [ruleId, "The rule's id."] });
 
 export const rulesView = shape({
   defaultAction: [defaultAction, DEFAULT_ACTION],
@@ -133,8 +139,8 @@ export const ruleChangeView = named(
     defaultAction: [defaultAction, DEFAULT_ACTION],
     ...borderFields("`allow`"),
     items: [z.array(ruleView), "The rules of the request, in its order."],
-    added: [z.array(ruleId), "Those that the network did not have."],
-    removed: [z.array(ruleId), "The rules that it has no longer."],
+    added: [z.array(ruleId), "The rules that were added."],
+    removed: [z.array(ruleId), "The rules that were removed."],
   }),
 );
 export type RuleChangeView = z.output<typeof ruleChangeView>;
@@ -144,21 +150,26 @@ const refusedView = named(
   shape({
     from: [
       z.string(),
-      "Who began them: the name of the workload that has the address, or had it last, or its service's alias; else `host:HOSTNAME`, or the address.",
+      "The source: the name of the workload that has the address, or had it last, or its " +
+      "service's alias; otherwise `host:HOSTNAME`, or the address.",
     ],
     to: [z.string(), TO],
     protocol: [
       z.string(),
       "`tcp`, `udp`, `icmp`, or the number of a different protocol. `dns`: the query for the name was refused, or would be.",
     ],
-    port: [wholeNumber.nullable(), "Of the destination; null: the protocol has none."],
+    port: [wholeNumber.nullable(), "The destination port; null if the protocol has no ports."],
     lastPort: [
       wholeNumber.optional(),
-      "They went to several ports from `port` to this one, as answers to a client do.",
+      "The end of a range that starts at `port`, if the packets went to several ports, as " +
+      "replies to a client do.",
     ],
-    count: [wholeNumber, "First packets; one that is sent again counts again."],
+    count: [wholeNumber, "Number of initial packets, including retransmissions."],
     command: [z.string().nullable(), "Adds the rule that would allow them. Null: see `advice`."],
-    advice: [z.string().nullable(), "Why no command is offered, for people; null: one is."],
+    advice: [
+      z.string().nullable(),
+      "A human-readable reason why no command is offered; null if there is one.",
+    ],
     direction: [
       direction.optional(),
       "Which way they crossed the border. Absent: they stayed inside.",
@@ -181,21 +192,21 @@ export const ruleCountsView = shape({
     z.array(refusedView),
     "The 100 most frequent kinds that no rule allows. With the default `count`, they have passed.",
   ],
-  refusedCount: [wholeNumber, "Of all kinds, also those that are not listed."],
+  refusedCount: [wholeNumber, "The total for all kinds, including those not listed."],
   uncountedNodes: [
     z.array(z.string()),
     "Hostnames of the network's hosts that have sent no counts.",
   ],
   banned: [
     z.array(z.string()).readonly().optional(),
-    "The prefixes of banned clients, whose tries are not counted. Absent: none.",
+    "The prefixes of banned clients, whose attempts are not counted. Absent: none.",
   ],
   countedSince: [
     z.array(shape({
       node: [z.string(), "Its hostname."],
       since: [timestamp.nullable(), "Null: its agent is older than 0.6.0."],
     })).optional(),
-    "Since when each host has counted, the latest first. A boot empties a host's counts.",
+    "When each host started counting, latest first. A reboot resets a host's counters.",
   ],
 });
 export type RuleCountsView = z.output<typeof ruleCountsView>;

@@ -37,13 +37,13 @@ const checkOptions = {
   path,
   isHttps: [
     z.boolean().optional(),
-    "True: the request goes in TLS. The certificate is not checked.",
+    "True: the request uses TLS. The certificate is not checked.",
   ],
   host: [
     z.string().regex(CHECK_HOST, {
       error: "Write a host name, as shop.example.com or shop.example.com:8443",
     }).optional(),
-    "The name in the request, and in the handshake of TLS. Absent: the replica's address.",
+    "The host name for the request and the TLS handshake. Absent: the replica's address.",
   ],
   intervalMs: [checkMs, "How often it runs. Absent: every 2 s."],
   timeoutMs: [checkMs, "How long it waits for the answer. Absent: 2 s."],
@@ -53,7 +53,7 @@ const affinity = z.literal("client-ip").nullable();
 const ports = z.array(
   shape({
     protocol,
-    port: [port, "At the virtual IP."],
+    port: [port, "The port on the virtual IP."],
     lastPort: [
       port.optional(),
       "The end of a range that begins at `port`. Absent: it is one port.",
@@ -73,13 +73,13 @@ const addresses = z.array(addressText).max(MAX_SERVICE_ITEMS);
 /** What a person says of a service. */
 export const serviceFields = {
   name: [alias, "The endpoints with this alias or name are its replicas."],
-  ports: [ports, "Clients are refused at all others."],
+  ports: [ports, "Connections to any other port are refused."],
   published: [published.optional(), "Ingress ports that forward to the service."],
   check: [
     shape({ port: [port.optional(), "By default the replicas' first TCP port."], ...checkOptions })
       .nullable()
       .optional(),
-    "What each replica's own host tries again and again. Null: nothing.",
+    "The health check that each replica's host runs periodically. Null: no check.",
   ],
   prefer: [
     prefer.optional(),
@@ -91,7 +91,8 @@ export const serviceFields = {
   ],
   affinity: [
     affinity.optional(),
-    "`client-ip`: the connections of one address go to one replica. Null: each is balanced by itself.",
+    "`client-ip`: all connections from one address go to the same replica. Null: each is " +
+    "balanced separately.",
   ],
   keepsSource: [
     z.boolean().optional(),
@@ -114,7 +115,7 @@ const replicaView = named(
   "Replica",
   shape({
     endpointId: [id, "Its endpoint."],
-    name: [endpointName.nullable(), "That of the endpoint."],
+    name: [endpointName.nullable(), "The endpoint's name."],
     nodeId: [id, "Its host."],
     ip: [addressText, "Its own address."],
     state: [
@@ -123,7 +124,8 @@ const replicaView = named(
     ],
     isBackend: [
       z.boolean(),
-      "Whether it gets new connections. One that is not ready may, if no other is ready.",
+      "Whether it receives new connections. A replica that is not ready may receive them " +
+      "if no other is ready.",
     ],
   }),
 );
@@ -135,7 +137,7 @@ export const serviceView = named(
     name: serviceFields.name,
     networkId: [id, "Its network."],
     ip: [addressText, "Its virtual IP."],
-    ip6: [addressText.nullable(), "The same of IPv6. Null: it has only IPv4."],
+    ip6: [addressText.nullable(), "Its virtual IPv6 address. Null if it has only IPv4."],
     ports: serviceFields.ports,
     published: [published, serviceFields.published[1]],
     check: [
@@ -150,7 +152,8 @@ export const serviceView = named(
     replicas: [z.array(replicaView), "Ordered by id."],
     outdatedNodes: [
       z.array(id),
-      "Hosts of its network whose agents know no services, or not all options of this one.",
+      "Hosts on the network whose agents do not support services, or some of this " +
+      "service's options.",
     ],
   }),
 );
@@ -160,8 +163,8 @@ const cursor = lineOfText(1, 320);
 
 /** Services have no ids, so their pages go by network and name. */
 export const servicePageQuery = shape({
-  limit: [inQuery(listLimit.default(100)), "Maximum number of items in the answer."],
-  after: [cursor.optional(), "`next` of the page before."],
+  limit: [inQuery(listLimit.default(100)), "Maximum number of items in the response."],
+  after: [cursor.optional(), "The value of `next` from the previous page."],
 });
 
 export const servicePage = shape({
@@ -169,19 +172,19 @@ export const servicePage = shape({
   next: [cursor.nullable(), "Value of `?after` for the next page; null when this is the last one."],
 });
 
-export const serviceQuery = shape({ name: [alias, "That of the service."] });
+export const serviceQuery = shape({ name: [alias, "The service's name."] });
 
 /** A part of a node's report. */
 export const workloadVerdict = shape({
   id: [id, "An endpoint of the node."],
   reason: [
     z.enum(WORKLOAD_TROUBLES).optional(),
-    "What keeps it out of all services. Absent: nothing.",
+    "Why it is excluded from all services. Absent if it is not.",
   ],
   checks: [
     listOf(
       shape({
-        check: [lineOfText(1, MAX_CHECKS.keyLength), "What the check asks, as `http:80/healthz`."],
+        check: [lineOfText(1, MAX_CHECKS.keyLength), "The check, such as `http:80/healthz`."],
         state: [z.enum(CHECK_STATES), "Its result."],
       }),
       0,
@@ -197,7 +200,8 @@ export const drainRequest = named(
     isDrained: [z.boolean(), "False gives the replica new connections again."],
     resets: [
       z.boolean().optional(),
-      "True also resets the TCP connections that virtual IPs have led to a drained replica.",
+      "True also resets the TCP connections that virtual IPs have forwarded to a drained " +
+      "replica.",
     ],
   }),
 );
@@ -210,19 +214,20 @@ const use = shape({
 export const drainView = named(
   "Drain",
   shape({
-    isDrained: [z.boolean(), "Whether the replica is taken out."],
+    isDrained: [z.boolean(), "Whether the replica is drained."],
     hosts: [
       z.array(
         shape({
           nodeId: [id, "A host of its network."],
-          use: [use, "Null: the host has not told."],
+          use: [use, "Null if the host has not reported."],
         }),
       ),
       "The hosts that still use it, or may. A drain is complete when there is none.",
     ],
     silentNodes: [
       z.array(id).optional(),
-      "Hosts that were not asked, because the leader has not heard them for long. Absent: none.",
+      "Hosts that were not asked, because the leader has not heard from them for a long " +
+      "time. Absent: none.",
     ],
   }),
 );
@@ -232,7 +237,7 @@ export const drainReport: z.ZodType<DrainReport> = named(
   "DrainReport",
   shape({
     v: [z.literal(1), "Version of the format."],
-    orderId: [id, "That of the leader's order."],
+    orderId: [id, "The id of the leader's request."],
     use: [use, "Null: the host cannot tell now."],
   }),
 );

@@ -12,7 +12,7 @@ export const siteConversion = named(
     isSpoke: [z.boolean(), IS_SPOKE],
     force: [
       z.boolean().optional(),
-      "Change it also if a rule then no longer covers one of its workloads.",
+      "Continue even if a rule would no longer cover one of the site's workloads.",
     ],
   }),
 );
@@ -39,13 +39,14 @@ export const sitePatch = named(
 export const siteRemovalQuery = shape({
   force: [
     z.enum(["true", "false"]).optional(),
-    "`true`: remove its workers, routes, tokens and rules, too. Otherwise they are in the way.",
+    "`true`: remove its workers, routes, tokens and rules, too. Otherwise they block the " +
+    "deletion.",
   ],
 });
 
 export const sitePageQuery = shape({
   ...pageFields,
-  after: [site.optional(), "`next` of the page before."],
+  after: [site.optional(), "The value of `next` from the previous page."],
 });
 
 const siteFields = {
@@ -53,7 +54,9 @@ const siteFields = {
   isSpoke: [z.boolean(), IS_SPOKE],
   confirmation: [
     z.enum(["confirmed", "wanted"]).optional(),
-    "Only of a hub. `confirmed`: an operator has asked for a hub, so it stays without nodes. `wanted`: it has come to be while the cluster had spokes. Any hub that is not confirmed ends with its last node.",
+    "Hubs only. `confirmed`: an operator requested the hub, so it is kept even without " +
+    "nodes. `wanted`: it was created while the cluster had spokes. An unconfirmed hub is " +
+    "removed with its last node.",
   ],
   nodeCount: [wholeNumber, "Number of its nodes."],
   aliveCount: [wholeNumber, "Number of those that report to the leader now."],
@@ -86,7 +89,7 @@ export const siteDetails = named(
       z.array(shape({
         network: [z.string(), "The name of its network."],
         id: [z.string(), "Its id there."],
-        text: [z.string(), "As a file of rules has it."],
+        text: [z.string(), "The rule in rule file syntax."],
       })),
       "The rules that name the site, the interface of one of its nodes, or addresses behind those routes.",
     ],
@@ -109,9 +112,10 @@ export const waitingHostView = named(
     isKeyShared: z.literal(true).optional(),
     equalClaims: [
       z.array(z.enum(CLAIMS)),
-      "Those of these fields that a different waiting host has, too, or a member. Only the fingerprint is proved.",
+      "The fields whose values are shared with another waiting host or a member. Only the " +
+      "fingerprint is verified.",
     ],
-    since: [timestamp, "When the leader has first heard it."],
+    since: [timestamp, "When the leader first heard from it."],
   }),
 );
 export type WaitingHostView = z.output<typeof waitingHostView>;

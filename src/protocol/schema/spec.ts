@@ -41,11 +41,11 @@ const fields = {
   ...networkFields,
   kubernetes: [
     networkFields.kubernetes[0].nullable(),
-    "The ranges of a pod network. Null: it is none.",
+    "The ranges of a pod network. Null for other networks.",
   ],
   multicast: [
     networkFields.multicast[0].nullable(),
-    "Has it carry multicast and broadcast, also if it is empty. Null: it does not.",
+    "Enables multicast and broadcast. An empty object is enough. Null disables them.",
   ],
   rotationIntervalMs: [
     networkFields.rotationIntervalMs[0].nullable(),
@@ -54,7 +54,7 @@ const fields = {
   rules: [listOf(rule, 0, MAX_RULES.network).optional(), "All its rules."],
   routes: [
     listOf(route, 0, MAX_ROUTES.network).optional(),
-    "All its routes, without those of pods.",
+    "All its routes, except pod routes.",
   ],
   services: [listOf(shape(serviceFields), 0, MAX_SERVICES).optional(), "All its services."],
 } as const satisfies Record<"name" | SettingName | keyof SpecLists, unknown>;
@@ -67,15 +67,17 @@ const SET =
 const yesOrNo = z.enum(["true", "false"]).optional();
 
 export const specQuery = shape({
-  dryRun: [yesOrNo, "True: only says what would change."],
+  dryRun: [yesOrNo, "If true, only reports what would change."],
   force: [
     yesOrNo,
-    "True: also if hosts use machines in its subnet, ranges or routes. They lose them.",
+    "If true, continue even if hosts lose access to addresses in the network's subnet, " +
+    "ranges or routes.",
   ],
   set: [name.optional(), SET],
   newId: [
     id.optional(),
-    "A random id for a new network. Only a manager's own agent may give one: Docker needs it before the network is made.",
+    "A random id for a new network. Only a manager's own agent may give one: Docker needs " +
+    "it before the network is created.",
   ],
 });
 
@@ -95,18 +97,20 @@ export const specChange = named(
     warnings: [
       z.array(shape({
         field: [z.string(), "A JSON pointer into the request."],
-        message: [z.string(), "For people."],
+        message: [z.string(), "A human-readable message."],
       })).optional(),
-      "Of a dry run: what of the request would have no effect at present. Also of a write: traffic that encryption may interrupt. Absent: nothing.",
+      "Traffic that encryption may interrupt and, in a dry run, parts of the request that " +
+      "would currently have no effect. Absent: none.",
     ],
     subnet: [
       addressText.optional(),
-      "Of a dry run: the subnet that the network has, or would get now.",
+      "Dry runs only: the subnet that the network has, or would get now.",
     ],
     subnet6: [addressText.optional(), "The same for its IPv6 prefix."],
     tag: [
       wholeNumber.optional(),
-      "Of a dry run: send it as `If-Match`, in quotes, to get these changes or none. 0: there is no such network.",
+      "Dry runs only: send it as `If-Match`, in quotes, to get these changes or none. 0: " +
+      "there is no such network.",
     ],
   }),
 );
@@ -124,11 +128,11 @@ export const specFile = shape({
   set: [name.optional(), SET],
   sites: [
     listOf(siteRequest, 0, MAX_FILE_SITES).optional(),
-    "Spokes and confirmed hubs. A site that is left out stays as it is.",
+    "Spokes and confirmed hubs. Omitted sites are unchanged.",
   ],
   networks: [
     listOf(networkSpec, 0, MAX_FILE_NETWORKS),
-    "A field that is left out stays as it is. A new network gets its default.",
+    "Omitted fields are unchanged, or get their defaults in a new network.",
   ],
 });
 export type SpecFile = z.output<typeof specFile>;

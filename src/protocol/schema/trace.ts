@@ -110,15 +110,18 @@ const sighting = modelShape("TraceSighting", {
 });
 
 const addresses = listOf(addressText, 0, TRACE_LIMITS.addresses);
-const BY = "Where the resolver has ended.";
+const BY = "Where the lookup ended.";
 
 const detail = modelShape("SightDetail", {
   lookup: z.union([
-    shape({ by: [z.literal("hosts"), BY], addresses: [addresses, "Those in `/etc/hosts`."] }),
+    shape({
+      by: [z.literal("hosts"), BY],
+      addresses: [addresses, "The addresses in `/etc/hosts`."],
+    }),
     shape({
       by: [z.literal("dns"), BY],
       server: [addressText, "The last name server that was asked."],
-      addresses: [addresses, "Those in its answer."],
+      addresses: [addresses, "The addresses in its response."],
       silentServers: [addresses, "The name servers that did not answer."],
     }),
     shape({ by: [z.enum(["host", "nsswitch", "permission"]), BY] }),

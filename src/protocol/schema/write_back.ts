@@ -30,7 +30,10 @@ export function takingBack<Request>(
   const { words, ...rest } = notes.get(request) ?? {};
   notes.add(schema, {
     ...rest,
-    words: { ...words, ...each(() => "Only in an answer that is written back. It has no effect.") },
+    words: {
+      ...words,
+      ...each(() => "Accepted so that a response can be sent back unchanged. It has no effect."),
+    },
   });
   // Handlers do not see the other fields.
   return schema as z.ZodType<Request>;

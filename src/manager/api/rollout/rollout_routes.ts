@@ -27,7 +27,7 @@ const getUpgrade = clusterRoute({
   ...common,
   method: "GET",
   operationId: "getUpgrade",
-  summary: "The newest rollout with each of its hosts, and the hosts' release keys",
+  summary: "Get the latest rollout, with each host's state and release keys",
   problems: [],
   body: nothing,
   handle: async ({ context }) => ({ body: viewOf(await context.control.leader().read()) }),
@@ -37,7 +37,8 @@ const startRollout = clusterRoute({
   ...common,
   method: "POST",
   operationId: "startRollout",
-  summary: "Roll out a signed release whose programs were uploaded; it replaces the rollout before",
+  summary:
+    "Roll out a signed release whose binaries have been uploaded, replacing the previous rollout",
   problems: ["not-found", "upgrade-needed"],
   body: rolloutRequest,
   handle: async (call) => {
@@ -77,7 +78,7 @@ const replaceReleaseKeys = clusterRoute({
   method: "POST",
   path: "/v1/upgrade/keys",
   operationId: "replaceReleaseKeys",
-  summary: "Pass on a signed statement that replaces the hosts' release keys",
+  summary: "Distribute a signed statement that replaces the hosts' release keys",
   problems: ["name-taken", "upgrade-needed"],
   body: signedText,
   handle: async (call) => {

@@ -9,8 +9,8 @@ const setAutolock = clusterRoute({
   method: "PATCH",
   path: "/v1/autolock",
   operationId: "setAutolock",
-  summary:
-    "Make the managers lock their disks with this public key, or with none; /v1/managers shows the progress",
+  summary: "Set or clear the public key that managers lock their disks with; /v1/managers shows " +
+    "the progress",
   access: "manager",
   status: 204,
   conditional: "if-match",

@@ -114,7 +114,8 @@ export const listClosingPrefixes: Route<ClusterContext> = clusterRoute({
   method: "GET",
   path: "/v1/nodes/{node}/closing",
   operationId: "listClosingPrefixes",
-  summary: "What a node would close if the host itself were on a network; a worker for itself only",
+  summary: "List the prefixes that a node would block if the host joined a network; workers can " +
+    "query only themselves",
   access: "operatorOrOwn",
   status: 200,
   problems: ["not-found"],

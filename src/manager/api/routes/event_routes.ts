@@ -10,7 +10,7 @@ const listEvents = clusterRoute({
   method: "GET",
   path: "/v1/events",
   operationId: "listEvents",
-  summary: "Who has changed what: the newest events after a revision, oldest first",
+  summary: "List the latest audit events after a revision, oldest first",
   access: "operator",
   status: 200,
   problems: [],

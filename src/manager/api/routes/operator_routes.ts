@@ -31,7 +31,7 @@ const createOperator = clusterRoute({
   method: "POST",
   path: "/v1/operators",
   operationId: "createOperator",
-  summary: "Add an operator; its login token is shown in this answer only",
+  summary: "Add an operator; its login token is returned only in this response",
   access: "manager",
   status: 201,
   problems: ["name-taken", "in-use", "token-already-shown"],
@@ -61,7 +61,7 @@ const listOperators = clusterRoute({
   method: "GET",
   path: "/v1/operators",
   operationId: "listOperators",
-  summary: "Operators, ordered by id",
+  summary: "List operators, ordered by id",
   access: "operator",
   status: 200,
   problems: [],
@@ -80,7 +80,7 @@ const deleteOperator = clusterRoute({
   path: "/v1/operators/{operator}",
   operationId: "deleteOperator",
   summary:
-    "Remove an operator, by id or name, with its connections and the join tokens that it has made",
+    "Remove an operator, by id or name, with its connections and the join tokens that it created",
   access: "manager",
   status: 204,
   conditional: "if-match",
@@ -105,7 +105,8 @@ const login = clusterRoute({
   path: "/v1/login",
   operationId: "login",
   repeats: "by-content",
-  summary: "A certificate for an operator: the first with its token, later ones for the same key",
+  summary: "Issue an operator's certificate; the first requires its token, and renewals require " +
+    "the same key",
   access: "anyone",
   status: 200,
   problems: [

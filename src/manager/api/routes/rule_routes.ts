@@ -45,7 +45,7 @@ const addRules = clusterRoute({
   method: "POST",
   operationId: "addRules",
   summary:
-    "Allow connections within a network, or across its border; it is no error if a rule exists",
+    "Allow connections within a network, or across its border; succeeds if a rule already exists",
   body: ruleAddition,
   handle: async (call) => ({ body: await change(call, {}) }),
 });
@@ -54,7 +54,7 @@ const replaceRules = clusterRoute({
   ...CHANGE,
   method: "PUT",
   operationId: "replaceRules",
-  summary: "Replace all rules of a network, and its default, in one step",
+  summary: "Replace a network's rules and default action atomically",
   body: ruleReplacement,
   handle: async (call) => {
     const { items, rules = items, ...actions } = call.body;
@@ -73,7 +73,7 @@ const listRules = clusterRoute({
   method: "GET",
   path: "/v1/networks/{network}/rules",
   operationId: "listRules",
-  summary: "All rules of a network",
+  summary: "List a network's rules",
   access: "operator",
   status: 200,
   problems: ["not-found"],
@@ -99,8 +99,8 @@ const countRules = clusterRoute({
   method: "GET",
   path: "/v1/networks/{network}/rules/counts",
   operationId: "countRules",
-  summary:
-    "What each rule has let through, and what none allows; the hosts are asked for each request",
+  summary: "Count the connections that each rule allowed, and those that no rule allows; queries " +
+    "the hosts on every request",
   access: "operator",
   status: 200,
   problems: ["not-found"],
@@ -124,7 +124,7 @@ const deleteRule = clusterRoute({
   method: "DELETE",
   path: "/v1/networks/{network}/rules",
   operationId: "deleteRule",
-  summary: "Delete a rule; the connections that only it has allowed end",
+  summary: "Delete a rule, and close the connections that no other rule allows",
   access: "operator",
   status: 204,
   conditional: "if-match",

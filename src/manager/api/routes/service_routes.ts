@@ -50,8 +50,8 @@ const setService = clusterRoute({
   method: "POST",
   path: "/v1/networks/{network}/services",
   operationId: "setService",
-  summary:
-    "Give an alias a virtual IP; a service that exists gets these options, and keeps its address",
+  summary: "Create a service with a virtual IP for an alias; an existing service is updated and " +
+    "keeps its address",
   access: "operator",
   status: 201,
   conditional: "if-match",
@@ -99,7 +99,7 @@ const listServices = clusterRoute({
   path: "/v1/networks/{network}/services",
   operationId: "listServices",
   isTagged: true,
-  summary: "Services of a network, with their replicas",
+  summary: "List a network's services and their replicas",
   problems: ["not-found"],
   handle: async (call) => {
     const found = new Found(await call.context.control.leader().read(), call);
@@ -115,7 +115,7 @@ const listAllServices = clusterRoute({
   ...LIST,
   path: "/v1/services",
   operationId: "listAllServices",
-  summary: "Services of all networks, with their replicas",
+  summary: "List the services of all networks and their replicas",
   problems: [],
   handle: async ({ context, query }) => ({
     body: pageOfServices(await context.control.leader().read(), query),
@@ -148,7 +148,8 @@ const setDrain = clusterRoute({
   method: "POST",
   path: "/v1/endpoints/{endpoint}/drain",
   operationId: "setDrain",
-  summary: "Give a replica no new connections until it stops, or undo that; a worker its own only",
+  summary: "Drain a replica of new connections until it stops, or undo that; workers can drain " +
+    "only their own",
   access: "operatorOrOwn",
   status: 204,
   conditional: "if-match",
@@ -174,7 +175,7 @@ const getDrain = clusterRoute({
   method: "GET",
   path: "/v1/endpoints/{endpoint}/drain",
   operationId: "getDrain",
-  summary: "Which hosts still use a replica; the leader asks them. A worker for its own only",
+  summary: "Query which hosts still use a replica; workers can query only their own replicas",
   access: "operatorOrOwn",
   status: 200,
   problems: ["not-found"],

@@ -8,8 +8,8 @@ const getTraffic = clusterRoute({
   method: "GET",
   path: "/v1/traffic",
   operationId: "getTraffic",
-  summary:
-    "The busiest pairs of hosts on encrypted networks, and the busiest plain networks; hosts measure for 30 s after each request",
+  summary: "List the busiest host pairs on encrypted networks, and the busiest plain networks; " +
+    "hosts measure for 30 s after each request",
   access: "operator",
   status: 200,
   problems: [],
@@ -25,7 +25,8 @@ const getPaths = clusterRoute({
   method: "GET",
   path: "/v1/paths",
   operationId: "getPaths",
-  summary: "How hosts reach those of other sites: directly or by which relay, and the round trip",
+  summary:
+    "List the paths between hosts in different sites, with their relays and round-trip times",
   access: "operator",
   status: 200,
   problems: [],

@@ -26,7 +26,7 @@ const listWaitingHosts = clusterRoute({
   method: "GET",
   path: "/v1/waiting-hosts",
   operationId: "listWaitingHosts",
-  summary: "The hosts that wait for an approval, with what they claim",
+  summary: "List the hosts awaiting approval, with the details that they claim",
   access: "operator",
   status: 200,
   problems: [],
@@ -42,7 +42,7 @@ const approveHost = clusterRoute({
   method: "POST",
   path: "/v1/waiting-hosts/{host}/approve",
   operationId: "approveHost",
-  summary: "Make a waiting host a member of a spoke; it is named by its fingerprint or its `site`",
+  summary: "Approve a waiting host as a member of a spoke, by its fingerprint or its `site`",
   access: "operator",
   status: 200,
   problems: [

@@ -31,8 +31,8 @@ const getSpec = clusterRoute({
   method: "GET",
   path: PATH,
   operationId: "getNetworkSpec",
-  summary:
-    "The specification of a network: its options, rules, routes and services, without ids and secrets",
+  summary: "Get a network's specification: its options, rules, routes and services, without ids " +
+    "and secrets",
   access: "operator",
   status: 200,
   isTagged: true,
@@ -52,8 +52,8 @@ const putSpec = clusterRoute({
   method: "PUT",
   path: PATH,
   operationId: "putNetworkSpec",
-  summary:
-    "Make or change a network with its rules, routes and services, all or nothing; a field that is left out stays as it is",
+  summary: "Create or update a network with its rules, routes and services atomically; omitted " +
+    "fields are unchanged",
   access: "operator",
   status: 200,
   conditional: "if-match",

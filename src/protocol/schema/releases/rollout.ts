@@ -52,7 +52,7 @@ export const rolloutRequest = named(
     release: signedText,
     architectures: [
       listOf(word, 1, 4).optional(),
-      "The programs of the list that were uploaded; all by default.",
+      "The binaries from the list that were uploaded; all by default.",
     ],
     labels: labels.optional(),
     trialMs: trialMs.optional(),
@@ -91,7 +91,7 @@ const rolloutView = named(
     programs: z.array(program),
     copyingManagers: [
       z.array(z.string()),
-      "The managers that answer, and do not have all programs yet.",
+      "The reachable managers that do not have all binaries yet.",
     ],
     hosts: [
       z.array(modelShape("RolloutHost", {
@@ -111,7 +111,7 @@ const rolloutView = named(
         wave: wholeNumber.nullable(),
         detail: z.string(),
       })),
-      "The members with its labels.",
+      "The members that match the rollout's labels.",
     ],
   }),
 );
@@ -143,7 +143,10 @@ export const programPart = named(
   shape({
     sizeBytes: [wholeNumber, "The size of the whole file."],
     offset: [wholeNumber, "Where this part begins. A part beyond `receivedBytes` is ignored."],
-    data: [z.base64(), "At most 512 KiB, in base64. Without data, the request only asks."],
+    data: [
+      z.base64(),
+      "At most 512 KiB, in base64. Without data, the request only returns the upload's progress.",
+    ],
   }),
 );
 export type ProgramPart = z.output<typeof programPart>;
