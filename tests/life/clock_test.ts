@@ -151,7 +151,7 @@ Deno.test("a cluster is not founded in 1970, and one that was founded decades ah
     assert(one !== undefined && two !== undefined);
     setClock(one, "-56y");
     const { stderr } = await one.lab.output(withClock("init"));
-    assert.match(stderr, /clock says 19\d\d-.*Set it/);
+    assert.match(stderr, /clock says 19\d\d-.*Correct the clock/);
     assert.doesNotMatch(stderr, /defect/);
     setClock(one, "+30y");
     await one.lab.exec(...withClock("init"));

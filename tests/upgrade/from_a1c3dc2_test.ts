@@ -136,7 +136,7 @@ Deno.test("a cluster of a1c3dc2 is upgraded host by host, and loses no packet an
         await assertRefused(
           two,
           line,
-          /needs format level 6, .* Upgrade (host1, host3|all managers)/,
+          /(needs|requires) format level 6, .* Upgrade (host1, host3|all managers)/,
         );
       }
     });

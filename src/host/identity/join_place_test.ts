@@ -116,7 +116,7 @@ Deno.test("a second site waits until a new leader has tried its IPsec", async ()
 
 Deno.test("a cluster below the level of sites is sent no place", async () => {
   await using scene = await Scene.start(4);
-  await scene.refuses(/needs format level 5, and the cluster is at level 4/, {
+  await scene.refuses(/needs format level 5, but the cluster is at level 4/, {
     place: { site: "a" },
   });
   scene.probe = "is lost";

@@ -85,7 +85,7 @@ Deno.test("a join ends with an error if all answers are lost", sanitized, async 
       new ReadableStream<Uint8Array>({ pull: (control) => control.error(new Error()) }),
     );
   };
-  await host.fails(host.join(manager.address, text), "no-answer", /before the answer/);
+  await host.fails(host.join(manager.address, text), "no-answer", /before the response/);
   assert.equal(asked, 2);
 });
 
@@ -152,7 +152,7 @@ Deno.test("labels are not sent to a manager that names no level", sanitized, asy
     return await next();
   };
   const labelled = host.join(manager.address, text, realClock, { labels: { rack: "a" } });
-  await host.fails(labelled, "refused", /needs format level 3, and the cluster is at level 2/);
+  await host.fails(labelled, "refused", /requires format level 3, but the cluster is at level 2/);
   await host.join(manager.address, text, realClock, { labels: {} });
   assert.deepEqual(bodies.map((body) => "labels" in body), [false]);
 });
@@ -167,7 +167,7 @@ Deno.test(
       resolveManager(text, realClock, () => Promise.resolve(found));
     assert.equal(await resolve(`m.example.com:${port}`, "127.0.0.2", "127.0.0.1"), manager.address);
     await assert.rejects(resolve(`m:${port}`, "127.0.0.2"), { code: "no-answer", message: /^m: / });
-    await assert.rejects(resolve("m"), { code: "no-answer", message: /no address for the name m/ });
+    await assert.rejects(resolve("m"), { code: "no-answer", message: /Cannot resolve m/ });
     const { text: token } = await manager.cluster.token();
     for (
       const text of ["192.0.2.1", "192.0.2", "fd00::1", "abcd::1", "https://m", "m:99999", token]

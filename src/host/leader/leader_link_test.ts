@@ -137,7 +137,7 @@ Deno.test(
     test.answer(0, () => new Promise(() => {}));
     await assert.rejects(
       during(test.clock, test.ask(5)),
-      /timed out after 1 second; that manager is busy/,
+      /within 1 second\. That manager is busy/,
     );
   },
 );

@@ -89,7 +89,7 @@ Deno.test("a foreign interface with a name of ours is left alone, and named", ()
   const { common } = planGateway(DESIRED, { ...EMPTY, host: { ...EMPTY.host, links } });
   assert.match(
     common.flatMap(formatStep).join("\n"),
-    /refused: this host has an interface agent0 exists but does not belong to the agent/,
+    /refused: this host has an interface agent0 that does not belong to the agent/,
   );
 });
 

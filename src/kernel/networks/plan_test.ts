@@ -470,11 +470,14 @@ Deno.test("plan: an interface name that is taken, and a port of another endpoint
   const other = { ...WEB, id: id(3), interfaceName: "eth0" };
   const target = kernel.look(other.target);
   const taken = planEndpoint(other, kernel.broken, bridge, target, "unseen");
-  assert.match(taken.kind === "refused" ? taken.reason : "", /interface eth0 in \/run\/netns\/web/);
+  assert.match(
+    taken.kind === "refused" ? taken.reason : "",
+    /interface eth0 already exists in \/run\/netns\/web/,
+  );
   // The first 13 characters of both ids are the same.
   const twin = { ...WEB, id: WEB.id.slice(0, 13) + id(3).slice(13) };
   const twice = planEndpoint(twin, kernel.broken, bridge, target, "unseen");
-  assert.match(twice.kind === "refused" ? twice.reason : "", /link epaibaeaqcaibae.*not its own/);
+  assert.match(twice.kind === "refused" ? twice.reason : "", /conflicting link epaibaeaqcaibae/);
 });
 
 const remote: fc.Arbitrary<RemoteEndpoint> = fc.record({

@@ -215,7 +215,7 @@ Deno.test("lost acks are said to be lost, and the others still count", () => {
   const connection = new Connection(kernel);
   const results = connection.batch([1, 2, 3, 4].map(request));
   assert.deepEqual(codes(results), [null, "ENOBUFS", "ENOBUFS", null]);
-  assert.match(results[1]?.message ?? "", /may have been done/);
+  assert.match(results[1]?.message ?? "", /may have been applied/);
   connection.request(request(1));
 });
 

@@ -158,10 +158,10 @@ Deno.test("a message that no honest member sends is reported", () => {
     [{ ...append, to: "b", entries: [] }, "A message from b is for b"],
     [{ ...append, from: "a", entries: [] }, "A message from a is for a"],
     [{ ...append, entries: [entry(2, 1)] }, "A append of b: entry 1 is out of order"],
-    [{ ...append, entries: [entry(1, 3)] }, "A append of b: the term of entry 1 cannot be"],
+    [{ ...append, entries: [entry(1, 3)] }, "A append of b: entry 1 has an invalid term"],
     [
       { ...append, entries: [entry(1, 2), entry(2, 1)] },
-      "A append of b: the term of entry 2 cannot be",
+      "A append of b: entry 2 has an invalid term",
     ],
     [
       { ...append, entries: [{ ...entry(1, 1), kind: "membership" }] },
@@ -196,7 +196,7 @@ Deno.test("a leader refuses impossible replies", () => {
     ],
     [
       { kind: "append", ...answer, prev, entries: [], commit: 0 },
-      "b and 1 claim to be the leader of term a",
+      "Both b and a claim to be the leader of term 1",
     ],
   ];
   for (const [message, reason] of table) {

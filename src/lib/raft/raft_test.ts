@@ -146,7 +146,7 @@ Deno.test("a snapshot has the membership as of its index, not a later one", () =
 Deno.test("a damaged member takes no more part", () => {
   const storage = new MemoryStorage({ voters: ["a"], learners: [] });
   const raft = new Raft({ id: "a", storage, random, floor: 3 });
-  assert.match(raft.damage ?? "", /Write 3 was acknowledged, but the disk only has write 0 left/);
+  assert.match(raft.damage ?? "", /Write 3 was acknowledged, but the disk only has write 0/);
   raft.campaign();
   for (let count = 0; count < 100; count++) raft.tick();
   raft.step({

@@ -14,7 +14,7 @@ Deno.test("no link leads out of the root, and no pipe or large file is read", as
     }
     for (const name of ["out", "loop", "absent"]) assert.equal(await read(name), null);
     await assert.rejects(read("pipe"), /not a regular file/);
-    await assert.rejects(read("large"), /has more than/);
+    await assert.rejects(read("large"), /is larger than/);
     assert.equal((await readUntrustedFile("/", `${cwd}/text`))?.isShared, true);
     assert.equal((await readUntrustedFile("/", `/proc/${Deno.pid}/stat`))?.text, "");
     assert.equal(await readUntrustedFile("/", `/proc/${Deno.pid}/root${cwd}/text`), null);

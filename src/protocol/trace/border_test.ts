@@ -40,7 +40,7 @@ Deno.test("a trace from outside or to an outside name names the missing rule, an
     "db api.example.com 80": /^failed/,
   };
   for (const [words, said] of Object.entries(cases)) assert.match(traced(words), said, words);
-  assert.match(traced("198.51.100.1 web 80", "count"), /^unknown .*because shop counts/);
+  assert.match(traced("198.51.100.1 web 80", "count"), /^unknown .*because shop is in count mode/);
   const elsewhere = RULES.map((rule) => ({ ...rule, nodeIds: ["host2"] }));
   assert.match(traced("203.0.113.7 web 80", "deny", elsewhere), /^failed .*hosts that it trusts/);
 });

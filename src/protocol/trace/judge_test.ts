@@ -42,7 +42,7 @@ Deno.test("the lines go up to where the probe was dropped", () => {
     "ok name: web is 10.64.0.2 on shop, on host1",
     "ok name: db is 10.64.0.3 on shop, on host2",
     "ok rules: shop is open",
-    "ok route: web sends from 10.64.0.2 by eth0",
+    "ok route: web sends from 10.64.0.2 via eth0",
     "ok host1: sent to host2 in ESP, via the relay cloud1",
     "bad host2: dropped by the host's firewall: table ip filter, chain INPUT, rule 2",
   ]);

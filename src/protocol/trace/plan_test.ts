@@ -51,7 +51,7 @@ Deno.test("what is wrong without a probe is named", () => {
     "web jobs": /^name: .*Did you mean job\?/,
     "web job-3": /^name: .*may be stopped.*Docker's bridge/,
     "web example.com": /^name: .*specify its address/,
-    "web 10.64.0.9": /^name: No workload of shop has the address/,
+    "web 10.64.0.9": /^name: No workload on shop has the address/,
     "192.168.7.9 web": /^name: .*no probe can start there/,
     "web 169.254.169.254": /^name: .*link-local/,
     "web ::ffff:127.0.0.1": /^name: .*loopback/,
@@ -59,7 +59,7 @@ Deno.test("what is wrong without a probe is named", () => {
     "db.shop job": /^network: db and job have no common network/,
     "job host2": /^network: .*agent host attach bank$/,
     "job host:host3": /^network: .*agent host attach bank$/,
-    "web 192.168.8.1": /^route: The route 192\.168\.8\.0\/24 has no endpoint/,
+    "web 192.168.8.1": /^route: The route 192\.168\.8\.0\/24 currently has no endpoint/,
   };
   for (const [words, said] of Object.entries(cases)) assert.match(planned(words), said, words);
   assert.match(planned("web job", {}, { ipv6: true }), /^network: .*update bank --ipv6$/);

@@ -114,7 +114,7 @@ Deno.test("join, login and follow take a name, and the name is followed when the
     // Without --public: the cluster knows only the manager's private address, which is also that of the other host.
     await world.manager.must("init");
     const { token } = await world.manager.createToken();
-    const unknown = /no address for the name manager\.example\.com/;
+    const unknown = /Cannot resolve manager\.example\.com/;
     await assertRefused(home, ["join", MANAGER_NAME, "--token", token], unknown);
     await world.internet.setName(MANAGER_NAME, cloud.publicAddressOf());
     await home.must("join", MANAGER_NAME, "--token", token);
@@ -134,7 +134,7 @@ Deno.test("join, login and follow take a name, and the name is followed when the
     await assertRefused(
       alice,
       ["login", "typo.example.com", ...login],
-      /no address for the name typo/,
+      /Cannot resolve typo/,
     );
     await alice.must("login", MANAGER_NAME, ...login);
 
@@ -145,7 +145,7 @@ Deno.test("join, login and follow take a name, and the name is followed when the
 
     const record = () => home.sh(`cat ${STATE_DIR}/node.json`);
     const before = await record();
-    await assertRefused(home, ["follow", "other.example.com"], /no address for the name other/);
+    await assertRefused(home, ["follow", "other.example.com"], /Cannot resolve other/);
     assert.equal(await record(), before);
     await world.internet.setName(MANAGER_NAME, null);
     await cloud.renumber();

@@ -43,7 +43,7 @@ Deno.test("how hosts get their places", (t) =>
       async () => {
         await refused(
           cloud1,
-          /finds no address for the name no\.example\.com/,
+          /cannot resolve no\.example\.com/,
           "init",
           "--public",
           "no.example.com",

@@ -107,7 +107,7 @@ Deno.test("two equal LANs are routed, and each host keeps its own", (test) =>
     });
     await test.step("a trace names the mapping", async () => {
       const there = await cloud.must("trace", "web", TILL7, "80");
-      assert.match(there.replaceAll(/\s+/g, " "), /by host2, which maps it to 192\.168\.1\.20/);
+      assert.match(there.replaceAll(/\s+/g, " "), /via host2, which maps it to 192\.168\.1\.20/);
       const { stdout } = await cloud.agent("trace", "near", TILL, "80");
       assert.match(stdout.replaceAll(/\s+/g, " "), /is a real address of a mapped route/);
     });

@@ -112,7 +112,7 @@ Deno.test("an encrypted network works without its manager", (t) =>
         assert.deepEqual((await wire.packets(`udp and dst ${spare.address}`)).slice(asMember), []);
         assert.match(
           (await spare.agent("doctor")).stdout,
-          /is missing keys for vault: \S+ does not answer/,
+          /is missing keys for vault: \S+ is not responding/,
         );
         assert.doesNotMatch((await back.agent("doctor")).stdout, /is missing keys/);
         await spare.killAgent();

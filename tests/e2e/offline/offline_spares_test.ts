@@ -69,7 +69,7 @@ Deno.test("new workloads start on spare endpoints", (t) =>
       assert(!await pings(stock, till.ip), "the rules hold");
       assert.match((await back.agent("doctor")).stdout, /1\s+of\s+2\s+left\s+on\s+shop/);
       const taken = await front.agent("exec", "shop", "--name", "stock", "--", "true");
-      assert.match(taken.stderr, /has the name "stock" already/);
+      assert.match(taken.stderr, /already has the name "stock"/);
     });
 
     await step("an address keeps its name until the peer has withdrawn it", async () => {
@@ -79,7 +79,7 @@ Deno.test("new workloads start on spare endpoints", (t) =>
       const refused = await front.agent("netns", "add", "guest", "shop", "--name", "guest");
       assert.equal(refused.status, 4);
       assert(
-        refused.stderr.replace(/\s+/g, " ").includes(`the agent at ${back.address} answers`),
+        refused.stderr.replace(/\s+/g, " ").includes(`the agent at ${back.address} responds`),
         refused.stderr,
       );
       back.startAgent();

@@ -76,10 +76,10 @@ const HEALTHY: Cases = {
   "a workload and a host, both ways": async ({ one }) => {
     await isHealthy(one, "web host:host2 8000", /ok open/);
     await isHealthy(one, "db host2 8000");
-    await isHealthy(one, "host:host2 cache 6379", /sends from .* by ag-shop/);
+    await isHealthy(one, "host:host2 cache 6379", /sends from .* via ag-shop/);
   },
   "an address outside": async ({ one, outside }) => {
-    await isHealthy(one, `db ${outside.address} 80`, /by gw0/, /host2: forwarded via eth0/);
+    await isHealthy(one, `db ${outside.address} 80`, /via gw0/, /host2: forwarded via eth0/);
     await isHealthy(one, `web ${outside.address}`);
   },
   "a server of UDP that never answers, and gets no large datagram": async ({ one, db }) => {
@@ -237,7 +237,7 @@ const CAUSES: Cases = {
     planted(web, [
       `ip address add 10.64.0.222/32 dev eth0 && ip route add ${db.ip} dev eth0 src 10.64.0.222`,
       "ip address delete 10.64.0.222/32 dev eth0",
-    ], () => isBlamed(one, "web db 5432", "route", /from 10\.64\.0\.222 by eth0/)),
+    ], () => isBlamed(one, "web db 5432", "route", /from 10\.64\.0\.222 via eth0/)),
   "rp_filter in the target, with the kernel's count": ({ one, web, db }) =>
     planted(db, [
       `sysctl -qw net.ipv4.conf.all.rp_filter=1 && ip route add ${web.ip} dev gw0`,
@@ -289,7 +289,7 @@ const CAUSES: Cases = {
       one,
       `web ${PRINTER} 80`,
       "way-back",
-      /needs a route to 10\.64\.0\.0\/24 by host2/,
+      /needs a route to 10\.64\.0\.0\/24 via host2/,
     );
     await printer.sh(`ip route add ${web.ip} via 192.168.7.1`);
     await isHealthy(one, `web ${PRINTER} 80`);
@@ -299,7 +299,7 @@ const CAUSES: Cases = {
   ) => {
     await db.sh("ip address add 172.30.0.9/32 dev lo && sysctl -qw net.ipv4.ip_forward=0");
     await change("route add shop 172.30.0.0/24 --via db");
-    await isHealthy(one, "web 172.30.0.9 5432", /by db on host2/);
+    await isHealthy(one, "web 172.30.0.9 5432", /via db on host2/);
     await isBlamed(one, "web 172.30.0.9 5433", "listener");
     await isBlamed(one, "web 172.30.0.10 80", "lost", /last seen in db, after the prerouting hook/);
   },

@@ -28,7 +28,7 @@ Deno.test("a trace starts and ends in Docker's containers and in pods", (t) =>
     await t.step("healthy: to a container, from it, and by Docker's way out", async () => {
       await isHealthy(one, "db web 80", /delivered to web/, /ok size/);
       await isHealthy(one, "web db");
-      await isHealthy(one, `web ${two.address} 8000`, /by eth1/);
+      await isHealthy(one, `web ${two.address} 8000`, /via eth1/);
     });
     await t.step(
       "nothing listens in a container",
@@ -53,8 +53,8 @@ Deno.test("a trace starts and ends in Docker's containers and in pods", (t) =>
         async () => /pinned/.test(await one.must("endpoint", "ls", "shop")),
       );
       await waitFor("its resolver", () => one.sh("docker exec pinned nslookup -type=a db.shop"));
-      await isBlamed(one, "pinned db", "name", /its \/etc\/hosts gives 10\.64\.0\.77/);
-      await isHealthy(one, "pinned db.shop", /ok lookup: .* 127\.0\.0\.11 gives/);
+      await isBlamed(one, "pinned db", "name", /its \/etc\/hosts returns 10\.64\.0\.77/);
+      await isHealthy(one, "pinned db.shop", /ok lookup: .* 127\.0\.0\.11 returns/);
       await one.sh("docker exec -u 0 pinned chmod 600 /etc/resolv.conf");
       await isBlamed(one, "pinned db.shop", "name", /is not permitted to read its resolv\.conf/);
       await one.sh(

@@ -67,7 +67,7 @@ Deno.test("a trace connects, counts, and tries each replica", (t) =>
         manager,
         "web pool 5432",
         "listener",
-        /nothing in spare listens/,
+        /nothing in spare is listening/,
         /ok address: db at 10\./,
       );
       await isHealthy(

@@ -25,7 +25,7 @@ Deno.test("a trace to a service tries its replicas and its virtual IP", (t) =>
         await isHealthy(
           one,
           `web api ${port}`,
-          /ok lookup: .* gives 10\.64\.0\.200/,
+          /ok lookup: .* returns 10\.64\.0\.200/,
           virtual,
           /6 of 6 addresses/,
         );

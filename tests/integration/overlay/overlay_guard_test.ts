@@ -104,7 +104,7 @@ guardTest(
       ip -n ${lab.host(1)} xfrm policy add src 0.0.0.0/0 dst 0.0.0.0/0 dir out action allow`);
     await until("the policy is reported", async () => {
       assert.ok(!await lab.reaches("web", "10.64.0.4"));
-      return /bank.* was about to leave.*a different program.*dir out priority 0/.test(alarm());
+      return /bank.* was about to leave.*another program.*dir out priority 0/.test(alarm());
     });
     await run(`ip -n ${lab.host(1)} xfrm policy delete src 0.0.0.0/0 dst 0.0.0.0/0 dir out`);
     await until("reached again", () => lab.reaches("web", "10.64.0.4"));

@@ -214,7 +214,7 @@ overlayTest(
     reconciler.setDesired(lab.desired(1, [{ name: "shop", endpoints }]));
     const { problems, attached } = await reconciler.settled();
     assert.deepEqual(attached, []);
-    assert.match(problems[0]?.message ?? "", /an interface mine in .*web already/);
+    assert.match(problems[0]?.message ?? "", /an interface mine already exists in .*web/);
     assert.equal(problems[0]?.endpointId, id("shop 2"));
     assert.doesNotMatch(await run(`ip -n ${lab.sandbox(1, "shop")} link`), /: ep/);
   },

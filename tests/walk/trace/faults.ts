@@ -108,7 +108,7 @@ export const FAULTS: Readonly<Record<string, (walk: Walk, call: Call) => Planted
     return {
       at: "switch",
       scripts: nftRule("forward", `${VXLAN} meta length > 1300 drop`, "bridge"),
-      said: /narrower/,
+      said: /has a lower MTU/,
     };
   },
   onlyConnectionsDropped(walk, { from, to, protocol }) {
@@ -187,7 +187,7 @@ export const FAULTS: Readonly<Record<string, (walk: Walk, call: Call) => Planted
   hostsFile: (_, { from, to, family }) => ({
     at: from,
     scripts: ownFile(from, "hosts", `${to.ip[family].replace(/\w+$/, "77")} ${to.name}`),
-    said: /its \/etc\/hosts gives/,
+    said: /its \/etc\/hosts returns/,
   }),
   nameServer: (_, { from }) => ({
     at: from,

@@ -63,7 +63,7 @@ const UNFIT: Readonly<Record<string, readonly [string, RegExp]>> = {
     /not signed by its own key/,
   ],
   "a short life": [COMMAND.replace("-days 3650", "-days 89"), /must remain valid/],
-  "too large": [`${COMMAND} -addext nsComment=${"x".repeat(600)}`, /more than 1024 bytes/],
+  "too large": [`${COMMAND} -addext nsComment=${"x".repeat(600)}`, /larger than 1024 bytes/],
   "no key identifier": [
     `${COMMAND} -addext subjectKeyIdentifier=none -addext authorityKeyIdentifier=none`,
     /key identifier/,

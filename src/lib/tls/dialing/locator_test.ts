@@ -92,7 +92,7 @@ Deno.test("a different known manager never stands in, and the error tells what e
   });
   await assert.rejects(dialer.get(), {
     name: "TlsDialError",
-    message: /no address for the name gone\.example.*A different manager answers at 127/,
+    message: /Cannot resolve gone\.example.*A different manager answers at 127/,
   });
 });
 

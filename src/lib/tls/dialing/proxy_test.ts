@@ -138,7 +138,7 @@ Deno.test("a silent proxy delays the first connection by a second, and the next 
   scene.time.pass(1_000);
   await first;
   await scene.root();
-  assert.equal(proxyStatus()?.problem, "does not answer in time");
+  assert.equal(proxyStatus()?.problem, "timed out");
 });
 
 Deno.test("a search hears that the proxy has accepted the connection, and a time-out names the proxy", async () => {

@@ -345,7 +345,7 @@ Deno.test(
     book.set(silent.id, `127.0.0.1:${server.port}`);
     one.streams.setPeers([silent.id]);
     await eventually(() => streams >= 3);
-    assert.ok(one.lines.some((line) => line.includes("does not answer")));
+    assert.ok(one.lines.some((line) => line.includes("is not responding")));
     await server.close();
   },
 );
