@@ -42,7 +42,7 @@ async function join(stage: Stage): Promise<void> {
   }
   await world.internet.setName(MANAGER_NAME, world.site("cloud").publicAddressOf());
   narrator.say("The cloud host creates the cluster. It is behind one-to-one NAT.");
-  const said = await demo.must(cloud, "agent", "init", "--public", MANAGER_NAME);
+  const said = await demo.mustMerged(cloud, "agent", "init", "--public", MANAGER_NAME);
   const [, token] = /--token (\S+)/.exec(said) ?? [];
   if (token === undefined) throw new Error("agent init did not print a join command");
   const command = ["agent", "join", MANAGER_NAME, "--token", token];

@@ -30,10 +30,10 @@ async function join({ narrator, demo, world, cloud, boxes }: Stage): Promise<voi
   narrator.chapter("A cloud and two shops");
   narrator.say("Each shop has a box at 192.168.1.2 behind a NAT router. A token makes it a spoke.");
   await world.internet.setName(MANAGER_NAME, world.site("cloud").publicAddressOf());
-  await demo.must(cloud, "agent", "init", "--public", MANAGER_NAME);
+  await demo.mustMerged(cloud, "agent", "init", "--public", MANAGER_NAME);
   for (const [site, box] of Object.entries(boxes)) {
     const grants = ["--site", site, "--spoke", "--label", "role=shop"];
-    const said = await demo.must(cloud, "agent", "token", "create", ...grants);
+    const said = await demo.mustMerged(cloud, "agent", "token", "create", ...grants);
     await demo.must(
       box,
       "agent",

@@ -52,7 +52,7 @@ async function join({ narrator, demo, world }: Stage): Promise<void> {
   const cloud = world.manager.lab;
   narrator.chapter("A manager in a cloud, and a shop with two hosts");
   await world.internet.setName(MANAGER_NAME, world.site("cloud").publicAddressOf());
-  const said = await demo.must(cloud, "agent", "init", "--public", MANAGER_NAME);
+  const said = await demo.mustMerged(cloud, "agent", "init", "--public", MANAGER_NAME);
   const [, token] = /--token (\S+)/.exec(said) ?? [];
   if (token === undefined) throw new Error("agent init did not print a join command");
   for (const { lab } of world.site("shop").hosts) {

@@ -47,8 +47,9 @@ async function remove(stage: Stage): Promise<void> {
   narrator.say(
     "The owner of host3 keeps a token, the host's certificate, and the root CA's key from its disk.",
   );
-  const join = (await demo.must(three, "agent", "token", "create", "--role", "manager")).trim()
-    .split(" ");
+  const join = joinCommandIn(
+    await demo.mustMerged(three, "agent", "token", "create", "--role", "manager"),
+  );
   await demo.must(three, "cp", IDENTITY, "/run/own.pem");
   const forged = await forgeManager(
     await waitFor("a copy of the disk", () => stateOnDisk({ lab: three })),
@@ -75,7 +76,14 @@ async function remove(stage: Stage): Promise<void> {
   narrator.say(
     "Nothing. Only a new token from a manager lets the host in again, here as a worker.",
   );
-  await demo.must(three, ...(await demo.must(one, "agent", "token", "create")).trim().split(" "));
+  await demo.must(
+    three,
+    ...joinCommandIn(await demo.mustMerged(one, "agent", "token", "create")),
+  );
+}
+
+function joinCommandIn(output: string): string[] {
+  return /^agent join .*/m.exec(output)?.[0].split(" ") ?? [];
 }
 
 /** Tries each door of host1 with a certificate that host3 has. */

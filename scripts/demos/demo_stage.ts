@@ -90,6 +90,15 @@ export class Demo {
     return output.stdout;
   }
 
+  /** As {@linkcode Demo.must}, but merges stderr into stdout, so that notes follow the result as on a terminal. */
+  async mustMerged(host: TestHost, ...argv: string[]): Promise<string> {
+    this.#narrator.command(host, argv);
+    const { stdout, status } = await this.quietly(host, "sh", "-c", '"$@" 2>&1', "sh", ...argv);
+    this.#narrator.output(stdout);
+    if (status !== 0) throw new Error(`${argv.join(" ")} exited with status ${status}`);
+    return stdout;
+  }
+
   /** As {@linkcode Demo.must}, but shows the output while the command runs. */
   async watch(host: TestHost, ...argv: string[]): Promise<void> {
     this.#narrator.command(host, argv);
@@ -202,7 +211,7 @@ async function found(
   if (first === undefined) throw new TypeError("there are hosts");
   narrator.chapter("A cluster of three hosts");
   narrator.say("The first host creates the cluster and its certificate authority.");
-  const said = await demo.must(first, "agent", "init");
+  const said = await demo.mustMerged(first, "agent", "init");
   const join = /agent join (\S+) --token (\S+)/.exec(said);
   if (join === null) throw new Error("agent init did not print a join command");
   const [, address = "", token = ""] = join;
@@ -227,7 +236,7 @@ async function joinAsManagers(
   others: readonly TestHost[],
 ): Promise<void> {
   const uses = String(others.length);
-  const made = await demo.must(
+  const made = await demo.mustMerged(
     first,
     "agent",
     "token",
