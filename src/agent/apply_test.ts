@@ -51,7 +51,7 @@ Deno.test("a fault that only the leader finds has its line, and no network befor
   await scene.must("network create shop");
   for (
     const [field, cause] of [
-      ["internal: true", /only a new network/],
+      ["internal: true", /cannot be changed on an existing network/],
       ["routes: [{prefix: 192.168.7.0/24, node: host9}]", /no node "host9"/],
       ["routes: [{prefix: 10.64.9.0/24, node: host2}]", /overlaps the pool/],
       ["rules: [{from: a, to: b, ports: [90-80]}]", /ends before it begins/],
@@ -155,14 +155,14 @@ Deno.test("a wrong spelling is refused with its own line, and changes nothing", 
   const both = "rules:\n  - { from: a, to: b, ports: [53/udp, 53/tcp] }\n  - ";
   for (
     const [fields, refusal] of [
-      [`${both}{ from: a, to: b, ports: [] }`, /line 5: An empty "ports" would allow all/],
-      [`${both}{ from: a, to: b, ports: [53, 54/udp] }`, /line 5: .* in two ways/],
+      [`${both}{ from: a, to: b, ports: [] }`, /line 5: An empty "ports" list would allow all/],
+      [`${both}{ from: a, to: b, ports: [53, 54/udp] }`, /line 5: .* is ambiguous/],
       [`${both}{ from: a, to: "host:none" }`, /line 5: .*none/],
       [`${both}{ from: a, too: b }`, /line 5: /],
-      ["default: deny\n  defaultAction: allow", /line 3: .*give only one/],
+      ["default: deny\n  defaultAction: allow", /line 3: .*Specify only one/],
       ["spare: 1\n  mtu: 12", /line 4: /],
       ["encrypted: true\n  rotationInterval: 86400000", /line 4: .*not a duration/],
-      ["services:\n  - name: a\n    port: http", /line 5: Write a port as 80/],
+      ["services:\n  - name: a\n    port: http", /line 5: Expected a port \(80/],
     ] as const
   ) {
     const { code, stderr } = await scene.run("apply f", `networks:\n- name: shop\n  ${fields}\n`);

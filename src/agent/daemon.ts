@@ -54,7 +54,9 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   const lock = lockFile(paths.lock);
   if (lock.kind === "held") {
     throw new AlreadyRunningError(
-      `Another agent runs here (process ${lock.holderPid ?? "unknown"}): ${paths.lock} is locked`,
+      `Another agent is already running (process ${
+        lock.holderPid ?? "unknown"
+      }): ${paths.lock} is locked`,
     );
   }
   settleStore(options);
@@ -126,7 +128,9 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   options.onStarted?.();
   host.agent.ready.then(options.onReady);
   host.agent.startedAlone.then(() => {
-    if (host.agent.worksAlone) options.onWaiting?.("This host is offline, and waits for a manager");
+    if (host.agent.worksAlone) {
+      options.onWaiting?.("This host is offline and waiting for a manager");
+    }
   });
 
   const removeListener = onStopSignal(() => stop.resolve(0));

@@ -36,9 +36,13 @@ export function hostApp(
       const answer = await agent.forward(request).catch((cause) => {
         // On the only manager, this is why no leader answers.
         if (manager.fault === null || !(cause instanceof HostError)) throw cause;
-        throw new HostError(cause.code, `No leader answers. On this manager: ${manager.fault}`, {
-          cause,
-        });
+        throw new HostError(
+          cause.code,
+          `No leader is reachable. This manager reports: ${manager.fault}`,
+          {
+            cause,
+          },
+        );
       });
       if (answer.ok) await docker.afterRequest(request);
       return answer;

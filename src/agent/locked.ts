@@ -22,7 +22,7 @@ export async function untilUnlocked(
   const end = Promise.withResolvers<"unlocked" | "stopped">();
   const unlock = (key: string) => {
     files.unlock(key);
-    options.onWaiting?.("Unlocked, and waits for a leader");
+    options.onWaiting?.("Unlocked, waiting for a leader");
     end.resolve("unlocked");
   };
   const removeListener = onStopSignal(() => end.resolve("stopped"));

@@ -128,7 +128,7 @@ export class Manager implements OwnLeader {
       // Without a leader, this is the only way to learn the root of the other managers' certificates.
       onLaterRoots: (later) => manager.#listener?.setTrust(later),
       screen: async (peer, address) =>
-        await keys.prove(peer, address) ? null : "no manager has its key on record",
+        await keys.prove(peer, address) ? null : "its key does not belong to a known manager",
     });
     const addressOf = (id: Id) => known.addressOf(id);
     const streams = await createManagerStreams({

@@ -225,7 +225,8 @@ export class ManagerRole implements OwnLeader {
   #pauseFor(error: unknown): boolean {
     const shortage = shortageOf(error);
     if (shortage === null) return false;
-    this.#fault = `${this.#options.directory}: ${shortage}. The manager then goes on by itself`;
+    this.#fault =
+      `${this.#options.directory}: ${shortage}. The manager will then resume automatically`;
     this.#resumption.later(RESUME_MS);
     return true;
   }

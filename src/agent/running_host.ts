@@ -272,7 +272,8 @@ export async function startHost(
     onRemoved: () => {
       logger.error("This node was removed from the cluster: its networks are taken down", {
         advice:
-          "A state directory that was set back by two renewals of the certificate looks the same. To come back: agent leave --force, then agent join",
+          "This also happens if the state directory was rolled back past two certificate renewals. " +
+          "To rejoin, run agent leave --force, then agent join",
       });
       farPaths.close();
       peerWatch.close();

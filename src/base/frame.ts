@@ -92,7 +92,7 @@ export class FrameDecoder {
       const total = LENGTH_BYTES + view.getUint32(0);
       if (total < PREFIX_BYTES || total > MAX_FRAME_BYTES) {
         throw new FrameError(
-          `A frame of ${total} bytes is not in ${PREFIX_BYTES}..${MAX_FRAME_BYTES}`,
+          `Frame size ${total} is outside the range ${PREFIX_BYTES}..${MAX_FRAME_BYTES}`,
         );
       }
       this.#wanted = total;
@@ -117,7 +117,9 @@ export class FrameDecoder {
 function decodeFrame(bytes: Uint8Array): Frame {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const version = view.getUint8(4);
-  if (version !== VERSION) throw new FrameError(`Frame version ${version} is not ${VERSION}`);
+  if (version !== VERSION) {
+    throw new FrameError(`Unsupported frame version ${version} (expected ${VERSION})`);
+  }
   const headerEnd = PREFIX_BYTES + view.getUint32(6);
   if (headerEnd > bytes.length) throw new FrameError("A frame's header is longer than the frame");
   let header: unknown;

@@ -97,6 +97,6 @@ export function findJoinable<Network extends { readonly id: Id; readonly name: s
   const found = joinable.find(({ id, name }) => wanted === id || wanted === name);
   if (found !== undefined) return found;
   throw refusal(
-    `There is no network "${wanted}" that this host may join: see \`agent network ls\` on a manager`,
+    `There is no network "${wanted}" that this host may join. See \`agent network ls\` on a manager`,
   );
 }

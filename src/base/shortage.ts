@@ -10,7 +10,7 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/too many open files in system|file table overflow/i, "Raise the host's sysctl fs.file-max"],
   [
     /too many open files/i,
-    "Raise the agent's limit (LimitNOFILE, ulimit -n), or ask for less at once",
+    "Raise the agent's limit (LimitNOFILE, ulimit -n), or send fewer concurrent requests",
   ],
 ];
 

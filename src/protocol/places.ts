@@ -32,8 +32,8 @@ const SITE_NAME = /^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/;
 export function parseSiteName(text: string): string {
   if (isSiteName(text)) return text;
   throw new SyntaxError(
-    `${quote(text)} cannot be a site: use up to ${MAX_SITE_NAME} small letters and digits, with ` +
-      "hyphens between them",
+    `${quote(text)} is not a valid site name. ` +
+      `Use up to ${MAX_SITE_NAME} lowercase letters and digits, optionally separated by hyphens`,
   );
 }
 

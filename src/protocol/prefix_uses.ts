@@ -41,9 +41,9 @@ export function describeUses(
       .sort((one, other) => ORDER.indexOf(one.kind) - ORDER.indexOf(other.kind));
     if (uses.length === 0) continue;
     const named = uses.slice(0, MAX_NAMED).map((use) => `${use.hostname} has ${wordsOf(use)}`);
-    if (uses.length > MAX_NAMED) named.push("there is more");
+    if (uses.length > MAX_NAMED) named.push("and more");
     return `${closing.prefix} is in use, and would be blocked: ${named.join("; ")}. ` +
-      `${adviceForBridge(uses)}${remedyOf(closing)}. To close it all the same, add --force`;
+      `${adviceForBridge(uses)}${remedyOf(closing)}. To block it anyway, add --force`;
   }
   return null;
 }
@@ -52,7 +52,7 @@ function wordsOf({ kind, prefix, interfaceName }: PrefixUse): string {
   const { address } = Cidr.parse(prefix);
   switch (kind) {
     case "route":
-      return `a route to ${prefix} by ${interfaceName}`;
+      return `a route to ${prefix} via ${interfaceName}`;
     case "name-server":
       return `the name server ${address}`;
     case "connection":
@@ -73,11 +73,11 @@ function adviceForBridge(uses: readonly HostUse[]): string {
 function remedyOf({ role }: ClosingPrefix): string {
   if (role === "subnet") return "Choose a different --subnet, or leave it out";
   if (role === "service-range") {
-    return "Give Kubernetes a different range for Services, and the network the same as --service-range";
+    return "Configure a different Service range in Kubernetes, and pass the same range as --service-range";
   }
   if (role === "pod-range") {
-    return 'If that is an earlier pod network, see "Move from flannel" in docs/attach/kubernetes.md. ' +
-      "If not, make the network with a different --pod-range";
+    return 'If that is a previous pod network, see "Move from flannel" in ' +
+      "docs/attach/kubernetes.md. Otherwise, create the network with a different --pod-range";
   }
-  return "Route a smaller prefix. A host keeps the addresses to which it has a route of its own";
+  return "Route a smaller prefix. A host can still reach addresses for which it has its own route";
 }

@@ -102,11 +102,11 @@ export function parseRuleEnd(given: string): NamedEnd {
   const hint = isNamePattern(text) && text.split(".").length > 2
     ? `. For names outside of the network, write ${OUTSIDE}${text}`
     : text.includes("*")
-    ? ". There are no patterns: give the workloads one alias"
+    ? ". Wildcards are not supported. Give the workloads a shared alias"
     : text.includes(",")
-    ? ". Each name needs a rule of its own"
+    ? ". Use a separate rule for each name"
     : isRuleName(SPOKE_PREFIX + text)
-    ? `. For a workload of a spoke, write ${SPOKE_PREFIX}${text}`
+    ? `. For a workload in a spoke, write ${SPOKE_PREFIX}${text}`
     : "";
   throw new SyntaxError(
     `${quote(given)} is not a workload's name, host:HOSTNAME, a subnet or any${hint}`,
@@ -188,9 +188,8 @@ function parseSpokeName(text: string): string {
   // As a name, `any` would match nothing, without a visible reason.
   if (isRuleName(text) && splitSpokeRuleName(text)?.name !== "any") return text;
   throw new SyntaxError(
-    `${
-      quote(text)
-    } does not name a workload of a spoke: write spoke:NAME or spoke:NAME@SITE, or spoke:${ANY_HOST} for their hosts`,
+    `${quote(text)} is not a valid spoke workload. ` +
+      `Write spoke:NAME or spoke:NAME@SITE, or spoke:${ANY_HOST} for spoke hosts`,
   );
 }
 
@@ -237,6 +236,6 @@ export function idleDirections(
 
 /** One sentence that says so. */
 export function formatIdleRules(network: string, direction: BorderDirection | null): string {
-  const state = direction === null ? "is open: everything passes" : `allows all ${direction}`;
-  return `${network} ${state}, whatever its rules say.`;
+  const state = direction === null ? "is open: all traffic is allowed" : `allows all ${direction}`;
+  return `${network} ${state}, regardless of its rules.`;
 }

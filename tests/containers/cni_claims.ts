@@ -112,7 +112,10 @@ export const CNI_CLAIMS: Claims = {
     const add = (name: string, CNI_ARGS: string) =>
       cni(host, "ADD", {}, { ...container(name), CNI_ARGS });
     await add("a", "K8S_POD_NAME=shop-web");
-    await assert.rejects(add("b", "K8S_POD_NAME=shop-web"), { code: 100, msg: /is called/ });
+    await assert.rejects(add("b", "K8S_POD_NAME=shop-web"), {
+      code: 100,
+      msg: /is already called/,
+    });
     await add("b", "NOMAD_JOB_ID=shop;NOMAD_GROUP_NAME=web");
     assert.deepEqual(await namesOf(host), ["shop-web", "web"]);
   },
@@ -195,7 +198,10 @@ export const CNI_CLAIMS: Claims = {
     assert.equal(await cni(host, "STATUS", {}, {}), null);
     await assert.rejects(cni(host, "STATUS", { name: "none" }, {}), { code: 50 });
     await host.killAgent();
-    await assert.rejects(cni(host, "STATUS", {}, {}), { code: 51, msg: /No agent runs here/ });
+    await assert.rejects(cni(host, "STATUS", {}, {}), {
+      code: 51,
+      msg: /The agent is not running/,
+    });
     await assert.rejects(cni(host, "ADD", { waitSeconds: 0 }), { code: 11 });
     await Promise.all([cni(host, "ADD"), host.restartAgent()]);
     await cluster.manager.killAgent();

@@ -114,7 +114,7 @@ Deno.test("a stack of Swarm on two hosts", (t) =>
           "networks: { default: { labels: { from: override } } }",
         );
         const said = await type(one, "agent apply compose.yaml --services --write-override");
-        await type(one, /run there: (.*)/.exec(said)[1]);
+        await type(one, /run: (.*)/.exec(said)[1]);
         const { labels, mtuBytes } = await one.socket.get("/v1/networks/app_default");
         assert.deepEqual([labels, mtuBytes], [{ from: "override" }, 1400]);
         await prints(two, `${AGENT} exec app_default -- curl -s -m 5 database:5432`, "rows");
@@ -123,13 +123,13 @@ Deno.test("a stack of Swarm on two hosts", (t) =>
         await one.sh("sed -i s/9001/9002/ /opt/app/compose.yaml");
         assert.match(
           await type(one, "agent apply compose.yaml"),
-          /compose.agent.yaml: it no longer fits/,
+          /compose.agent.yaml: no longer matches/,
         );
 
         await one.sh("echo 'name: staging' >>/opt/app/compose.yaml");
         await assert.rejects(
           type(one, "agent apply compose.yaml --write-override"),
-          /choose one with --project/,
+          /Choose one with --project/,
         );
       },
     );

@@ -75,7 +75,7 @@ const NETAVARK_CLAIMS: Claims = {
 const FILE_CLAIMS: Claims = {
   async "no configuration is written that Kubernetes would take for its pods"({ host }) {
     await host.sh("mkdir -p /etc/kubernetes; touch /etc/cni/net.d/zz.conflist");
-    await assert.rejects(host.must("cni", "network", "shop"), /the network of all pods/);
+    await assert.rejects(host.must("cni", "network", "shop"), /the network for all pods/);
     await host.sh("cd /etc/cni/net.d; mv zz.conflist 10-pods.conflist");
     await host.must("cni", "network", "shop");
     await host.sh("rm -r /etc/kubernetes /etc/cni/net.d/10-pods.conflist");
@@ -88,7 +88,7 @@ const FILE_CLAIMS: Claims = {
     await host.sh("mkdir /run/plugins; touch /run/plugins/agent");
     await assert.rejects(
       host.must("cni", "install", "--directory", "/run/plugins"),
-      /remove it first/,
+      /Remove it first/,
     );
   },
 };

@@ -295,7 +295,7 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
       await waitFor("the pings", () => one.sh(sent));
       await assert.rejects(
         one.must("endpoint", "rm", "host1.inner"),
-        /node of Kubernetes.*--force/s,
+        /Kubernetes node.*--force/s,
       );
       await one.must("endpoint", "rm", "host1.inner", "--force");
       await waitFor("only leases to remain", async () => await remains(one) === LEASES);

@@ -134,7 +134,7 @@ const CLAIMS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     assert.equal(await two.sh(`podman exec stays ${GET} 10.64.0.2`), "web\n");
     await Promise.all([
       two.sh("podman rm -f -t 0 goes"),
-      assert.rejects(run(two, "--network bank", "true"), /No agent runs here.*agent run/),
+      assert.rejects(run(two, "--network bank", "true"), /The agent is not running.*agent run/),
     ]);
     await two.restartAgent();
     assert.equal(await two.sh(`podman exec stays ${GET} web`), "web\n");

@@ -114,7 +114,7 @@ Deno.test("autolock", (t) =>
       await three.killAgent();
       const { status, stdout, stderr } = await two.agent("autolock", "enable");
       assert.equal(status, 5, stderr);
-      assert.match(stderr, /Not yet on .*host3/);
+      assert.match(stderr, /Still pending on .*host3/);
       key = stdout.trim();
       await three.restartAgent();
       root = await settled(one, root);

@@ -8,7 +8,7 @@ import { waitFor } from "../lab/cluster/wait.ts";
 const NOT_AS_WANTED = 5;
 const FIREWALL = "INPUT -p udp --dport 19999 -j DROP";
 /** The text in the status of both hosts, in `network inspect` and in the log. */
-const REASON = /packets leave host1 and do not reach host2: the firewall of host2.* UDP port 19999/;
+const REASON = /packets leave host1 but do not reach host2: the firewall of host2.* UDP port 19999/;
 
 const faultsOf = async ({ socket }: ClusterHost) =>
   (await socket.get<HostStatus>("/v1/self")).faults;

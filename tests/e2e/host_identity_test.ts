@@ -97,5 +97,5 @@ async function letPersonChoose(one: ClusterHost, two: ClusterHost): Promise<void
   );
   await two.must("advertise", "198.51.100.23");
   assert.match(await one.must("node", "ls"), /host2 .* 198\.51\.100\.23:7443/);
-  await complains(two, /keeps the name host2 .* called "host1" already/);
+  await complains(two, /keeps the name host2 .* already called "host1"/);
 }

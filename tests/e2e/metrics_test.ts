@@ -117,7 +117,7 @@ Deno.test("metrics of a live cluster", (t) =>
       await worker.killAgent();
       const said = await worker.sh(`rm /run/agent/agent.sock
         XDG_CONFIG_HOME=/run/homes/prometheus/.config ${AGENT} doctor 2>&1 || true`);
-      assert.match(said, /No agent runs here/);
+      assert.match(said, /The agent is not running/);
     });
   }));
 

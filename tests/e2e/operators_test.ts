@@ -66,7 +66,7 @@ Deno.test("operators", (t) =>
       await assertRefused(
         user("thief"),
         `login 192.0.2.1 --token ${olgas.token}`,
-        /with this token already/,
+        /This token has already/,
       );
       assert.equal(
         await laptop.sh(`stat -c %a ${olgas.directory} ${olgas.directory}/key.pem`),

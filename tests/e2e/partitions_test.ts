@@ -138,7 +138,7 @@ Deno.test(
       await waitFor("the leader to stop", async () => await managerOf(leader) === null);
       assert.match(
         (await leader.agent("status")).stdout,
-        /cannot use its store: .*goes on by itself/,
+        /cannot use its store: .*resume automatically/,
       );
       await scene.goesOn(scene.others(leader));
       await leader.sh(`mount -o remount,size=${used * 2 + 100_000}k ${STATE_DIR}`);

@@ -76,7 +76,7 @@ Deno.test(
       const refused = await three.socket.request("POST", "/v1/networks", { name: "minority" });
       assert.equal(refused.status, 503, JSON.stringify(refused.body));
       const running = await three.agent("init", "--recover");
-      assert.match(running.stderr, /The agent runs here \(process \d+\): stop it first/);
+      assert.match(running.stderr, /The agent is still running \(process \d+\)\. Stop it first/);
       await three.killAgent("TERM");
       const looked = await three.must("init", "--recover", "--dry-run");
       assert.match(looked, /nothing has been changed.*Would discard: 2 managers \(host1, host2\)/s);
@@ -183,10 +183,10 @@ Deno.test(
         );
       const files = () => fresh.sh(`ls -A ${STATE_DIR} /run/agent 2>/dev/null || true`);
       put(backup.subarray(0, backup.length - 1));
-      assert.match((await restore(key)).stderr, /backup is damaged or cut off/);
+      assert.match((await restore(key)).stderr, /backup is damaged or truncated/);
       put(backup);
       const wrong = await restore(key.replace(/.{7}$/, "aaaaaaa"));
-      assert.match(wrong.stderr, /no recovery key \(its checksum does not fit/);
+      assert.match(wrong.stderr, /Invalid recovery key \(its checksum does not match/);
       assert.equal(wrong.status, 1);
       assert.doesNotMatch(await files(), /node\.json|store|tls|sock/);
       const restored = await restore(key);

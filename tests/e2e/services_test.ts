@@ -45,16 +45,16 @@ async function refuses(host: ClusterHost): Promise<void> {
   const traces = () => host.sh("ls /run/netns; cat /etc/netns/*/*; ip -n near -4 -brief address");
   const before = await traces();
   const refusals = {
-    "add near shop": /exists already/,
+    "add near shop": /already exists/,
     "add near shop --if-not-exists --name far": /name is null, not "far"/,
     "add near shop --if-not-exists -p 8080:80": /ports is \[\], not \["8080:80"\]/,
     "add near shop --if-not-exists --ip 10.64.0.99": /ip is "10.64.0.2", not/,
     "add near bank --if-not-exists": /networks is \["shop"\], not \["bank"\]/,
-    "add foreign shop --if-not-exists": /has not made it/,
+    "add foreign shop --if-not-exists": /was not created by/,
     "add other nowhere --wait": /no network "nowhere"/,
-    "add foreign shop": /has not made it/,
-    "rm foreign": /has not made it/,
-    "rm agent-shop": /for the agent itself/,
+    "add foreign shop": /was not created by/,
+    "rm foreign": /was not created by/,
+    "rm agent-shop": /are reserved/,
   };
   for (const [line, said] of Object.entries(refusals)) {
     assert.match((await host.agent("netns", ...line.split(" "))).stderr, said);

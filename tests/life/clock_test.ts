@@ -152,7 +152,7 @@ Deno.test("a cluster is not founded in 1970, and one that was founded decades ah
     setClock(one, "-56y");
     const { stderr } = await one.lab.output(withClock("init"));
     assert.match(stderr, /clock says 19\d\d-.*Correct the clock/);
-    assert.doesNotMatch(stderr, /defect/);
+    assert.doesNotMatch(stderr, /defect|[Ii]nternal error/);
     setClock(one, "+30y");
     await one.lab.exec(...withClock("init"));
     assert(daysLeft(await statusOf(one)) > 10_000);

@@ -48,7 +48,7 @@ Deno.test("a damaged file is named with advice, and all is well when it is back"
           line,
           new RegExp(`^agent: .*${STATE_DIR}.*${file.split("/").at(-1)}.*(Put|Copy|restore) `),
         );
-        assert.doesNotMatch(line, /defect|agent init/);
+        assert.doesNotMatch(line, /defect|[Ii]nternal error|agent init/);
       });
     }
     for (const file of ["node.json", "tls/identity.pem"]) {

@@ -18,7 +18,7 @@ Deno.test("a firewall between workers is found and forgotten although no person 
     for (const host of hosts.slice(1)) {
       await waitFor(`${host.name} to name the firewall`, async () => {
         const { stdout } = await host.agent("status");
-        assert.match(stdout, /host2 and do not reach host3: the firewall of host3/);
+        assert.match(stdout, /host2 but do not reach host3: the firewall of host3/);
         return /Ready +no/.test(stdout);
       });
     }

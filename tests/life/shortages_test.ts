@@ -43,7 +43,7 @@ Deno.test("a full disk and too many open files are named, end no agent, and heal
         for (const host of [manager, worker]) {
           await host.ready();
           await host.must("exec", "shop", "--", "true");
-          assert.doesNotMatch(host.log(1000), /defect|Uncaught/);
+          assert.doesNotMatch(host.log(1000), /defect|[Ii]nternal error|Uncaught/);
         }
         await waitFor("packets", () => near.reaches(far.ip));
       });

@@ -70,7 +70,7 @@ Deno.test("the page of a live cluster", (t) =>
       await worker.assertFlawless();
     });
     await t.step("the page outlives its agent, and shows a host that has died", async () => {
-      await shows(notices, /No agent runs here/);
+      await shows(notices, /The agent is not running/);
       await one.restartAgent();
       await shows(tab.headline, /All is well/);
       await two.killAgent();

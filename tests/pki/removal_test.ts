@@ -17,7 +17,7 @@ Deno.test(
       const old = await one.createToken();
       assert.match(
         (await one.agent("node", "rm", "host2")).stderr,
-        /the root CA is being replaced/,
+        /The root CA is being replaced/,
       );
       const { token, id } = await one.createToken({ uses: 2 });
       await late.must("join", one.address, "--token", token);

@@ -76,7 +76,7 @@ function verdictOf({ text }: Answer): "admitted" | "refused" | "unclear" {
   // A handler has seen the request: see `requestText`. The requests for certificates have no good token or CSR.
   // An unchanged report names one that the leader does not have.
   if (
-    /^HTTP\/1\.1 (101|20.) |ahead of the cluster|"(token-unknown|csr-rejected)"|"\/secret"|send a whole one/
+    /^HTTP\/1\.1 (101|20.) |ahead of the cluster|"(token-unknown|csr-rejected)"|"\/secret"|Send a full report/
       .test(
         text,
       )

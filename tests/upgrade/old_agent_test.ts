@@ -35,11 +35,15 @@ async function refusedBy(release: string): Promise<string[]> {
     await host.addWorkload("a", ["old"]);
     for (const line of LINES) {
       const { status, stdout, stderr } = await host.agent(...line.split(" "));
-      assert.doesNotMatch(stdout + stderr, /undefined|A defect of|" is not known/, line);
+      assert.doesNotMatch(
+        stdout + stderr,
+        /undefined|A defect of|Internal error|" is not known/,
+        line,
+      );
       if (stderr === "" || status === 0) continue;
       assert.match(
         stderr,
-        /^agent: The running agent is older .* restart the agent[^\n]*\n$/,
+        /^agent: The running agent is older .* Restart the agent[^\n]*\n$/,
         line,
       );
       assert.equal(status, 1);

@@ -143,7 +143,8 @@ export class Walk {
     const endMs = performance.now() + PATIENCE_MS;
     for (let isRepeated = false;; isRepeated = true) {
       const { status, stdout, stderr } = await host.agent(...args);
-      const isOpen = [3, 4].includes(status) || /run again|may have been applied/.test(stderr);
+      const isOpen = [3, 4].includes(status) ||
+        /[Rr]un (this command )?again|may (\w+ )?have been (applied|carried out)/.test(stderr);
       if (status === 0 && !isOpen) return stdout;
       const said = `status ${status}: ${stderr.trim()}`;
       assert(isOpen ? performance.now() < endMs : status === 1, said);

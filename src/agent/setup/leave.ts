@@ -42,7 +42,7 @@ export async function leaveHost(directories: Directories, say: Say): Promise<voi
     if (wasJoining) say("Removed the service of an unfinished join");
     if (await removeLeftGateway(say) || wasJoining) return;
     throw new LifecycleError(
-      `This host is not a member of a cluster: ${directories.stateDir} holds no membership`,
+      `This host is not a member of a cluster: no membership found in ${directories.stateDir}`,
     );
   }
   say("Stopping the agent");
@@ -50,7 +50,7 @@ export async function leaveHost(directories: Directories, say: Say): Promise<voi
   await service.remove();
   const lock = await stopAgent(directories);
   try {
-    say("Removing its networks from this host");
+    say("Removing the cluster's networks from this host");
     releaseHeldQueries();
     for (const problem of await disableDocker(files)) say(problem);
     await withHost((host) => removePodNetwork({ host, files, runDir: directories.runDir }));
@@ -85,8 +85,8 @@ async function stopAgent(directories: Directories): Promise<FileLock> {
     }
     if (systemClock.monotonicMs() > endMs) {
       throw new LifecycleError(
-        `The agent (process ${holderPid ?? "unknown"}) has not stopped: end it, then run ` +
-          "`agent leave --force`",
+        `The agent (process ${holderPid ?? "unknown"}) did not stop. ` +
+          "Kill it, then run `agent leave --force`",
       );
     }
     await pause(systemClock, LOOK_AGAIN_MS);

@@ -40,8 +40,8 @@ async function exchangeStore(
   const record = store.readRecord();
   if (record.role === "worker") {
     throw new LifecycleError(
-      "This host is a worker, and has no copy of the cluster's state: recover on a manager, or restore a " +
-        "backup on a fresh host with `agent init --restore FILE`",
+      "This host is a worker, so it has no copy of the cluster state. " +
+        "Recover on a manager, or restore a backup on a fresh host with `agent init --restore FILE`",
     );
   }
   const isChosen = options.advertise !== undefined || options.vtep !== undefined;
@@ -51,11 +51,12 @@ async function exchangeStore(
   const paths = pathsOf(options);
   const answer = lockFile(paths.lock);
   if (answer.kind === "held") {
-    const pid = answer.holderPid ?? "of unknown number";
+    const pid = answer.holderPid ?? "ID unknown";
     throw new LifecycleError(
-      `The agent runs here (process ${pid}): stop it first, by \`systemctl stop agent\` or by ending the ` +
-        "process; its networks go on. If the other managers can be started, do that instead: a " +
-        "recovery discards the writes that only they have",
+      `The agent is still running (process ${pid}). Stop it first with \`systemctl stop ` +
+        "agent` or by killing the process; its networks keep working. " +
+        "If the other managers can be started, do that instead: recovery discards any writes " +
+        "that only they have",
     );
   }
   try {

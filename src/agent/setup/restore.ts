@@ -30,7 +30,7 @@ export function restoreBackup(
     const facts = await describeHost(options, null, say);
     const given = await describePlace(options, facts, say);
     await prepare();
-    say("Opening the backup, and making this host its cluster's only manager");
+    say("Restoring the backup with this host as the only manager");
     const { privateKey, csr } = createKeyAndCsr();
     const { store: directory } = pathsOf(options);
     // An earlier restore may have left it, killed before this host counted as a member.

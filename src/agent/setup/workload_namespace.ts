@@ -49,7 +49,7 @@ export function namedWorkload(name: string): NamedWorkload {
   const text = readIfThere(file);
   // A power cut can leave the file empty.
   if (text ? !text.startsWith(MARK) : exists()) {
-    throw new Error(`${text ? file : path} exists, and \`agent netns add\` has not made it`);
+    throw new Error(`${text ? file : path} exists, but was not created by \`agent netns add\``);
   }
   const setResolvConf = (lines: string) =>
     Deno.writeTextFileSync(file, MARK + lines, { mode: 0o644 });
@@ -59,7 +59,7 @@ export function namedWorkload(name: string): NamedWorkload {
     setResolvConf,
     create() {
       if (exists()) {
-        throw new Error(`${path} exists already: \`agent netns rm ${name}\` removes it`);
+        throw new Error(`${path} already exists. Remove it with \`agent netns rm ${name}\``);
       }
       Deno.mkdirSync(directory, { recursive: true });
       setResolvConf("");

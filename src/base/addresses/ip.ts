@@ -43,7 +43,7 @@ export class IpAddress {
     const quad = parseDottedQuad(text);
     if (quad !== null) return new IpAddress(4, BigInt(quad));
     if (!process.getBuiltinModule("node:net").isIPv6(text) || text.includes("%")) {
-      throw new TypeError(`Cannot parse IP address: ${JSON.stringify(text)} is not one`);
+      throw new TypeError(`Cannot parse IP address: ${JSON.stringify(text)} is not valid`);
     }
     return IpAddress.fromBytes(new Uint8Array(ipaddr.parse(text).toByteArray()));
   }
@@ -55,7 +55,7 @@ export class IpAddress {
    */
   static fromBytes(bytes: Uint8Array): IpAddress {
     if (bytes.length !== 4 && bytes.length !== 16) {
-      throw new RangeError(`Cannot make IP address: ${bytes.length} bytes are not 4 or 16`);
+      throw new RangeError(`Cannot make IP address: expected 4 or 16 bytes, got ${bytes.length}`);
     }
     let value = 0n;
     for (const byte of bytes) value = (value << 8n) | BigInt(byte);

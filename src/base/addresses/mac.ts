@@ -11,7 +11,7 @@ export type MacText = string;
  */
 export function formatMac(bytes: Uint8Array): MacText {
   if (bytes.length !== 6) {
-    throw new RangeError(`Cannot format MAC address: ${bytes.length} bytes are not 6`);
+    throw new RangeError(`Cannot format MAC address: expected 6 bytes, got ${bytes.length}`);
   }
   let text = "";
   for (const byte of bytes) text += text === "" ? HEX[byte] : `:${HEX[byte]}`;

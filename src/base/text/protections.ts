@@ -107,7 +107,8 @@ export function howToProtect(network: string, protection: Protection): string {
     case "encrypted":
       return `To encrypt ${network}, run on a manager: agent network update ${network} --encrypted --wait`;
     case "internal":
-      return "Only a new network can be internal. Run on a manager: agent network create NAME --internal";
+      return "An existing network cannot be made internal. " +
+        "Create a new one on a manager: agent network create NAME --internal";
     default:
       return `Remove the option, and set "${protection}" for ${network} with \`agent apply\` on a manager`;
   }

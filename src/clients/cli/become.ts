@@ -67,7 +67,8 @@ function useNames(
     if (errnoNameOf(error) !== "ENOENT") throw error;
     note(
       ports,
-      "The command finds no workloads by name, because this host has no /etc/resolv.conf: create an empty one",
+      "The command cannot resolve workload names because this host has no /etc/resolv.conf. " +
+        "Create an empty one",
     );
   }
 }
@@ -101,15 +102,15 @@ function explained(error: unknown, program: string): unknown {
   if (call === "unshare" && errno === "EPERM") {
     return new CommandError(
       EXIT_CODES.failed,
-      "Only root may make a network namespace: run this as root, for example with sudo",
+      "Only root may create a network namespace. Run this as root, for example with sudo",
       { cause: error },
     );
   }
   if (call === "open" && errno === "EROFS") {
     return new CommandError(
       EXIT_CODES.failed,
-      "/proc/sys is read-only here, so the workload's namespace cannot be kept from forwarding packets: " +
-        "a unit that runs `agent exec` needs ProtectKernelTunables=no",
+      "Cannot disable forwarding in the workload's namespace: /proc/sys is read-only. " +
+        "Set ProtectKernelTunables=no in the unit that runs `agent exec`",
       { cause: error },
     );
   }
@@ -117,7 +118,7 @@ function explained(error: unknown, program: string): unknown {
   if (errno === "ENOENT" || errno === "ENOTDIR") {
     return new CommandError(
       EXIT_CODES.noCommand,
-      `${program}: there is no such command, or not the interpreter that its first line names`,
+      `${program}: command not found, or the interpreter in its #! line is missing`,
       { cause: error },
     );
   }

@@ -174,8 +174,8 @@ Deno.test("a killed workload's lease ends", CLEAN, async () => {
 });
 
 const NO_COMMANDS: readonly (readonly [command: string, code: number, says: RegExp])[] = [
-  ["no-such-command", EXIT_CODES.noCommand, /^agent: no-such-command: there is no such command/],
-  ["/etc/passwd/ls", EXIT_CODES.noCommand, /there is no such command/],
+  ["no-such-command", EXIT_CODES.noCommand, /^agent: no-such-command: command not found/],
+  ["/etc/passwd/ls", EXIT_CODES.noCommand, /command not found/],
   ["/etc/passwd", EXIT_CODES.cannotRun, /^agent: \/etc\/passwd cannot be run: .*EACCES/],
   ["/etc", EXIT_CODES.cannotRun, /cannot be run/],
 ];
@@ -212,7 +212,7 @@ Deno.test("a refusal of the agent is one line, and no command runs", CLEAN, asyn
 Deno.test("without an agent no command runs", async () => {
   const ran = await run(["exec", "--run-dir", "/nix", "shop", "--", "echo", "ran"]);
   assert.deepEqual([ran.code, ran.stdout], [EXIT_CODES.notRunning, ""]);
-  assert.match(ran.stderr, /^agent: No agent runs here/);
+  assert.match(ran.stderr, /^agent: The agent is not running/);
 });
 
 Deno.test("an error for a missing permission says how to get it", async () => {
@@ -253,7 +253,7 @@ Deno.test("on a host without a resolv.conf the command runs, and a line says wha
       },
     },
   });
-  assert.match(stderr, /no \/etc\/resolv\.conf: create an empty one\n.*now it would run/);
+  assert.match(stderr, /no \/etc\/resolv\.conf\. Create an empty one\n.*now it would run/);
 });
 
 Deno.test("an answer that ends early is an error, and closes the stream", async () => {
@@ -274,5 +274,5 @@ Deno.test("an answer that ends early is an error, and closes the stream", async 
     },
   });
   assert.deepEqual([code, closed], [EXIT_CODES.failed, 1]);
-  assert.match(stderr, /closed the connection before it had answered in full/);
+  assert.match(stderr, /closed the connection before its response/);
 });

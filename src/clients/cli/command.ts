@@ -151,7 +151,7 @@ export function optionalArgument<T>(value: Value<T>, brief?: string): Parameter<
 export function severalArguments<T>(
   value: Value<T>,
   brief: string,
-  missing = `Name at least one ${value.metavar}`,
+  missing = `Specify at least one ${value.metavar}`,
 ): Parameter<readonly T[]> {
   return { value, times: "some", brief, missing, read: (texts) => texts.map(value.read) };
 }

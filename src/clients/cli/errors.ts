@@ -31,9 +31,9 @@ export class NotRunningError extends CommandError {
   constructor(path: string) {
     super(
       EXIT_CODES.notRunning,
-      `No agent runs here (${path}): \`systemctl status agent\` says why, and without systemd \`agent run\` starts it. ` +
-        "Only a host that was never a member needs `agent init` or `agent join`. " +
-        "An operator uses `agent login` instead",
+      `The agent is not running (${path}). Check \`systemctl status agent\`, or start it with ` +
+        "`agent run` on a host without systemd. Use `agent init` or `agent join` only if " +
+        "this host was never in a cluster. On an operator's machine, use `agent login`",
     );
   }
 }
@@ -74,7 +74,7 @@ export function refusalOf(status: number, text: string): RefusedError {
   if (typeof code !== "string" || typeof detail !== "string") {
     return new RefusedError({
       code: "internal",
-      detail: `The agent answered ${status} and no reason`,
+      detail: `The agent returned status ${status} without an explanation`,
     });
   }
   return new RefusedError({
@@ -103,7 +103,7 @@ export function connectError(path: string, error: unknown): Error {
   if (name === "EACCES" || name === "EPERM") {
     return new CommandError(
       EXIT_CODES.failed,
-      `Only root may use the agent (${path}): run this as root, for example with sudo`,
+      `Only root may use the agent (${path}). Run this as root, for example with sudo`,
       { cause: error },
     );
   }

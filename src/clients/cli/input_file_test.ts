@@ -13,7 +13,7 @@ Deno.test("an option that gets an empty file names that file", async () => {
   ) {
     for (const text of ["", " \r\n"]) {
       const { code, stderr } = await runLine(line, { files: { "/void": text, "/full": "text" } });
-      assert.match(stderr, /\/void: it is empty/i, line);
+      assert.match(stderr, /\/void: (it|the file) is empty/i, line);
       assert.equal(code, 1, line);
     }
   }

@@ -10,9 +10,9 @@ export function joinCommand(address: string, token: string): string {
 /** Tells the user how many hosts can join with the token, and until when. */
 export function noteToken(ports: Ports, { role, usesLeft, expiresAt }: TokenCreated): void {
   const hosts = usesLeft === 1 ? "one host" : `up to ${usesLeft} hosts`;
-  note(ports, `It is valid for ${hosts}, each as a ${role}, until ${expiresAt}.`);
+  note(ports, `The token is valid for ${hosts}, joining as a ${role}, until ${expiresAt}.`);
   note(
     ports,
-    "On a host with other users, put the token into a file and use --token-file instead.",
+    "On a shared host, put the token in a file and use --token-file instead.",
   );
 }

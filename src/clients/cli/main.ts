@@ -38,6 +38,6 @@ function exitCodeOf(error: unknown): number {
 function describe(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return isDefect(error)
-    ? `A defect of the agent: ${error.stack ?? error.message}`
+    ? `Internal error: ${error.stack ?? error.message}`
     : oneLine(shortageOf(error) ?? error.message).trim();
 }

@@ -54,7 +54,7 @@ export function reference(
 ): Value<string> {
   const read = (text: string) => {
     if (!/^\.{0,2}$/.test(text)) return text;
-    throw new SyntaxError(`"${text}" is not an id or a name`);
+    throw new SyntaxError(`"${text}" is not a valid ID or name`);
   };
   return { metavar, read };
 }
@@ -74,7 +74,7 @@ export const directory: Value<string> = {
   metavar: "DIR",
   read: (text) => {
     if (text !== "") return text;
-    throw new SyntaxError("the name of the directory is empty");
+    throw new SyntaxError("the directory name is empty");
   },
 };
 
@@ -88,9 +88,8 @@ export const label: Value<readonly [key: string, value: string]> = {
   },
   doubt: (text) =>
     /=.*,\s*[^\s,=]+=/s.test(text)
-      ? `${
-        quote(text)
-      } is one label with a comma in its value. For several labels, give the option once for each`
+      ? `${quote(text)} would be one label with a comma in its value. ` +
+        "To set several labels, repeat the option"
       : undefined,
 };
 

@@ -28,7 +28,7 @@ export function publicOption(brief: string): Parameter<readonly string[]> {
 export function requireAtMostOne(options: Readonly<Record<string, unknown>>): void {
   const given = Object.keys(options).filter((name) => options[name]);
   if (given.length < 2) return;
-  throw new CommandError(EXIT_CODES.usage, `Give only one of ${given.join(" and ")}`);
+  throw new CommandError(EXIT_CODES.usage, `Specify only one of ${given.join(" and ")}`);
 }
 
 /** What `--site` and `--new-site` ask for. @throws {CommandError} when both are given */

@@ -17,7 +17,7 @@ export async function pluginMain(
   if (runDir === undefined || end !== "--") {
     throw new CommandError(
       EXIT_CODES.usage,
-      "Only container runtimes call the plugin: see `agent cni --help`",
+      "The plugin is meant to be called by container runtimes. See `agent cni --help`",
     );
   }
   const { runPlugin } = await import("../cni/mod.ts");

@@ -152,7 +152,9 @@ function readShortText(
   ) {
     length += count;
     if (length > maxBytes) {
-      throw new RangeError(`it has more than ${maxBytes / 1e6} MB: is it the right file?`);
+      throw new RangeError(
+        `it is larger than ${maxBytes / 1e6} MB. Check that it is the right file`,
+      );
     }
   }
   const encoding = { fffe: "utf-16le", feff: "utf-16be" }[buffer.subarray(0, 2).toHex()] ?? "utf-8";

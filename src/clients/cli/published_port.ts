@@ -12,9 +12,9 @@ const SHORT =
 const OTHER_FORMS: readonly (readonly [RegExp, string])[] = [
   [
     /^(?:[0-9.]*::|:|[0-9]+\.[0-9.]+:|\[.*\]::?)?[0-9-]+(?:\/\w+)?$/,
-    "name the port of the host, too: none is chosen at random",
+    "specify the host port too, because random ports are not supported",
   ],
-  [/^[^[]*(?::.*){3}/, "an IPv6 address stands in brackets, as in [::]:8080:80"],
+  [/^[^[]*(?::.*){3}/, "an IPv6 address must be in brackets, as in [::]:8080:80"],
   [/\/sctp/i, "only tcp and udp can be published"],
 ];
 
@@ -25,7 +25,7 @@ const publishRequests: Value<readonly PublishRequest[]> = {
       [];
     const [outer, inner] = [hostPorts, ports].map(portsOf);
     if (!outer?.length || !inner?.length) {
-      const [, why = "ports are 1 to 65535"] =
+      const [, why = "ports must be from 1 to 65535"] =
         hostPorts === undefined && OTHER_FORMS.find(([form]) => form.test(text)) || [];
       throw new SyntaxError(`"${text}" is not ${FORM}, such as 8080:80; ${why}`);
     }
@@ -60,7 +60,7 @@ export const publish: Parameter<readonly PublishRequest[]> = {
       const all = lists.flat();
       if (all.length <= MAX_PUBLISHED_PORTS) return all;
       throw new SyntaxError(
-        `these are ${all.length} ports, and a workload can publish at most ${MAX_PUBLISHED_PORTS}`,
+        `${all.length} ports were given, but a workload can publish at most ${MAX_PUBLISHED_PORTS}`,
       );
     },
   ),

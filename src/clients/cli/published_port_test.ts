@@ -20,13 +20,13 @@ for (
 
 for (
   const [text, why] of [
-    ["80", /none is chosen at random/],
-    ["127.0.0.1::80", /none is chosen at random/],
-    [":::8080:80", /stands in brackets/],
-    ["[::]::80", /none is chosen at random/],
+    ["80", /because random ports are not supported/],
+    ["127.0.0.1::80", /because random ports are not supported/],
+    [":::8080:80", /must be in brackets/],
+    ["[::]::80", /because random ports are not supported/],
     ["80:80/sctp", /only tcp and udp/],
     ["8000-8010:80", /same length/],
-    ["8010-8000:8010-8000", /ports are 1 to 65535/],
+    ["8010-8000:8010-8000", /ports must be from 1 to 65535/],
     ["1-65535:1-65535", /65535 ports.*at most 256/],
   ] as const
 ) {

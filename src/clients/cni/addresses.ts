@@ -37,8 +37,8 @@ export async function chooseAddress(
   if (chosen.size <= 1) return [...chosen][0];
   const rule = network === null
     ? "one address"
-    : "one IPv4 address, and the IPv6 address that follows from it";
-  return refuse(`An interface has ${rule}: choose one of ${ips.join(", ")}`);
+    : "one IPv4 address and the IPv6 address derived from it";
+  return refuse(`An interface can have only ${rule}. Choose one of ${ips.join(", ")}`);
 }
 
 function ipv4Of(
@@ -46,7 +46,9 @@ function ipv4Of(
   ip6: string,
 ): string {
   if (subnet6 === undefined) {
-    refuse(`${name} has no IPv6: leave out ${ip6}, or run \`agent network update ${name} --ipv6\``);
+    refuse(
+      `${name} has no IPv6 prefix. Omit ${ip6}, or run \`agent network update ${name} --ipv6\``,
+    );
   }
   const [four, six] = [Cidr.parse(subnet), Cidr.parse(subnet6)];
   const offset = parse(ip6).value - six.address.value;
@@ -66,7 +68,7 @@ function parse(ip6: string): IpAddress {
   try {
     return IpAddress.parse(ip6);
   } catch {
-    return refuse(`"${ip6}" is no IP address`);
+    return refuse(`"${ip6}" is not an IP address`);
   }
 }
 

@@ -80,13 +80,13 @@ function findCommand(env: PluginCall["env"], cniVersion: string): CniCommand {
   const invalid = command?.needs.filter((name) => !VARIABLES[name].test(env[name] ?? "")) ??
     ["CNI_COMMAND"];
   if (command === undefined || invalid.length > 0) {
-    throw new PluginError("invalid-variable", `Missing or not valid: ${invalid.join(", ")}`);
+    throw new PluginError("invalid-variable", `Missing or invalid: ${invalid.join(", ")}`);
   }
   const versions = VERSIONS.filter((version) => version >= command.since);
   if (versions.includes(cniVersion)) return command;
   throw new PluginError(
     "incompatible-version",
-    `${env.CNI_COMMAND} does not work with cniVersion ${cniVersion}: use ${versions.join(" or ")}`,
+    `${env.CNI_COMMAND} does not work with cniVersion ${cniVersion}. Use ${versions.join(" or ")}`,
   );
 }
 
@@ -161,7 +161,7 @@ function parseWanted(call: CniCall): WantedInterface {
   if (config.object("ipam").optionalText("type") !== undefined) {
     throw new PluginError(
       "unsupported-field",
-      `Addresses come from the cluster: remove "ipam": ${JSON.stringify(config.all.ipam)}`,
+      `The cluster assigns addresses. Remove "ipam": ${JSON.stringify(config.all.ipam)}`,
     );
   }
   const pairs = (env.CNI_ARGS ?? "").matchAll(/([^;=]+)=([^;]+)/g);
@@ -228,7 +228,9 @@ async function check(call: CniCall): Promise<void> {
   if (found === undefined || found.interface === null) {
     throw new PluginError(
       "check-failed",
-      `The container has no interface ${env.CNI_IFNAME} on ${networkOf(config)}: start it again`,
+      `The container has no interface ${env.CNI_IFNAME} on ${
+        networkOf(config)
+      }. Restart the container`,
     );
   }
   const previous = config.object("prevResult");
@@ -259,7 +261,7 @@ async function status({ config, host: { agent } }: CniCall): Promise<void> {
     return;
   }
   if (!connected) {
-    throw new PluginError("not-available", "The agent reaches no leader: see `agent status`");
+    throw new PluginError("not-available", "The agent cannot reach a leader. See `agent status`");
   }
   const { encrypted } = await findNetwork(agent, network).catch(failAs("not-available"));
   if (encrypted && encryption !== "ok") throw new PluginError("not-available", encryption);

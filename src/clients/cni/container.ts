@@ -79,7 +79,10 @@ export function connect(
     const request = { ...target, ...planRequest(wanted, ip, others) };
     const { interfaces: [made], dns } = await attachWithFreeNames(host, request, wanted);
     if (made === undefined) {
-      throw new PluginError("refused", "The new endpoint was deleted at once");
+      throw new PluginError(
+        "refused",
+        "The new endpoint was deleted immediately after it was created",
+      );
     }
     return { ...made, dns };
   });
@@ -193,7 +196,7 @@ export function findInterface(
     const attachment = (await host.agent.attachments()).find(({ container }) => container === key);
     const [found] = attachment?.interfaces ?? [];
     if (ready || attachment === undefined || found?.interface) return found;
-    throw new PluginError("try-again", "The agent is not ready: see `agent status`");
+    throw new PluginError("try-again", "The agent is not ready. See `agent status`");
   });
 }
 

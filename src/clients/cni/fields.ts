@@ -56,7 +56,7 @@ export class Fields {
 
   texts(key: string): string[] {
     return this.#list(key).map((item) =>
-      typeof item === "string" ? item : this.#refuse(key, "a list of texts")
+      typeof item === "string" ? item : this.#refuse(key, "a list of strings")
     );
   }
 

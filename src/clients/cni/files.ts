@@ -90,7 +90,7 @@ export class CniFiles {
     const made = this.#made();
     const foreign = paths.find((path) => exists(path) && !made.includes(path));
     if (foreign !== undefined) {
-      throw new Error(`${foreign} exists, and this agent has not written it: remove it first`);
+      throw new Error(`${foreign} exists, but was not written by this agent. Remove it first`);
     }
     for (const path of paths) {
       const parents = [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index + 1));
@@ -142,8 +142,8 @@ function refusePodNetwork(directory: string, file: string): void {
     /^(?!agent-).*\.(conf|conflist|json)$/.test(name) && name < file;
   if (namesIn(directory).some(comesFirst)) return;
   throw new Error(
-    `${directory}/${file} would become the network of all pods, because this host has Kubernetes ` +
-      `(${sign}). Install the pods' network first, or name a different --directory`,
+    `${directory}/${file} would become the network for all pods, because this host runs ` +
+      `Kubernetes (${sign}). Install the pod network first, or use a different --directory`,
   );
 }
 

@@ -63,7 +63,7 @@ function keyOf(request: Fields): string {
 function parseOptions(config: Fields): { readonly network: string; readonly waitSeconds: number } {
   const options = config.object("options");
   const unknown = Object.keys(options.all).find((key) => !OPTIONS.includes(key));
-  if (unknown !== undefined) refuse(`There is no option "${unknown}": use ${OPTIONS.join(" or ")}`);
+  if (unknown !== undefined) refuse(`There is no option "${unknown}". Use ${OPTIONS.join(" or ")}`);
   return {
     network: options.optionalText("network") ?? config.text("name"),
     waitSeconds: options.number("wait_seconds", DEFAULT_WAIT_SECONDS),
@@ -93,7 +93,7 @@ async function create(config: Fields, { agent }: PluginHost): Promise<object> {
     "--ipam-driver": (config.object("ipam_options").optionalText("driver") ?? "none") !== "none",
   };
   for (const [option, isGiven] of Object.entries(contradictions)) {
-    if (isGiven) refuse(`${option} cannot change the cluster's network ${name}: leave it out`);
+    if (isGiven) refuse(`${option} cannot change the cluster's network ${name}. Omit the option`);
   }
   await requireProtections(agent, name, protectionsOf(config));
   // With the driver `none`, Podman allocates no addresses from the subnet.

@@ -37,5 +37,5 @@ export async function clearRestartPolicy(container: string): Promise<void> {
     request(options, (response) => resolve(response.resume().statusCode))
       .on("error", reject).end(JSON.stringify({ RestartPolicy: { Name: "no" } }));
   });
-  if (status !== 200) throw new Error(`dockerd has answered with ${status}`);
+  if (status !== 200) throw new Error(`dockerd returned status ${status}`);
 }

@@ -71,7 +71,7 @@ export function readLogin(directory: string): Login {
     throw new LoginError(
       "failed",
       `The login in ${directory} cannot be read (${messageOf(cause)}). ` +
-        "Put a good copy back. If there is none, move the directory away, and log in with a new token",
+        "Restore it from a backup, or move the directory aside and log in with a new token",
     );
   }
 }
@@ -80,7 +80,7 @@ export function readLogin(directory: string): Login {
 export function writeLogin(directory: string, { identity, trust, ...record }: Login): void {
   const answer = lockFile(`${directory}/lock`);
   if (answer.kind === "held") {
-    throw new LoginError("unavailable", `A different command writes ${directory}`);
+    throw new LoginError("unavailable", `Another command is writing to ${directory}`);
   }
   const write = (name: string, text: string) =>
     writeFileDurably(`${directory}/${name}`, encodeUtf8(text), 0o600);

@@ -38,7 +38,7 @@ export class Logins {
     if (this.names().includes(name) && readLogin(directory).trust.clusterId !== trust.clusterId) {
       throw new LoginError(
         "failed",
-        `The login "${name}" is for a different cluster: name this one with --cluster`,
+        `The login "${name}" is for a different cluster. Use --cluster to choose another name`,
       );
     }
     // Before the token is used up, so that a home without write access does not cost it.
@@ -94,7 +94,7 @@ function parseAddress(text: string): string {
   } catch {
     throw new LoginError(
       "failed",
-      `${text} is not an IP address or a name, with or without a port`,
+      `${text} is not an IP address or hostname with an optional port`,
     );
   }
 }

@@ -64,7 +64,7 @@ export function screenBy(keys: ManagerKeys): NonNullable<DialerOptions["screen"]
   return async (peer, address) =>
     await keys.prove(peer, address) || keys.knows(peer)
       ? null
-      : "this login knows no manager with its key";
+      : "its key does not belong to a manager known to this login";
 }
 
 /** The address under which a dialer knows the last leader. */
@@ -115,7 +115,8 @@ async function askLeader(search: Search, secret: string | undefined): Promise<Re
   const reasons = [...faults.values()].join("; ");
   throw new LoginError(
     "unavailable",
-    `No leader answers (${reasons}). If the managers have moved or were replaced: agent login ADDRESS`,
+    `No leader is reachable (${reasons}). ` +
+      "If the managers have moved or were replaced, run: agent login ADDRESS",
   );
 }
 
@@ -172,5 +173,7 @@ function renewedBy(
 
 function detailOf(answer: DialResponse): string {
   const problem = answer.json();
-  return isObject(problem) ? String(problem.detail) : `The manager answered ${answer.status}`;
+  return isObject(problem)
+    ? String(problem.detail)
+    : `The manager returned status ${answer.status}`;
 }

@@ -87,11 +87,13 @@ function poolEdits(
   const faultsOf = (pool: FilePool): string[] =>
     pool !== pool4 && pool !== pool6 ? [": remove it. A network has one subnet of each family"] : [
       ...pool.gateway && !isFirstAddress(pool.gateway, pool.subnet ?? "")
-        ? [".gateway: remove it. The first address is always the agent's"]
+        ? [".gateway: remove it. The first address is reserved for the agent"]
         : [],
-      ...pool.aux_addresses ? [".aux_addresses: remove it. ip_range keeps addresses free"] : [],
+      ...pool.aux_addresses
+        ? [".aux_addresses: remove it. Use ip_range to keep addresses free"]
+        : [],
       ...pool === pool6 && pool.ip_range
-        ? [".ip_range: remove it. An IPv6 address follows from the IPv4 address"]
+        ? [".ip_range: remove it. IPv6 addresses are derived from IPv4 addresses"]
         : [],
     ];
   const patch: ComposePatch = {
@@ -127,7 +129,7 @@ export function serviceEdits(
     const following = ip && subnet && addressOf(ip)
       ? ipv6AddressOf({ subnet, subnet6 }, ip)
       : undefined;
-    const reason = "It follows from the IPv4 address";
+    const reason = "It is derived from the IPv4 address";
     const withMac = [
       ...own?.mac_address ? [path] : [],
       ...one?.mac_address ? [["services", name]] : [],
@@ -136,7 +138,7 @@ export function serviceEdits(
       ...ip && subnet && isFirstAddress(ip, subnet)
         ? [{
           text:
-            `${at}.ipv4_address: choose a different one. The first address is always the agent's`,
+            `${at}.ipv4_address: choose a different one. The first address is reserved for the agent`,
         }]
         : [],
       ...!ip6 || addressOf(ip6) === following ? [] : [
@@ -170,10 +172,11 @@ function linkEdits({ services }: ComposeFile, target: string, key: string): Comp
     isTaken(name)
       ? {
         text:
-          `services.${target}: links call it ${name}, which holds only on one host. A different service has that name, too: let the clients use ${target}`,
+          `services.${target}: the link alias ${name} works only within one host, and another ` +
+          `service has the same name. Change the clients to use ${target}`,
       }
       : {
-        text: `${path.join(".")}: add ${name}. The names of links hold only on one host`,
+        text: `${path.join(".")}: add ${name}. Link aliases work only within one host`,
         patch: { path, value },
       }
   );

@@ -24,7 +24,7 @@ export const COMPOSE_FIELDS: Readonly<
   ),
   ipam: {
     ...handled("driver config"),
-    options: "has no effect. The subnet says which network is meant.",
+    options: "has no effect. The network is identified by its subnet.",
   },
   pool: handled("subnet ip_range gateway aux_addresses"),
   service: {
@@ -32,16 +32,18 @@ export const COMPOSE_FIELDS: Readonly<
       "networks network_mode mac_address ports expose links scale deploy healthcheck sysctls",
     ),
     ...handled("container_name hostname domainname extra_hosts dns dns_opt dns_search"),
-    external_links: "holds only on one host. Give the other container that name as an alias.",
+    external_links: "works only within one host. Give the other container that name as an alias.",
   },
   place: {
     ...handled("aliases ipv4_address ipv6_address mac_address priority"),
-    interface_name:
-      "has no effect, because Docker lets no plugin choose the name. Find the interface by its address.",
+    interface_name: "has no effect, because Docker does not let plugins choose the name. " +
+      "Find the interface by its address.",
     gw_priority:
-      "has no effect. The default route takes a bridge of the container if it has one: make that bridge internal.",
+      "has no effect. If the container is also on a bridge network, the default route uses " +
+      "that bridge. Make the bridge internal to avoid this.",
     link_local_ips:
-      "reach no other container, because a workload sends only with its own address. Use ipv4_address or an alias.",
+      "cannot reach other containers, because a workload may send only from its own address. " +
+      "Use ipv4_address or an alias.",
     driver_opts: "has no effect, except for Docker's own com.docker.network.endpoint.sysctls.",
   },
   port: handled("name mode host_ip target published protocol app_protocol"),
@@ -74,7 +76,7 @@ export function notesOnNetwork(key: string, one: FileNetwork): string[] {
     ),
     ...isOff(DRIVER_OPTIONS.encrypted)
       ? [
-        `${at} is encrypted: that option counts whatever its value. Remove it for a plain network.`,
+        `${at} is encrypted: the option applies regardless of its value. Remove it for a plain network.`,
       ]
       : [],
   ];

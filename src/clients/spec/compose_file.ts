@@ -59,7 +59,10 @@ export function parseComposeFile(text: string, source: ComposeSource): ParsedCom
   const [json = null, ...more] = (source.resolved === null ? written : read(source.resolved))
     .toJson({});
   if (more.length > 0) {
-    throw new SpecFileError(null, `Only Compose merges several documents. ${ASK_COMPOSE}`);
+    throw new SpecFileError(
+      null,
+      `Compose is required to merge multiple documents. ${ASK_COMPOSE}`,
+    );
   }
   if (source.resolved === null) requireResolved(json, written);
   // Compose leaves fields that it does not use out of its output, so the original is checked too.
@@ -83,7 +86,10 @@ export function parseComposeFile(text: string, source: ComposeSource): ParsedCom
     "",
   ).replace(/^[-_]+/, "");
   if (!project) {
-    throw new SpecFileError(null, "Its networks are named after their project: add --project NAME");
+    throw new SpecFileError(
+      null,
+      "The file's network names depend on the project name. Add --project NAME",
+    );
   }
   const compose = composeProject(parsed.data, project);
   const lineOf = (pointer: string): number | null => {
@@ -114,7 +120,7 @@ export function requireSkippable(name: string, text: string): void {
   if (documentsOf(text)?.some(asksForProtection) === false) return;
   throw new SpecFileError(
     null,
-    `${name} may protect a network, and only Compose can merge that file. ${ASK_COMPOSE}`,
+    `${name} may contain network security settings, and Compose is required to merge it. ${ASK_COMPOSE}`,
   );
 }
 
@@ -132,7 +138,8 @@ function documentsOf(text: string): Json[] | null {
   }
 }
 
-const ASK_COMPOSE = "Install it here, or run: docker compose config | agent apply -";
+const ASK_COMPOSE =
+  "Install Compose on this machine, or run: docker compose config | agent apply -";
 
 /** Variables and other files could change the networks. */
 function requireResolved(json: Json, written: YamlDocuments): void {
@@ -150,6 +157,6 @@ function requireResolved(json: Json, written: YamlDocuments): void {
   if (open === undefined) return;
   throw new SpecFileError(
     written.lineOf(0, `/${open}`),
-    `Only Compose resolves variables and other files. ${ASK_COMPOSE}`,
+    `Compose is required to resolve variables and references to other files. ${ASK_COMPOSE}`,
   );
 }

@@ -87,9 +87,9 @@ networks:
 Deno.test("without Compose, a variable in the networks is refused with its line, and one elsewhere is not", () => {
   assert.throws(() => parse("services: {}\nnetworks: {a: {internal: $X}}"), {
     line: 2,
-    message: /Only Compose resolves/,
+    message: /Compose is required to resolve/,
   });
-  assert.throws(() => parse("services: {a: {extends: b}}"), /Only Compose resolves/);
+  assert.throws(() => parse("services: {a: {extends: b}}"), /Compose is required to resolve/);
   assert.deepEqual(namesOf("services: {a: {image: $X, ports: !reset []}}"), ["mymail_default"]);
   assert.throws(() => parse("networks:\n  a:\n    internal: maybe"), { line: 3 });
 });
@@ -97,10 +97,10 @@ Deno.test("without Compose, a variable in the networks is refused with its line,
 Deno.test("the name of a link becomes an alias, unless a different service has it", () => {
   const edits = editsOf("services: {web: {links: ['db:database', 'db:old', db]}, db: {}, old: {}}");
   assert.deepEqual(
-    edits.filter((text) => text.includes("links")).map((text) => text.split(/[.,] /)[0]),
+    edits.filter((text) => /link alias/i.test(text)).map((text) => text.split(/[.,] /)[0]),
     [
       "services.db.networks.default.aliases: add database",
-      "services.db: links call it old",
+      "services.db: the link alias old works only within one host",
     ],
   );
 });

@@ -65,13 +65,14 @@ export function composeProject(file: ComposeFile, project: string): ComposeProje
       external.set(key, (typeof one.external === "object" && one.external.name) || one.name || key);
       const dropped = ["internal", "driver_opts", "enable_ipv6"].filter((field) => one[field]);
       if (dropped.length > 0) {
-        ignored.push(`networks.${key} is external, so Compose drops its ${dropped.join(" and ")}.`);
+        ignored.push(
+          `networks.${key} is external, so Compose ignores its ${dropped.join(" and ")}.`,
+        );
       }
     } else if (!OVERLAY_DRIVERS.includes(driver)) {
       ignored.push(
-        `networks.${key} has the driver ${
-          quote(driver)
-        }, so it stays on each host. To span hosts, write "driver: ${DOCKER_DRIVER}", and apply again.`,
+        `networks.${key} uses the driver ${quote(driver)}, so it is local to each host. ` +
+          `To span hosts, set "driver: ${DOCKER_DRIVER}" and apply again.`,
       );
     } else {
       const spec = specOf(one, clusterNameOf(one.name || `${project}_${key}`));

@@ -43,10 +43,11 @@ export function composeServices({ services }: ComposeFile): ComposeService[] {
       ports: withPorts(SERVER_PORTS, [...(one?.expose ?? []).flatMap(exposedOf), ...published]),
       published,
       notes: [
-        `The ports of ${name} take only IPv4 clients. For IPv6, add --publish '[::]:HOSTPORT:PORT' with agent service add.`,
-        ...value.length === 0
-          ? []
-          : [`An override file repeats the other ports of ${name} with this host's variables.`],
+        `The ports of ${name} accept only IPv4 clients. ` +
+        "For IPv6, run agent service add with --publish '[::]:HOSTPORT:PORT'.",
+        ...value.length === 0 ? [] : [
+          `An override file copies the other ports of ${name}, with variables resolved on this host.`,
+        ],
       ],
       edit: {
         text: `services.${name}.ports: remove ${moved}. The agent publishes that on all hosts`,
@@ -89,12 +90,14 @@ export function notesOnDeploy({ services }: ComposeFile): string[] {
     ...noteOn(
       (one) => Object.keys(one?.deploy?.placement ?? {}).length > 0,
       (names) =>
-        `Compose ignores the placement of ${names}. On each host, name its services: docker compose up -d --no-deps SERVICE…`,
+        `Compose ignores the placement of ${names}. ` +
+        "On each host, list the services to start: docker compose up -d --no-deps SERVICE…",
     ),
     ...noteOn(
       (one) => replicaCountOf(one) > 1,
       (names) =>
-        `Compose counts the replicas of ${names} on each host. For fewer, add --scale SERVICE=1 to docker compose up.`,
+        `Compose starts all replicas of ${names} on every host. ` +
+        "To run fewer, add --scale SERVICE=1 to docker compose up.",
     ),
     ...noteOn(
       (one) => (one?.ports ?? []).flatMap(ingressOf).length > MAX_SERVICE_ITEMS,

@@ -24,11 +24,14 @@ export type Respell = (document: JsonObject) => {
 
 /** What would otherwise be misread, or get a message that does not name the cause. */
 const DAMAGE: readonly (readonly [RegExp, string])[] = [
-  [/^(?!\s*#).*[\0\ufffd]/, "It is not UTF-8: save the file as that"],
-  [/^```/, "This is a fence of Markdown: remove the line"],
-  [/^\s*\/\/ /, "A comment begins with #, also in JSON"],
-  [/^(<{7}|={7}|>{7})/, "A conflict of a merge is not resolved"],
-  [/^[ -]*(\w+:)?[\u00a0\u200b]/, "It has a space that is no ordinary one, as on web pages"],
+  [/^(?!\s*#).*[\0\ufffd]/, "The file is not UTF-8. Save it with that encoding"],
+  [/^```/, "This line is a Markdown code fence. Remove it"],
+  [/^\s*\/\/ /, "Comments must start with #, even in JSON"],
+  [/^(<{7}|={7}|>{7})/, "Unresolved merge conflict"],
+  [
+    /^[ -]*(\w+:)?[\u00a0\u200b]/,
+    "The line contains a non-standard space character, probably copied from a web page",
+  ],
 ];
 
 /** The JSON Schema of a file, for editors. */
@@ -78,7 +81,7 @@ function checked(json: Json, lineAsWritten: LineOf, respell: Respell): ParsedSpe
   if (!isObject(json)) {
     throw new SpecFileError(
       lineAsWritten(""),
-      'A file has the field "networks", as `agent export` writes it',
+      'The file must have a "networks" field, as in the output of `agent export`',
     );
   }
   const { file, sourceOf, fault } = respell(json);
@@ -95,18 +98,18 @@ function checked(json: Json, lineAsWritten: LineOf, respell: Respell): ParsedSpe
 function joined(parts: readonly ParsedSpecFile[]): ParsedSpecFile {
   const [first] = parts;
   // An export that has failed leaves such a file.
-  if (first === undefined) throw new SpecFileError(null, "It is empty");
+  if (first === undefined) throw new SpecFileError(null, "The file is empty");
   if (parts.length === 1) return first;
   const other = parts.find(({ set }) => set !== first.set);
   if (other !== undefined) {
     throw new SpecFileError(
       other.lineOf("/set"),
-      'All documents of a file have the same "set", or none has one',
+      'All documents in a file must have the same "set", or all must omit it',
     );
   }
   const places = parts.flatMap((part) => part.networks.map((_, at) => ({ part, at })));
   if (places.length > MAX_FILE_NETWORKS) {
-    throw new SpecFileError(null, `It has more than ${MAX_FILE_NETWORKS} networks`);
+    throw new SpecFileError(null, `The file has more than ${MAX_FILE_NETWORKS} networks`);
   }
   const sites = parts.flatMap(({ sites = [] }) => sites);
   const sitePlaces = parts.flatMap((part) => (part.sites ?? []).map((_, at) => ({ part, at })));

@@ -45,24 +45,24 @@ const PORT = "services: [{name: w, ports: [{port: 80}], published: [{hostPort: 8
 
 for (
   const [text, line, message] of [
-    ["# nothing\n", null, /It is empty/],
-    ["set:\u00a0a", 1, /no ordinary one/],
+    ["# nothing\n", null, /The file is empty/],
+    ["set:\u00a0a", 1, /non-standard space/],
     ["```yaml", 1, /Markdown/],
-    ["// note\n{}", 1, /begins with #/],
-    ["- name: shop", 1, /has the field "networks"/],
+    ["// note\n{}", 1, /Comments must start with #/],
+    ["- name: shop", 1, /must have a "networks"/],
     [`${SHOP}    encryptd: true`, 3, /"encryptd" is not known/],
     [`${SHOP}    encrypted: yes`, 3, /must be true or false/],
     [`${SHOP}    rules:\n`, 3, /"rules" has no value/],
-    [`${SHOP}    rules:\n    - {from: a, to: b, ports: [53/udp]}`, 4, /"protocol" says/],
+    [`${SHOP}    rules:\n    - {from: a, to: b, ports: [53/udp]}`, 4, /"protocol" to choose/],
     [`${SHOP}    spare: 1\n    spare: 2`, 4, /given twice/],
     [`${SHOP}\tspare: 1`, 3, /not valid YAML/],
     [`${SHOP}    labels: {a: !env B}`, 3, /tag/],
-    [`${SHOP}    labels: *none`, 3, /No anchor/],
+    [`${SHOP}    labels: *none`, 3, /anchor that has not been defined/],
     [`${SHOP}    labels: {a: M\ufffdnchen}`, 3, /not UTF-8/],
     [`${SHOP}---\n${SHOP}`, 5, /shop is also in line 2/],
     [`set: a\n${SHOP}---\nnetworks: []`, 5, /the same "set"/],
     [`${SHOP}    <<: {spare: 1}\n    <<: {spare: 2}`, 4, /<< is given twice/],
-    [`${SHOP}    rules:\n    - from: a\n      ports:\n      # - 1`, 5, /Name a port/],
+    [`${SHOP}    rules:\n    - from: a\n      ports:\n      # - 1`, 5, /Specify a port/],
     [`${SHOP}  - name: shop`, 3, /network shop is also in line 2/],
     [
       `${SHOP}    subnet: 10.1.0.0/16\n    subnet6: fd00::/64\n  - {name: b, routes: [{prefix: 10.1.2.0/24, node: h}]}`,
@@ -72,7 +72,7 @@ for (
     [`${SHOP}    ${PORT}\n  - {name: b, ${PORT}}`, 4, /port 80.tcp is also in line 3/],
     ["[".repeat(1_000_000), 1, /nested more than 20/],
     ["networks: &a [*a]", 1, /levels deep/],
-    [`a0: &a0 x\n${laughs.join("\n")}`, null, /aliases expanded/],
+    [`a0: &a0 x\n${laughs.join("\n")}`, null, /after expanding aliases/],
   ] as const
 ) {
   Deno.test(`a file is refused with its line: ${message.source}`, () => {

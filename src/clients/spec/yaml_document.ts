@@ -81,7 +81,7 @@ export class YamlDocuments {
         if (event.type !== EVENT_ID.SCALAR) open.push(at);
         if (event.anchorStart >= 0) anchors.set(text.slice(event.anchorStart, event.anchorEnd), at);
         if (event.tagStart >= 0 && !this.#isCompose && !KNOWN_TAG.test(this.#tagOf(event))) {
-          throw this.#error(at, `The tag ${quote(this.#tagOf(event))} is not known`);
+          throw this.#error(at, `Unknown YAML tag ${quote(this.#tagOf(event))}`);
         }
       }
     });
@@ -124,12 +124,12 @@ export class YamlDocuments {
     if (++this.#values > MAX_VALUES) {
       throw new SpecFileError(
         null,
-        `It has more than ${MAX_VALUES} values, with its aliases expanded`,
+        `The file has more than ${MAX_VALUES} values after expanding aliases`,
       );
     }
     const node = this.#targets.has(given) ? this.#targets.get(given) : given;
     if (node === undefined) {
-      throw this.#error(given, "No anchor of this name comes before the alias");
+      throw this.#error(given, "The alias refers to an anchor that has not been defined yet");
     }
     const event = this.#events[node];
     const forms = schemas.flatMap(formsOf);
@@ -139,7 +139,7 @@ export class YamlDocuments {
       return this.#childrenOf(node).map((item) => this.#valueOf(item, inner, depth + 1));
     }
     if (this.#isEmpty(node) && !this.#isCompose) {
-      throw this.#error(node, "An item of the list has no value");
+      throw this.#error(node, "A list item has no value");
     }
     const [source, tag] = [getScalarValue(this.#text, event), this.#tagOf(event)];
     const isText = tag === "" ? event.style !== SCALAR_STYLE.PLAIN : tag === "!" || tag === "!!str";
@@ -154,12 +154,14 @@ export class YamlDocuments {
       const [key = map, value = map] = [children[at], children[at + 1]];
       const [name, event] = [this.#wordAt(key), this.#events[key]];
       if (name === undefined || name === "__proto__") {
-        throw this.#error(key, "This cannot be the name of a field");
+        throw this.#error(key, "Invalid field name");
       }
       if (fields.has(name)) throw this.#error(key, `The field ${quote(name)} is given twice`);
       // It may mean "none" or "as it is", and a file that was cut off ends like this.
       if (this.#isEmpty(value) && !this.#isCompose) {
-        const advice = name === "ports" ? "Name a port" : 'For none, write [], {}, "" or null';
+        const advice = name === "ports"
+          ? "Specify a port"
+          : 'For an empty value, write [], {}, "" or null';
         throw this.#error(key, `${quote(name)} has no value. ${advice}`);
       }
       if (name !== "<<" || event?.type !== EVENT_ID.SCALAR || event.style !== SCALAR_STYLE.PLAIN) {
@@ -174,7 +176,7 @@ export class YamlDocuments {
         ? this.#childrenOf(value)
         : [value];
       const shared = sources.map((source) => this.#valueOf(source, forms, depth));
-      if (!shared.every(isObject)) throw this.#error(key, "<< merges only maps");
+      if (!shared.every(isObject)) throw this.#error(key, "<< can merge only maps");
       merged = shared.reduceRight<object>((all, one) => Object.assign(all, one), {});
     }
     const own = Object.fromEntries(fields);
@@ -284,5 +286,5 @@ function fieldOf(
 }
 
 function tooDeep(line: number | null): SpecFileError {
-  return new SpecFileError(line, `It is nested more than ${MAX_DEPTH} levels deep`);
+  return new SpecFileError(line, `The document is nested more than ${MAX_DEPTH} levels deep`);
 }

@@ -534,7 +534,10 @@ Deno.test("a request of a web page is refused on every path, and nothing is done
     for (const [method, path] of [["POST", "/v1/tokens"], ["GET", "/v1/self"], ["GET", "/x"]]) {
       const answer = await client.ask(method ?? "", path ?? "", { headers });
       assert.deepEqual([answer.status, answer.json.code], [403, "not-permitted"], path);
-      assert.match(answer.json.detail, /not for web pages.*(header|Host is) \S+\. Use/);
+      assert.match(
+        answer.json.detail,
+        /not accept requests from web pages.*(header|Host header is) \S+\. Use/,
+      );
     }
     assert.deepEqual(client.host.forwarded, []);
     assert.equal(client.app.counters.denied, 3);

@@ -219,7 +219,7 @@ Deno.test("a refused join gives the cluster's reason", sanitized, async () => {
   const guess = makeToken({ rootSpkiPin, secret: systemRandom.bytes(16) });
   await host.fails(host.join(manager.address, guess), "refused", /token/);
   await manager.cluster.member("one");
-  await host.fails(host.join(manager.address, text), "refused", /called "one" already/);
+  await host.fails(host.join(manager.address, text), "refused", /already called "one"/);
 });
 
 Deno.test("a malformed token never leaves the host", sanitized, async () => {

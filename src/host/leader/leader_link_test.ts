@@ -404,7 +404,7 @@ Deno.test(
   async () => {
     await using test = await setUp(1);
     await test.forge(0);
-    await assert.rejects(test.ask(1), /no manager with its key on record/);
+    await assert.rejects(test.ask(1), /does not belong to a manager known/);
     assert.deepEqual(test.asked, []);
   },
 );

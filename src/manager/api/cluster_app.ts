@@ -151,7 +151,7 @@ function noSuchPath(path: string): ApiProblem {
   return new ApiProblem(
     "no-such-path",
     HOST_ONLY.test(path)
-      ? `${shown} is about one host, and exists only on that host's own socket`
-      : `There is no ${shown}: /openapi.json lists all paths`,
+      ? `${shown} is host-specific, and is available only on that host's own socket`
+      : `There is no ${shown}. See /openapi.json for all paths`,
   );
 }

@@ -28,7 +28,7 @@ const CASES: readonly (readonly [line: string, body: Json | undefined, detail: s
   [
     "POST /v1/networks",
     { ...shop, unguardedNodes: [""] },
-    'Item 1 of "unguardedNodes": A node is named by its id or its hostname',
+    'Item 1 of "unguardedNodes": Specify a node by its ID or hostname',
   ],
   [
     "POST /v1/networks",
@@ -53,7 +53,7 @@ const CASES: readonly (readonly [line: string, body: Json | undefined, detail: s
     '"epochLimitMs" must be at most 30 days (2592000000 ms)',
   ],
   ["GET /v1/events?after=now", undefined, '"after" must be a number'],
-  ["GET /v1/nodes?limit=0", undefined, '"limit": A limit is a whole number from 1 to 1000'],
+  ["GET /v1/nodes?limit=0", undefined, '"limit": The limit must be a whole number from 1 to 1000'],
 ];
 
 for (const [line, body, detail] of CASES) {

@@ -99,7 +99,7 @@ export class ControlPlane implements Control {
   ca(): CaReply {
     if (!this.state.exists) {
       const message =
-        "This manager is joining, and has not heard from a leader yet: ask a different manager";
+        "This manager is still joining and has not heard from a leader yet. Try another manager";
       throw new RejectedError({ code: "no-cluster", message });
     }
     const { clusterId, authority: { roots }, rootHistory: { replaced } } = this.state;

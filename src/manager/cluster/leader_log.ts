@@ -67,7 +67,7 @@ export class LeaderLog {
       ) return;
       throw new UnavailableError(
         "unavailable",
-        "The role of this host has just changed: ask again",
+        "This host's role has just changed. Try again",
       );
     };
     return await this.#write({ ...request, principal: formatPrincipal(principal) }, requireRole);

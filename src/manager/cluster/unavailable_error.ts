@@ -38,14 +38,18 @@ export function answerOf(error: unknown, selfId: string): unknown {
   if (error instanceof NotLeaderError) {
     const { leader } = error;
     if (leader === null || leader.address === null || leader.id === selfId) {
-      const message = "The managers are electing a leader: ask again in a second";
+      const message = "The managers are electing a leader. Try again in a second";
       return new UnavailableError("unavailable", message, { cause: error });
     }
     const { id, address } = leader;
-    return new UnavailableError("not-leader", `${id} leads, at ${address}: ask there`, {
-      cause: error,
-      leaderAddress: address,
-    });
+    return new UnavailableError(
+      "not-leader",
+      `The leader is ${id} at ${address}. Send the request there`,
+      {
+        cause: error,
+        leaderAddress: address,
+      },
+    );
   }
   if (error instanceof StoreRefusedError) {
     return new UnavailableError(codeOf(error), error.message, { cause: error });

@@ -11,7 +11,7 @@ import type { Tables } from "./tables.ts";
 
 export const createCluster: Decide<"cluster.create"> = (tables, body) => {
   if (tables.cluster !== null) {
-    reject("cluster-exists", `The cluster ${tables.cluster.clusterId} exists already`);
+    reject("cluster-exists", `The cluster ${tables.cluster.clusterId} already exists`);
   }
   requireConsistent(body.settings, "/settings");
   if (body.node.role !== "manager") {
@@ -51,7 +51,8 @@ export const updateCluster: Decide<"cluster.update"> = (tables, body) => {
   if (settings.controlPort !== cluster.settings.controlPort) {
     rejectValue(
       "/settings/controlPort",
-      "Each manager has its own control port: run `agent advertise ADDRESS:PORT` on it",
+      "Each manager has its own control port. " +
+        "To change it, run `agent advertise ADDRESS:PORT` on that manager",
     );
   }
   requirePortsUnused(tables, settings);
@@ -85,8 +86,8 @@ function requirePortsUnused(tables: Tables, settings: Settings): void {
   if (tables.transit !== null) {
     reject(
       "in-use",
-      "The transit keys have a port from there on. They exist while the cluster has several sites, or an ingress " +
-        "port on an encrypted network",
+      "The current port range is in use for transit encryption, which is active while the " +
+        "cluster has several sites or an ingress port on an encrypted network",
       { field: "/settings/encryptedVxlanPortBase" },
     );
   }
@@ -94,7 +95,7 @@ function requirePortsUnused(tables: Tables, settings: Settings): void {
   if (encrypted.length === 0) return;
   reject(
     "in-use",
-    `Encrypted networks (${encrypted.length}) have ports from there on: delete them first`,
+    `The current port range is in use by encrypted networks (${encrypted.length}). Delete them first`,
     {
       field: "/settings/encryptedVxlanPortBase",
       details: { networks: encrypted.slice(0, 100).map(({ id }) => id) },

@@ -11,7 +11,7 @@ Deno.test("a cluster is created once, before all other commands", () => {
     > init host1
     <host1> | rev 1 | changed settings authority managers <host1>
     > init host1
-    cluster-exists: The cluster <cluster> exists already
+    cluster-exists: The cluster <cluster> already exists
   `);
 });
 
@@ -40,11 +40,11 @@ Deno.test("settings out of range are refused", () => {
     > set addressPool=10.64.0.0/7
     invalid-value /settings/addressPool: "10.64.0.0/7" has host bits set: the network is 10.0.0.0/7
     > set addressPool=10.64.0.0/25
-    invalid-value /settings/addressPool: 10.64.0.0/25 is too small: the longest length is /24
+    invalid-value /settings/addressPool: 10.64.0.0/25 is too small: the maximum prefix length is /24
     > set addressPool=127.0.0.0/8
     invalid-value /settings/addressPool: 127.0.0.0/8 overlaps 127.0.0.0/8 (loopback): hosts cannot use it
     > set addressPool=fd00::/8
-    invalid-value /settings/addressPool: This must be an IPv4 prefix. A network can have an IPv6 prefix beside it
+    invalid-value /settings/addressPool: This must be an IPv4 prefix. A network's IPv6 prefix is set separately
     > set addressPool=10.0.0.1/8
     invalid-value /settings/addressPool: "10.0.0.1/8" has host bits set: the network is 10.0.0.0/8
     > set subnetPrefixLength=30
@@ -67,21 +67,21 @@ Deno.test("settings that contradict each other are refused", () => {
     > set plainVxlanPort=7443
     invalid-value /settings/plainVxlanPort: Port 7443 is the control port
     > set plainVxlanPort=20000
-    invalid-value /settings/plainVxlanPort: Port 20000 is among those of encrypted networks, 20000 to 28191
+    invalid-value /settings/plainVxlanPort: Port 20000 is in the range reserved for encrypted networks, 20000 to 28191
     > set plainVxlanPort=28191
-    invalid-value /settings/plainVxlanPort: Port 28191 is among those of encrypted networks, 20000 to 28191
+    invalid-value /settings/plainVxlanPort: Port 28191 is in the range reserved for encrypted networks, 20000 to 28191
     > set plainVxlanPort=28192
     settings 3 | rev 3 | changed settings <host1>
     > set encryptedVxlanPortBase=28000
-    invalid-value /settings/plainVxlanPort: Port 28192 is among those of encrypted networks, 28000 to 36191
+    invalid-value /settings/plainVxlanPort: Port 28192 is in the range reserved for encrypted networks, 28000 to 36191
     > set encryptedVxlanPortBase=7443
     invalid-value /settings/encryptedVxlanPortBase: Port 7443 is the control port
     > set controlPort=8443
-    invalid-value /settings/controlPort: Each manager has its own control port: run \`agent advertise ADDRESS:PORT\` on it
+    invalid-value /settings/controlPort: Each manager has its own control port. To change it, run \`agent advertise ADDRESS:PORT\` on that manager
     > set controlPort=28192
     invalid-value /settings/plainVxlanPort: Port 28192 is the control port
     > init host2
-    cluster-exists: The cluster <cluster> exists already
+    cluster-exists: The cluster <cluster> already exists
   `);
 });
 

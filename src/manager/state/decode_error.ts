@@ -24,6 +24,7 @@ export class StateDecodeError extends Error {
 export function notUnderstood(what: string, ownLevel: number = OWN_LEVEL): StateDecodeError {
   return new StateDecodeError(
     "unknown-version",
-    `${what}, which a newer agent has written. This one understands format level ${ownLevel}: upgrade this manager`,
+    `${what}, written by a newer agent. ` +
+      `This agent supports format level ${ownLevel}, so upgrade this manager`,
   );
 }

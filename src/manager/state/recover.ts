@@ -21,7 +21,7 @@ export const recoverCluster: Decide<"cluster.recover"> = (tables, body) => {
   const cluster = tables.requireCluster();
   const { incarnation, node, secrets } = body;
   if (incarnation === cluster.incarnation) {
-    rejectValue("/incarnation", "The cluster has this incarnation already: draw a new one");
+    rejectValue("/incarnation", "The cluster already has this incarnation ID. Generate a new one");
   }
   const leaving = leavingManagers(tables, body);
   if (node !== undefined && isSpokeSite(tables, siteOf(node))) {
@@ -80,7 +80,7 @@ function leavingManagers(
   { keep, node }: CommandBodies["cluster.recover"],
 ): readonly Node[] {
   if ((keep === undefined) === (node === undefined)) {
-    rejectValue("", "Name either the manager that stays, or a host that replaces all managers");
+    rejectValue("", "Specify either the manager to keep, or a host that replaces all managers");
   }
   if (node !== undefined && node.role !== "manager") {
     rejectValue("/node/role", "The host that replaces all managers must be a manager");

@@ -42,7 +42,7 @@ Deno.test("a recovery keeps one manager, and removes all others, all tokens and 
     > role host2 to=worker
     last-manager: host2 is the only manager, and a cluster needs one
     > join host5
-    token-unknown: The token is not known: it was deleted, or is of a different cluster. Make one on a manager: agent token create
+    token-unknown: Unknown token: it was deleted, or belongs to a different cluster. Create one on a manager: agent token create
     > change shop labels=a:b
     shop 10.64.1.0/24 vni 4097 slot 0 epochs 3 holders <host4> <host2> | rev 17
     > token again
@@ -97,7 +97,7 @@ Deno.test("a new host can replace all managers, also under the name of one of th
   const c = filled();
   c.check(`
     > recover second node=host4 id=other key=other secrets=new
-    node-exists /node/facts/hostname: A member is called "host4" already (<host4>, at 192.0.2.4). Give this host a different hostname. Or, if that host is gone: agent node rm host4 | {"node":"<host4>"}
+    node-exists /node/facts/hostname: A member is already called "host4" (<host4>, at 192.0.2.4). Give this host a different hostname. Or, if that host is gone: agent node rm host4 | {"node":"<host4>"}
     > recover second node=host2 id=other key=other secrets=new
     1 <host1>,<host2>,<host3> 5 2 1 | rev 15 | changed managers <host4> <other> -<host1> -<host2> -<host3>
   `);
@@ -111,19 +111,19 @@ Deno.test("an impossible recovery is refused, and nothing changes", () => {
   const before = decodeUtf8(encodeSnapshot(c.state));
   c.check(`
     > recover incarnation keep=host2 secrets=new
-    invalid-value /incarnation: The cluster has this incarnation already: draw a new one
+    invalid-value /incarnation: The cluster already has this incarnation ID. Generate a new one
     > recover second keep=host4 secrets=new
     not-found /keep: There is no manager <host4> in this state of the cluster
     > recover second secrets=new
-    invalid-value: Name either the manager that stays, or a host that replaces all managers
+    invalid-value: Specify either the manager to keep, or a host that replaces all managers
     > recover second keep=host2 node=host9 secrets=new
-    invalid-value: Name either the manager that stays, or a host that replaces all managers
+    invalid-value: Specify either the manager to keep, or a host that replaces all managers
     > recover second keep=host2
     invalid-value /secrets: There are 0 secrets for 1 encrypted networks
     > recover second keep=host2 secrets=new,more
     invalid-value /secrets: There are 2 secrets for 1 encrypted networks
     > recover second node=host9 key=host2 secrets=new
-    node-exists /node/certificate/spkiHash: The key belongs to the member host2 already: make a new key | {"node":"<host2>"}
+    node-exists /node/certificate/spkiHash: The key already belongs to the member host2. Make a new key | {"node":"<host2>"}
   `);
   const kept = (text: string) => ({ ...JSON.parse(text), generated: null });
   assert.deepEqual(kept(decodeUtf8(encodeSnapshot(c.state))), kept(before));

@@ -58,17 +58,17 @@ export class AnsweredRequests {
     if (ageMs > GENERATED_TTL_MS) {
       return refuse(
         "request-expired",
-        `The request was made ${plainDuration(ageMs)} ago, so it may have been done already: ` +
-          "check whether it was, and make a new one if not",
+        `The request was made ${plainDuration(ageMs)} ago and may already have been applied. ` +
+          "Check whether it was, and send a new request if not",
       );
     }
     if (-ageMs > MAX_AHEAD_MS) {
       // Steady time never goes back, so no earlier try was done either: the sender may date it anew.
       const rejection = {
         code: "invalid-value",
-        message: `The request is dated ${
+        message: `The request's timestamp is ${
           plainDuration(-ageMs)
-        } ahead of the cluster: send it again`,
+        } ahead of the cluster. Send it again`,
         details: { steadyMs: timeMs },
       } as const;
       return { kind: "refused", outcome: { ok: false, rejection } };
@@ -80,14 +80,14 @@ export class AnsweredRequests {
       }
       return refuse(
         "request-reused",
-        "The request id was used for a different request: use a new one for each",
+        "The request ID was already used for a different request. Use a new ID for each request",
       );
     }
     if (from === null && (this.#keyedCount.get(principal) ?? 0) >= MAX_KEYED) {
       return refuse(
         "too-many-requests",
-        `${MAX_KEYED} keys of this caller are remembered, each for a day: try again later, or ` +
-          "without a key of your own",
+        `This caller has reached the limit of ${MAX_KEYED} idempotency keys, each kept for a ` +
+          "day. Try again later, or omit the key",
       );
     }
     if (
@@ -95,7 +95,7 @@ export class AnsweredRequests {
     ) {
       return refuse(
         "too-many-requests",
-        "Too many answers to this worker are remembered: try again later",
+        "This worker has sent too many requests recently. Try again later",
       );
     }
     return { kind: "new" };
@@ -167,6 +167,10 @@ export class AnsweredRequests {
     return record !== undefined && record.expiresAtMs >= timeMs ? record : undefined;
   }
 
+  /**
+   * The size includes a rejection's message, and all managers must reach {@linkcode MAX_WORKER_SIZE} at the same entry.
+   * So a rejection that a worker's command can get must keep its length from one release to the next.
+   */
   #weigh(record: RequestRecord, records: Map<string, RequestRecord>, sign: 1 | -1): void {
     if (!record.principal.startsWith("worker:")) return;
     const sizes = this.#sizes[records === this.keyed ? "keyed" : "generated"];

@@ -11,7 +11,7 @@ const addressPool: Check<string> = (value, at) => subnet(8, 24)(value, at);
 const OCTET = "(25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])";
 const linkLocal = pattern(
   new RegExp(`^169\\.254\\.${OCTET}\\.${OCTET}$`),
-  "a single address of 169.254.0.0/16",
+  "a single address in 169.254.0.0/16",
 );
 
 /** How often a network gets a new key. */
@@ -63,7 +63,7 @@ export function requireConsistent(all: Settings, at: string): void {
   if (slot >= 0 && slot < SLOTS) {
     rejectValue(
       `${at}/plainVxlanPort`,
-      `Port ${all.plainVxlanPort} is among those of encrypted networks, ` +
+      `Port ${all.plainVxlanPort} is in the range reserved for encrypted networks, ` +
         `${all.encryptedVxlanPortBase} to ${all.encryptedVxlanPortBase + SLOTS - 1}`,
     );
   }

@@ -334,15 +334,16 @@ function failureOf(cause: unknown): StoreFailedError | DataLostError {
   const reason = messageOf(cause);
   return new StoreFailedError(
     cause instanceof InvariantError
-      ? `An invariant is broken (${reason}): this manager acknowledges nothing more`
-      : `The disk refused a write (${reason}): this manager acknowledges nothing more`,
+      ? `An invariant is broken (${reason}). This manager has stopped acknowledging writes`
+      : `A disk write failed (${reason}). This manager has stopped acknowledging writes`,
     { cause },
   );
 }
 
 function lossOf(damage: string): DataLostError {
   return new DataLostError(
-    `${damage}. This manager no longer votes or acknowledges anything. Remove it from the ` +
-      "cluster and let the host join again; where it is the only one, restore a backup",
+    `${damage}. This manager no longer votes or acknowledges writes. ` +
+      "Remove it from the cluster and join it again. " +
+      "If it is the only manager, restore a backup",
   );
 }

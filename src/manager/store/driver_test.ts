@@ -206,7 +206,7 @@ Deno.test(
       createStore({ directory, incarnation: newId(random), random, founder: "a" });
       const alone = openAlone(directory, new Recorder());
       await alone.propose(encodeUtf8("first"));
-      await assert.rejects(alone.addLearner("b"), /without a way to other managers/);
+      await assert.rejects(alone.addLearner("b"), /without a transport to other managers/);
       await alone.close();
       const [machine, wire] = [new Recorder(), new Wire()];
       const store = openStore<number>({

@@ -37,10 +37,9 @@ export class NotLeaderError extends Error {
   constructor(leader: LeaderHint | null) {
     super(
       leader === null
-        ? "No manager is known to lead at the moment: ask again in a second"
-        : `This manager does not lead: ask ${leader.id}${
-          leader.address === null ? "" : ` at ${leader.address}`
-        }`,
+        ? "There is currently no known leader. Try again in a second"
+        : "This manager is not the leader. Send the request to " +
+          `${leader.id}${leader.address === null ? "" : ` at ${leader.address}`}`,
     );
     this.leader = leader;
   }

@@ -115,15 +115,15 @@ export function decodeMessage(
 ): Message {
   const kind = MESSAGE_KINDS.get(frame.kind);
   if (kind === undefined) {
-    throw new MessageError("unknown-kind", `Kind ${frame.kind} of frames is not known here`);
+    throw new MessageError("unknown-kind", `Unknown frame kind ${frame.kind}`);
   }
   const { from, to, incarnation } = options;
   const header = new HeaderReader(frame.header);
   if (frame.header.incarnation !== incarnation) {
     throw new MessageError(
       "foreign-incarnation",
-      `${from} speaks for incarnation ${header.text("incarnation")} of the cluster, and this is ` +
-        `${incarnation}: one of the two was restored or recovered without the other`,
+      `${from} belongs to cluster incarnation ${header.text("incarnation")}, but this manager ` +
+        `belongs to ${incarnation}: one was restored or recovered without the other`,
     );
   }
   const envelope = { from, to, term: header.number("term") };
@@ -184,14 +184,14 @@ function readEntries(prev: Position, list: readonly Json[], body: Uint8Array): E
     const [term, kindNumber, length] = Array.isArray(item) ? item : [];
     const kind = ENTRY_KINDS[Number(kindNumber)];
     if (!isCount(term) || kind === undefined || !isCount(length) || length > body.length - offset) {
-      throw new MessageError("malformed", `Entry ${place} of an append cannot be read`);
+      throw new MessageError("malformed", `Cannot decode entry ${place} of an append message`);
     }
     const data = body.subarray(offset, offset + length);
     offset += length;
     return { index: prev.index + 1 + place, term, kind, data };
   });
   if (offset !== body.length) {
-    throw new MessageError("malformed", "An append has more bytes than its entries");
+    throw new MessageError("malformed", "An append message has trailing bytes after its entries");
   }
   return entries;
 }
@@ -241,7 +241,7 @@ class HeaderReader {
   }
 
   #refuse(name: string): never {
-    throw new MessageError("malformed", `The field ${name} of a message is not what it has to be`);
+    throw new MessageError("malformed", `The message field ${name} is invalid`);
   }
 }
 

@@ -122,7 +122,9 @@ export function openSingleStore<Result>(options: SingleStoreOptions<Result>): St
   return startOn(disk, () => {
     const [only, ...others] = disk.snapshot().membership.voters;
     if (only === undefined || others.length > 0) {
-      throw new TypeError(`Cannot open ${options.directory} alone: it is one of several managers'`);
+      throw new TypeError(
+        `Cannot open ${options.directory} in single-manager mode: its cluster has several managers`,
+      );
     }
     return new RaftStore({ ...options, memberId: only, disk, network: null });
   });
@@ -197,9 +199,9 @@ function lossOf(cause: unknown, directory: string): unknown {
   if (!isUnreadable && !isLost) return cause;
   const reason = isUnreadable ? `log.db: ${cause.message}` : cause.message;
   return new DataLostError(
-    `The store in ${directory} is damaged (${reason}): what was promised with it cannot be ` +
-      "kept. Nothing was changed. Keep a copy of it. Remove this manager from the cluster and let the host join " +
-      "again, or restore the file system or a backup where it is the only one",
+    `The store in ${directory} is damaged (${reason}), and acknowledged writes may be lost. ` +
+      "Nothing was changed. Keep a copy of it, then remove this manager from the cluster and " +
+      "join it again. If it is the only manager, restore the file system or a backup",
     { cause },
   );
 }
@@ -233,7 +235,7 @@ function syncDirectory(path: string): void {
 function readDataKeys(directory: string): Bytes {
   const keys = Deno.readFileSync(`${directory}/data.key`);
   if (keys.length > 0 && keys.length % DATA_KEY_BYTES === 0) return keys;
-  throw new DataLostError("data.key is cut off");
+  throw new DataLostError("data.key is truncated");
 }
 
 function writeDataKey(directory: string, random: Random): Bytes {

@@ -53,8 +53,7 @@ export class Proposals<Result> {
     if (this.#waiting.size === 0 || this.#term === term) return;
     this.rejectAll(
       new OutcomeUnknownError(
-        "This manager lost the leadership before the entry was committed: repeat the request under " +
-          "the same request id",
+        "This manager lost leadership before the entry was committed. Retry with the same request ID",
       ),
     );
   }

@@ -112,7 +112,10 @@ export class RaftStore<Result> implements Store<Result> {
     if (to === null) {
       if (this.#driver.failure !== null) throw this.#driver.failure;
       if (this.#driver.raft.role !== "leader") throw new NotLeaderError(this.leader);
-      throw new StoreRefusedError("not-a-member", "No other voter is heard that could lead");
+      throw new StoreRefusedError(
+        "not-a-member",
+        "No other voting manager is reachable to take over as leader",
+      );
     }
     await this.#transfer(to, this.#driver.timing.electionTicks);
   }
@@ -130,7 +133,7 @@ export class RaftStore<Result> implements Store<Result> {
     if (isDone()) return;
     throw new StoreRefusedError(
       "transferring",
-      `${to} did not take the leadership over: is it running, and does it keep up?`,
+      `${to} did not take over as leader. Check that it is running and has caught up`,
     );
   }
 
@@ -149,8 +152,7 @@ export class RaftStore<Result> implements Store<Result> {
     await driver.until(() => proposals.size + changes.size === 0, ticks);
     driver.rejectAll(
       new OutcomeUnknownError(
-        "This manager stopped before the entry was committed: repeat the request under the same " +
-          "request id",
+        "This manager stopped before the entry was committed. Retry with the same request ID",
       ),
     );
     await driver.stop();
@@ -160,7 +162,8 @@ export class RaftStore<Result> implements Store<Result> {
     const refusal = this.#refusal();
     if (refusal !== null) return Promise.reject(refusal);
     if (this.#driver.isAlone) {
-      const reason = "This store was opened without a way to other managers: open it with one";
+      const reason =
+        "This store was opened without a transport to other managers. Reopen it with one";
       return Promise.reject(new StoreRefusedError("alone", reason));
     }
     const proposed = this.#driver.raft.changeMembership(change);
@@ -185,7 +188,7 @@ export class RaftStore<Result> implements Store<Result> {
     if (this.#closing === null) return null;
     return new StoreRefusedError(
       "closing",
-      "This manager is stopping: ask a different manager, or try again later",
+      "This manager is stopping. Try another manager, or try again later",
     );
   }
 

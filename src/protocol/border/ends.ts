@@ -58,18 +58,18 @@ export function parseNamePattern(text: string): string {
 }
 
 function mistakeIn(text: string): string {
-  if (text.includes(",")) return "is a list: each name needs a rule of its own";
+  if (text.includes(",")) return "is a list. Use a separate rule for each name";
   const url = URL.parse(text.includes("://") ? text : `ws://${text}`);
   const host = url?.hostname.replace(/^\[(.*)\]$/, "$1") ?? "";
   if (/[:/]/.test(text) && host !== "") {
     const port = /:([0-9]+)(\/|$)/.exec(text)?.[1] ??
       { "https:": 443, "http:": 80 }[url?.protocol ?? ""];
-    return `is a URL, and a rule has only a name and ports: write ${OUTSIDE}${host}` +
+    return `is a URL, but a rule takes only a name and ports: write ${OUTSIDE}${host}` +
       (port === undefined ? "" : ` --port ${port}`);
   }
   if (text.includes("*") || text.startsWith(".")) {
     const meant = `*.${text.replace(/^.*\*/, "").replace(/^(-[^.]*)?\./, "")}`;
-    return "is no pattern, because * stands only for whole labels at the beginning: write " +
+    return "is not a valid pattern, because * can match only whole leading labels: write " +
       (isNamePattern(meant) ? OUTSIDE + meant : `${OUTSIDE}*.example.com, or ${OUTSIDE}any`);
   }
   if (isOutsideName(host)) return `is spelled differently in DNS: write ${OUTSIDE}${host}`;

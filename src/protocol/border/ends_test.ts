@@ -28,7 +28,7 @@ Deno.test("a URL or a misplaced * is refused with what to type", () => {
       "nas": "without a domain, write outside:nas.",
       "bücher.example": "write outside:xn--bcher-kva.example",
       "192.0.2.1/24": "write 192.0.2.0/24",
-      "a.com,b.com": "a rule of its own",
+      "a.com,b.com": "a separate rule for each name",
       "": "outside:api.example.com",
     })
   ) {

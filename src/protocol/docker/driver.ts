@@ -21,10 +21,12 @@ export function parseDriverOptions(
   const [unknown] = Object.keys(rest);
   if (unknown !== undefined) {
     const known = Object.values(DRIVER_OPTIONS).join(" and ");
-    throw new SyntaxError(`The driver has no option ${quote(unknown)}. It has ${known}`);
+    throw new SyntaxError(
+      `The driver has no option ${quote(unknown)}. Supported options: ${known}`,
+    );
   }
   if (mtu !== undefined && !/^\d{3,5}$/.test(mtu)) {
-    throw new SyntaxError(`${DRIVER_OPTIONS.mtu} is a number of bytes, not ${quote(mtu)}`);
+    throw new SyntaxError(`${DRIVER_OPTIONS.mtu} must be a number of bytes, not ${quote(mtu)}`);
   }
   return {
     encrypted: encrypted !== undefined,

@@ -40,12 +40,13 @@ export const ACCESS = {
   manager: { callers: ["manager"], audience: "root on a manager" },
   operatorOrOwn: {
     callers: ["worker", "manager", "operator"],
-    audience: "managers, operators, and workers for themselves",
+    audience: "managers, operators, and workers acting on their own node",
   },
-  node: { callers: ["worker", "manager"], audience: "nodes, for themselves" },
+  node: { callers: ["worker", "manager"], audience: "nodes acting on their own behalf" },
   renewal: {
     callers: ["worker", "manager", "recovering"],
-    audience: "nodes, for themselves, even with a certificate that is no longer accepted",
+    audience:
+      "nodes acting on their own behalf, even with a certificate that is no longer accepted",
   },
 } as const satisfies Readonly<
   Record<string, { readonly callers: readonly Caller[]; readonly audience: string }>
@@ -53,7 +54,8 @@ export const ACCESS = {
 
 /** For a caller without a certificate. */
 export const HOW_TO_GET_ACCESS =
-  "To get one, run `agent operator add NAME` on a manager, and the `agent login` that it prints on your machine";
+  "To get one, run `agent operator add NAME` on a manager, then run the printed `agent " +
+  "login` command on your machine";
 
 /** Name of a rule in {@linkcode ACCESS}. */
 export type AccessRule = keyof typeof ACCESS;
@@ -80,12 +82,17 @@ export function denialOf(
   nodes: Iterable<Node>,
 ): ApiProblem {
   const caller = callerOf(principal);
-  const detail = `${CALLER_NAMES[caller]} may not do this: it is for ${ACCESS[rule].audience}`;
+  const detail = `${CALLER_NAMES[caller]} may not do this: it is restricted to ${
+    ACCESS[rule].audience
+  }`;
   if (caller === "worker") {
     const managers = [...nodes].filter(({ role }) => role === "manager").map(({ facts }) =>
       facts.hostname
     );
-    return new ApiProblem("not-permitted", `${detail}. Do it on ${managers.sort().join(" or ")}`);
+    return new ApiProblem(
+      "not-permitted",
+      `${detail}. Run the command on ${managers.sort().join(" or ")}`,
+    );
   }
   // The node renews its certificate by itself, and its agent then repeats the request.
   if (caller === "recovering") {
@@ -94,7 +101,7 @@ export function denialOf(
   if (caller !== "anonymous") return new ApiProblem("not-permitted", detail);
   return new ApiProblem(
     "not-authenticated",
-    `${detail}. Show a certificate of this cluster. ${HOW_TO_GET_ACCESS}`,
+    `${detail}. Present a certificate issued by this cluster. ${HOW_TO_GET_ACCESS}`,
     {
       // RFC 9110 section 11.6.1 asks for a challenge; there is no registered scheme for mutual TLS.
       headers: { "www-authenticate": 'Certificate realm="agent"' },
@@ -112,7 +119,7 @@ export function assertOwn(principal: Principal, nodeId: Id, operation: string): 
   if (principal.kind === "node" && principal.id === nodeId) return;
   throw new ApiProblem(
     "not-permitted",
-    `A worker may not ${operation} of a different node. Do it on a manager`,
+    `A worker may not ${operation} of a different node. Run the command on a manager`,
   );
 }
 
@@ -125,7 +132,7 @@ export function assertNoOperator(principal: Principal, operation: string): void 
   if (principal.kind !== "operator") return;
   throw new ApiProblem(
     "not-permitted",
-    `An operator may not ${operation}: it is for ${ACCESS.manager.audience}`,
+    `An operator may not ${operation}: it is restricted to ${ACCESS.manager.audience}`,
   );
 }
 
@@ -142,12 +149,12 @@ export function refusalOfPage({ headers }: Request): ApiProblem | null {
   const host = (headers.get("host") ?? "").replace(/:[0-9]*$/, "");
   if (header === undefined && !isDomainName(host)) return null;
   const sign = header === undefined
-    ? `its Host is ${host.slice(0, 64)}`
+    ? `its Host header is ${host.slice(0, 64)}`
     : `it has the header ${header}`;
   return new ApiProblem(
     "not-permitted",
-    `The agent's socket is not for web pages, and this request looks like a page's: ${sign}. Use the ` +
-      "agent command, or curl with http://agent/",
+    "The agent's socket does not accept requests from web pages, and this looks like one: " +
+      `${sign}. Use the agent command, or curl with http://agent/`,
   );
 }
 

@@ -21,7 +21,7 @@ export function parseIfMatch(headers: Headers): number | null {
   if (match === null) {
     throw new ApiProblem(
       "invalid-parameter",
-      'If-Match is * or one revision in quotes, as ETag gives it: "42"',
+      'If-Match must be * or a single quoted revision from an ETag, such as "42"',
       { in: "header", field: "If-Match" },
     );
   }

@@ -37,7 +37,7 @@ export function parseRequestMark(request: Request, url: URL, body: Json | undefi
     if (!/^[\x21-\x7e]{1,64}$/.test(key)) {
       throw new ApiProblem(
         "invalid-parameter",
-        "An Idempotency-Key is 1 to 64 visible ASCII characters",
+        "Idempotency-Key must be 1 to 64 visible ASCII characters",
         { in: "header", field: "Idempotency-Key" },
       );
     }
@@ -50,7 +50,7 @@ export function parseRequestMark(request: Request, url: URL, body: Json | undefi
   if (requestId === undefined || from === undefined || !isId(requestId)) {
     throw new ApiProblem(
       "invalid-parameter",
-      "Agent-Request is an id of 26 characters and a time: <id>;from=<ms>",
+      "Agent-Request must be a 26-character ID and a time: <id>;from=<ms>",
       { in: "header", field: "Agent-Request" },
     );
   }

@@ -65,7 +65,7 @@ export async function readJson(request: Request, limitBytes: number): Promise<Js
   if (mediaType === undefined || !accepted.includes(mediaType)) {
     throw new ApiProblem(
       "unsupported-media-type",
-      `The body is ${mediaType ?? "of no declared type"}: send ${accepted.join(" or ")}`,
+      `The body is ${mediaType ?? "of no declared type"}. Send ${accepted.join(" or ")}`,
       {
         in: "header",
         field: "Content-Type",
@@ -99,7 +99,7 @@ const PROTO = /__proto__|\\u/;
 /** Some code silently drops a member with this name, and the request would seem to succeed. */
 function refuseProto(key: string, value: Json): Json {
   if (key !== "__proto__") return value;
-  throw new ApiProblem("invalid-value", 'No field can be called "__proto__"');
+  throw new ApiProblem("invalid-value", '"__proto__" is not allowed as a field name');
 }
 
 /**

@@ -191,20 +191,20 @@ export class RouteApp<Context extends object> {
     const shortage = shortageOf(error);
     if (shortage !== null) return new ApiProblem("host-exhausted", shortage);
     this.#failed++;
-    this.#options.logger.error("A request met a defect of the agent", {
+    this.#options.logger.error("A request failed with an internal error", {
       operation,
       error: error instanceof Error ? error.stack ?? error.message : String(error),
     });
     return new ApiProblem(
       "internal",
-      `${operation} met a defect of the agent. The change may have been made: check it. The ` +
-        "agent's log has the details",
+      `${operation} failed with an internal error. ` +
+        "Check whether the change was applied. See the agent's log for details",
     );
   }
 }
 
 function busy(): Response {
-  const detail = "Too many requests of this caller are in flight: try again in a second";
+  const detail = "This caller has too many requests in flight. Try again in a second";
   return problemResponse(new ApiProblem("busy", detail));
 }
 
@@ -222,7 +222,7 @@ function otherMethod(request: Request, path: string, routes: readonly RouteFacts
   if (request.method === "OPTIONS") {
     return new Response(null, { status: 204, headers: { allow: allowedOf(routes) } });
   }
-  return problemResponse(methodNotAllowed(path, routes, "It has no other method"));
+  return problemResponse(methodNotAllowed(path, routes, "No other methods are supported"));
 }
 
 function methodNotAllowed(
@@ -231,7 +231,7 @@ function methodNotAllowed(
   why: string,
 ): ApiProblem {
   const allow = allowedOf(routes);
-  return new ApiProblem("method-not-allowed", `${path} takes ${allow}. ${why}`, {
+  return new ApiProblem("method-not-allowed", `${path} accepts ${allow}. ${why}`, {
     headers: { allow },
   });
 }

@@ -7,8 +7,8 @@ export const targetQuery = shape({
   network: [reference.optional(), "Only the workloads of this network, by its id or name."],
   name: [alias.optional(), "Only those with this name or alias."],
   port: [
-    z.string().regex(/^[1-9]\d{0,4}$/, { error: "A port is a number of 1 to 65535" })
-      .refine((text) => Number(text) <= 65535, { error: "A port is a number of 1 to 65535" })
+    z.string().regex(/^[1-9]\d{0,4}$/, { error: "A port must be a number from 1 to 65535" })
+      .refine((text) => Number(text) <= 65535, { error: "A port must be a number from 1 to 65535" })
       .optional(),
     "The port of each target. Absent: the address alone, so the scheme decides.",
   ],

@@ -6,13 +6,13 @@ import { modelShape, named } from "./shape.ts";
 
 /** Any word, not a list of the known ones: a newer host has more. */
 const word = z.string().regex(/^[a-z][a-zA-Z0-9-]{0,39}$/, {
-  error: "This is a word of at most 40 letters, digits and hyphens",
+  error: "Must be at most 40 letters, digits and hyphens",
 });
 const text = lineOfText(0, FAULT_LIMITS.characters);
 
 const fewArguments = recordOf(word, text, {
   max: FAULT_LIMITS.arguments,
-  error: `A fault has at most ${FAULT_LIMITS.arguments} arguments`,
+  error: `A fault can have at most ${FAULT_LIMITS.arguments} arguments`,
 });
 
 /** The faults in a host's report. */

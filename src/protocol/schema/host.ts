@@ -39,9 +39,9 @@ import { modelShape, named, shape } from "./shape.ts";
 
 /** The rule of the kernel's `dev_valid_name`: IFNAMSIZ − 1 bytes, no slash, colon or white space. */
 const interfaceName = z.string().regex(/^(?!\.{1,2}$)[^/:\s]{1,15}$/, {
-  error: "An interface's name is 1 to 15 characters without slash, colon and white space",
+  error: "An interface name must be 1 to 15 characters, without slashes, colons or whitespace",
 });
-const path = z.string().max(4096).regex(/^\/[^\0]*$/, { error: "A path is absolute" });
+const path = z.string().max(4096).regex(/^\/[^\0]*$/, { error: "The path must be absolute" });
 /** Pids in Linux are at most 2²². */
 const pid = z.int().min(1).max(4_194_304);
 const container = z.string().min(1).max(512);
@@ -68,7 +68,8 @@ export const attachmentRequest: z.ZodType<AttachmentRequest> = named(
       for (const field of ["netns", "pid", "publish", "lease"] as const) {
         if (request[field] === undefined) continue;
         const message =
-          `Leave ${field} out: the agent does not know where an interface goes that it hands over`;
+          `${field} cannot be combined with handover, because the agent does not know where the ` +
+          "interface will be moved";
         context.addIssue({ code: "custom", path: [field], message });
       }
       return;
@@ -77,7 +78,7 @@ export const attachmentRequest: z.ZodType<AttachmentRequest> = named(
     context.addIssue({
       code: "custom",
       path: [request.netns === undefined ? "netns" : "pid"],
-      message: "Give either netns, a namespace's path, or pid, a process's number",
+      message: "Specify either netns (a namespace path) or pid (a process ID)",
     });
   }),
 );

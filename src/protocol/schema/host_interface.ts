@@ -9,7 +9,7 @@ export const openPorts = named(
   "OpenPorts",
   modelShape("OpenPorts", { protocol, first: port, last: port }).refine(
     ({ first, last }) => first <= last,
-    { path: ["last"], error: "The last port of a range is not below the first" },
+    { path: ["last"], error: "The last port of a range must not be lower than the first" },
   ),
 );
 

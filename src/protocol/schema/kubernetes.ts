@@ -5,7 +5,7 @@ import { name } from "./parts.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
 const directory = z.string().max(1024).regex(/^\/\P{Cc}*$/u, {
-  error: "A directory is an absolute path",
+  error: "The directory must be an absolute path",
 });
 
 export const kubernetesRequest: z.ZodType<KubernetesRequest> = named(

@@ -23,7 +23,7 @@ import { modelShape, named, shape } from "./shape.ts";
 
 const ids = z.array(id).max(1000);
 const nodes = z.array(
-  z.string().regex(/^.{1,253}$/, { error: "A node is named by its id or its hostname" }),
+  z.string().regex(/^.{1,253}$/, { error: "Specify a node by its ID or hostname" }),
 ).max(1000);
 const addedSubnets = z.array(addressText).max(15).readonly();
 const banned = z.array(addressText).max(MAX_RULES.bans).readonly();

@@ -45,7 +45,7 @@ export const operatorCreated = modelShape("Operator", {
 export type OperatorCreated = z.output<typeof operatorCreated>;
 
 export const loginRequest: z.ZodType<LoginRequest> = modelShape("LoginRequest", {
-  secret: z.string().regex(/^[\w-]{21}[AQgw]$/, { error: "A secret is 16 bytes in base64url" })
+  secret: z.string().regex(/^[\w-]{21}[AQgw]$/, { error: "A secret must be 16 bytes in base64url" })
     .optional(),
   csr: bytesText(8192),
 });

@@ -62,7 +62,7 @@ export const noQuery: z.ZodType<Readonly<Record<string, never>>> = z.strictObjec
 
 /** An object's id. */
 export const id: z.ZodType<Id> = z.string().regex(/^[a-z2-7]{26}$/, {
-  error: "An id is 26 characters of a-z and 2-7",
+  error: "An ID must be 26 characters from a-z and 2-7",
 });
 
 /**
@@ -72,8 +72,9 @@ export const id: z.ZodType<Id> = z.string().regex(/^[a-z2-7]{26}$/, {
 export const name: z.ZodType<string> = z.string().regex(
   /^(?![a-z2-7]{26}$)[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/,
   {
-    error: "A name is 1 to 63 of a-z, 0-9 and hyphens, no hyphen at the ends, and does not look " +
-      "like an id (26 of a-z and 2-7)",
+    error:
+      "A name must be 1 to 63 characters from a-z, 0-9 and hyphens, must not start or end with " +
+      "a hyphen, and must not look like an ID (26 characters from a-z and 2-7)",
   },
 );
 
@@ -81,9 +82,8 @@ export const name: z.ZodType<string> = z.string().regex(
 export const endpointName: z.ZodType<string> = z.string().regex(
   /^(?![a-z2-7]{26}$)[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?$/,
   {
-    error:
-      "A name is 1 to 63 of a-z, 0-9, hyphens and underscores, has a letter or digit at both " +
-      "ends, and does not look like an id (26 of a-z and 2-7)",
+    error: "A name must be 1 to 63 characters from a-z, 0-9, hyphens and underscores, must start " +
+      "and end with a letter or digit, and must not look like an ID (26 characters from a-z and 2-7)",
   },
 );
 
@@ -94,9 +94,9 @@ export const networkName: z.ZodType<string> = endpointName;
 export const alias: z.ZodType<string> = z.string().regex(
   /^(?![a-z2-7]{26}$)(?!.{254})[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?)*$/,
   {
-    error:
-      "A name is 1 to 63 of a-z, 0-9, hyphens and underscores, has a letter or digit at both " +
-      "ends, and does not look like an id (26 of a-z and 2-7). An alias can join names with dots, up to 253 characters",
+    error: "A name must be 1 to 63 characters from a-z, 0-9, hyphens and underscores, must start " +
+      "and end with a letter or digit, and must not look like an ID (26 characters from a-z " +
+      "and 2-7). An alias can join names with dots, up to 253 characters",
   },
 );
 
@@ -126,7 +126,7 @@ export function formatTime(timeMs: number): Timestamp {
 /** Bytes, base64url without padding. */
 export function bytesText(maxCharacters: number): z.ZodType<string> {
   return z.string().max(maxCharacters).regex(/^[A-Za-z0-9_-]+$/, {
-    error: "Bytes are written as base64url without padding",
+    error: "Bytes must be encoded as base64url without padding",
   });
 }
 
@@ -138,7 +138,7 @@ function fewKeys(labels: object): boolean {
   return Object.keys(labels).length <= MAX_LABELS;
 }
 
-const tooMany = { error: `There can be ${MAX_LABELS} labels` };
+const tooMany = { error: `At most ${MAX_LABELS} labels are allowed` };
 
 export const labels: z.ZodType<Labels> = z.record(labelKey, labelValue).refine(fewKeys, tooMany);
 
@@ -160,9 +160,10 @@ export function inQuery(number: z.ZodType<number>): z.ZodType<number> {
 }
 
 /** Maximum number of items that a client asks for. */
-export const listLimit = z.int({ error: "A limit is a whole number from 1 to 1000" }).min(1).max(
-  1000,
-);
+export const listLimit = z.int({ error: "The limit must be a whole number from 1 to 1000" }).min(1)
+  .max(
+    1000,
+  );
 
 /** `?limit` and `?after` of a list. */
 export const pageFields = {

@@ -16,20 +16,20 @@ import { modelShape, named, shape } from "./shape.ts";
 import { takingBack } from "./write_back.ts";
 
 const ruleId = z.string().regex(RULE_ID, {
-  error: "The id of a rule is 12 characters of a-z and 2-7",
+  error: "A rule ID must be 12 characters from a-z and 2-7",
 });
 const end = lineOfText(1, 262);
 const protocol = z.enum(["tcp", "udp", "icmp", "any"]);
 const defaultAction = z.enum(["allow", "count", "deny"]);
 const direction = z.enum(["egress", "ingress"]);
-const PORT_RANGE = { error: "A port is a whole number from 1 to 65535" };
+const PORT_RANGE = { error: "A port must be a whole number from 1 to 65535" };
 const rulePort = z.int(PORT_RANGE).min(1, PORT_RANGE).max(65535, PORT_RANGE);
 const portRange = modelShape("PortRange", { first: rulePort, last: rulePort });
 const portText = z.string().regex(/^[0-9]{1,5}(-[0-9]{1,5})?$/, {
-  error: 'A port is written like 5432 or 8000-8100. "protocol" says whether it is of TCP or UDP',
+  error: 'Expected a port or range, such as 5432 or 8000-8100. Use "protocol" to choose TCP or UDP',
 });
 const TOO_MANY_PORTS =
-  `A rule has at most ${MAX_RULES.portRanges} ports or ranges of ports: make two rules`;
+  `A rule can have at most ${MAX_RULES.portRanges} ports or port ranges. Split it into two rules`;
 const ports = listOf(portRange, 0, MAX_RULES.portRanges, TOO_MANY_PORTS);
 
 const FROM =
@@ -69,7 +69,7 @@ export const ruleFields = {
       reference,
       0,
       MAX_RULES.hosts,
-      `A rule lists at most ${MAX_RULES.hosts} hosts: give them a label`,
+      `A rule can list at most ${MAX_RULES.hosts} hosts. Use a label instead`,
     ).optional(),
     "Ids or hostnames. The rule's names match only on these hosts and those selected by " +
     "`nodeLabels`. If both are absent or both are empty, they match on all hosts.",
@@ -102,7 +102,7 @@ const ruleRequests = listOf(
   takingBack(ruleRequest, ruleView, null),
   0,
   MAX_RULES.network,
-  `A network has at most ${MAX_RULES.network} rules`,
+  `A network can have at most ${MAX_RULES.network} rules`,
 );
 
 export const ruleAddition = shape({ rules: [ruleRequests, "The rules are added atomically."] });
@@ -236,8 +236,8 @@ export const countReport: z.ZodType<CountReport> = modelShape("CountReport", {
         count: wholeNumber,
         isOnLan: z.boolean().exactOptional(),
         direction: direction.exactOptional(),
-        name: z.string().refine(isOutsideName, { error: "This is no name of DNS" }).exactOptional(),
-        workload: z.string().max(400).refine(isRuleName, { error: "This is no name of a workload" })
+        name: z.string().refine(isOutsideName, { error: "Invalid DNS name" }).exactOptional(),
+        workload: z.string().max(400).refine(isRuleName, { error: "Invalid workload name" })
           .exactOptional(),
       }),
       0,

@@ -26,12 +26,12 @@ const port = z.int().min(1).max(65535);
 const protocol = [z.enum(["tcp", "udp"]).default("tcp"), "`tcp` by default."] as const;
 const path = [
   z.string().regex(CHECK_PATH, {
-    error: "A path begins with /, and has at most 256 characters and no spaces",
+    error: "A path must start with /, and have at most 256 characters and no spaces",
   }).optional(),
   "The check sends a GET for it, and expects a status of 200 to 399. Absent: a connection is enough.",
 ] as const;
 
-const CHECK_RANGE = { error: "A check takes 250 ms to 10 minutes for that" };
+const CHECK_RANGE = { error: "Must be between 250 ms and 10 minutes" };
 const checkMs = z.int().min(CHECK_MS.least, CHECK_RANGE).max(CHECK_MS.most, CHECK_RANGE).optional();
 const checkOptions = {
   path,
@@ -41,7 +41,7 @@ const checkOptions = {
   ],
   host: [
     z.string().regex(CHECK_HOST, {
-      error: "Write a host name, as shop.example.com or shop.example.com:8443",
+      error: "Expected a host name, such as shop.example.com or shop.example.com:8443",
     }).optional(),
     "The host name for the request and the TLS handshake. Absent: the replica's address.",
   ],

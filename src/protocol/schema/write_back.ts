@@ -23,7 +23,7 @@ export function takingBack<Request>(
     .superRefine((body: Readonly<Record<string, unknown>>, context) => {
       if (mark === null || body[mark] !== undefined) return;
       for (const name of others.filter((one) => body[one] !== undefined)) {
-        const message = "This request cannot set or change it. Leave it out";
+        const message = "This field cannot be set or changed by this request. Omit it";
         context.addIssue({ code: "custom", path: [name], message });
       }
     });

@@ -33,6 +33,7 @@ function charactersOf(spkiHash: string): string {
 
 /** The warning of a command that makes a hub while the cluster has spokes. */
 export function hubWarning(site: string): string {
-  return `Warning: the new site ${site} is a hub, so its hosts know every spoke. If that is meant, confirm it on a manager: ` +
-    `agent site update ${site} --hub. Otherwise use --spoke there.`;
+  return `Warning: the new site ${site} is a hub, so its hosts can see every spoke. ` +
+    `If this is intended, confirm it on a manager: agent site update ${site} --hub. ` +
+    "Otherwise, run that command with --spoke.";
 }

@@ -110,8 +110,8 @@ export class ManagerKeys {
     const isTrusted = !isRootExposed ||
       (unexposedRoot !== undefined && peer.rootHash === unexposedRoot);
     if (this.knows(peer) || (isUnknown && isTrusted)) return null;
-    return "this host has no manager with its key on record. If you are sure that it is one: " +
-      `agent follow ${address}`;
+    return "its key does not belong to a manager known to this host. " +
+      `If you are sure that it is a manager, run: agent follow ${address}`;
   }
 
   /** Aborts the requests that are under way. */

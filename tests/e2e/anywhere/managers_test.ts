@@ -183,13 +183,13 @@ Deno.test("a change after which managers could not dial each other is refused, a
     await world.join(home);
     const before = await placesOn(manager);
     const promote = ["node", "promote", home.name];
-    await assertRefused(manager, promote, /cloud1 does not reach it.*update home1 --public/s);
+    await assertRefused(manager, promote, /cloud1 cannot reach it.*update home1 --public/s);
     const { token } = await manager.createToken({ role: "manager" });
     const join = ["join", MANAGER_NAME, "--token", token];
     await assertRefused(
       shop,
       join,
-      /shop1 cannot be a manager: the manager cloud1 does not reach it/,
+      /shop1 cannot be a manager: the manager cloud1 cannot reach it/,
     );
     assert.deepEqual(await placesOn(manager), before);
 
@@ -198,7 +198,7 @@ Deno.test("a change after which managers could not dial each other is refused, a
     await assertRefused(manager, promote, /No response from 192\.0\.2\.33:7443/);
     await world.site("home").forwardPort(home, "tcp", 7443);
     await manager.must(...update(manager, "--no-public"));
-    await assertRefused(manager, promote, /it does not reach the manager cloud1/);
+    await assertRefused(manager, promote, /it cannot reach the manager cloud1/);
     await manager.must(...update(manager, "--public", MANAGER_NAME));
     await manager.must(...promote);
     await voters([manager, home], 2);
@@ -212,7 +212,7 @@ Deno.test("a change after which managers could not dial each other is refused, a
     await assertRefused(
       manager,
       update(manager, ...wrong),
-      /home\.example\.com:7443 does not lead to cloud1/,
+      /home\.example\.com:7443 does not point to cloud1/,
     );
     assert.deepEqual(await placesOn(manager), settled);
 

@@ -99,14 +99,14 @@ Deno.test("TCP of full size and QUIC pass narrow links between sites, or the doc
         await add("mobile1", "shop");
         const { command = "" } = await doctorFinds(
           manager,
-          /path by the relay cloud1 .* setting site-mtu/,
+          /path through the relay cloud1 .* site-mtu setting/,
         );
         assert.equal(command, "agent settings set site-mtu=1300");
         const { stdout } = await manager.agent("network", "check", "shop");
         assert.match(stdout, /^home1 +cloud1 +ok +mtu +direct/m);
         assert.match(
           stdout,
-          /the direct path carries less than .* setting site-mtu.* site-mtu=1300$/m,
+          /the direct path has an MTU below the site-mtu setting.* site-mtu=1300$/m,
         );
         await follow(manager, command);
         await waitFor("all to be well", () => isWell(manager));

@@ -120,7 +120,7 @@ Deno.test("how hosts get their places", (t) =>
         refused(cloud1, words, "node", "update", "home2", ...flags);
       await update(/Did you mean home1\?/, "--site", "hmoe1");
       await update(/cloud2 has the overlay address 192\.168\.1\.3/, "--site", "cloud2");
-      await update(/finds no address for the name/, "--public", "no.example.com");
+      await update(/cannot resolve the name/, "--public", "no.example.com");
       await update(/is the address of cloud1/, "--public", `${cloud1.address}:1`);
       assert.deepEqual(await places(world), joined);
     });
@@ -169,7 +169,7 @@ Deno.test("a host that roams, and its copies behind the same router", (t) =>
       await isAt(original.address);
       await isAt(await home.renumberHost());
       assert.equal(await bootKey(), keyAtFirst);
-      assert.doesNotMatch(world.manager.log(1000), /machines run as|different machine, at/);
+      assert.doesNotMatch(world.manager.log(1000), /machines run as|Another machine, at/);
     });
 
     const copy = await home.addHost();
@@ -195,9 +195,9 @@ Deno.test("a host that roams, and its copies behind the same router", (t) =>
           );
         }
         copy.startAgent();
-        await complains(copy, /If it is a copy|copy, run/);
+        await complains(copy, /If it is a (copy|clone)|copy, run/);
         await waitFor("the leader to name it", async () =>
-          /both call from/.test((await node()).lastError ?? ""));
+          /both connect from/.test((await node()).lastError ?? ""));
         assert.equal((await node()).vtepAddress, vtepAddress);
         await allReach(workloads);
         await copy.killAgent();

@@ -64,7 +64,7 @@ Deno.test(
         assert.deepEqual(outcomes(found), [["ok", "mtu"], ["ok", "ok"]]);
         assert.match(
           reason(found, 0),
-          /host1's route to host2 carries 1400 bytes, .* need 1500: see/,
+          /host1's route to host2 has an MTU of 1400 bytes, .* need 1500\. Check/,
         );
         await one.sh(`ip route del ${two.address}`);
       });
@@ -188,7 +188,7 @@ async function forgedMtu(scene: EncryptedScene, one: ClusterHost, two: ClusterHo
   assert.deepEqual(outcomes(found), [["ok", "mtu"], ["ok", "ok"]]);
   assert.match(
     reason(found, 0),
-    /carries 1000 bytes, .* learned from an ICMP message, which .* forge/,
+    /has an MTU of 1000 bytes, .* learned from an ICMP message, which .* forge/,
   );
   await one.sh("ip route flush cache");
 }
@@ -251,7 +251,7 @@ async function otherKey(
     );
     return true;
   });
-  assert.match(reason(found, 0), /ESP from host1 reaches host2 and is damaged there/);
+  assert.match(reason(found, 0), /ESP from host1 reaches host2 but fails the integrity check/);
   await scene.rotate("shop");
   await scene.settled("shop");
 }

@@ -28,7 +28,7 @@ Deno.test(
       await left.killAgent("TERM");
       const said = await left.must("init", "--recover");
       assert.match(said, /Discarded: 1 manager \(host1\) with 1 endpoint/);
-      assert.match(said, /New keys for 1 encrypted network/);
+      assert.match(said, /Keys will be rotated for 1 encrypted network/);
       await Promise.all([left, worker].map((host) => host.ready()));
       for (const [near, far] of pairs(others)) {
         using udp = new UdpPair(near, far);

@@ -23,9 +23,9 @@ const STEPS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
   async "bad input is refused with its cause, and leaves nothing"({ two }) {
     await refused(two, "attach nowhere", 1, /no network "nowhere"/);
     await refused(two, "attach shop --name near", 1, /near.*--name/);
-    await refused(two, "attach shop --name Db.1", 1, /A name is 1 to 63/);
+    await refused(two, "attach shop --name Db.1", 1, /A name must be 1 to 63/);
     await refused(two, "attach shop --ip 192.0.2.9", 1, /192\.0\.2\.9/);
-    await refused(two, "attach shop --open 8080:80", 2, /no second port/);
+    await refused(two, "attach shop --open 8080:80", 2, /without an address or a target port/);
     await refused(two, "detach shop", 1, /no interface on "shop"/);
     assert.equal(await traces(two), "");
   },

@@ -49,10 +49,13 @@ Deno.test("hosts keep the IPv6 of networks guarded", (t) =>
           [`create b --ipv6-subnet ${subnet6}`, /is the prefix of the network shop/],
           ["create b --ipv6-subnet fd00:1a:2::/64", /contains an address of the host host1/],
           ["create b --ipv6-subnet fd00::/48", /not a \/64/],
-          ["create b --ipv6 --kubernetes", /not for pod networks/],
+          ["create b --ipv6 --kubernetes", /not supported on the pod network/],
           ["update shop --mtu 1279", /at least 1280/],
           ["update shop --ipv6-subnet fd00::/64", /cannot be changed/],
-          ["create shop --internal --if-not-exists --ipv6-subnet fd00::/64", /differs: subnet6/],
+          [
+            "create shop --internal --if-not-exists --ipv6-subnet fd00::/64",
+            /different settings: subnet6/,
+          ],
         ] as const
       ) {
         const { status, stderr } = await one.agent("network", ...words.split(" "));

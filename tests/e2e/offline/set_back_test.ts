@@ -17,7 +17,7 @@ Deno.test("a host whose state directory is set back by two renewals is told why 
     );
     const ends = new Set([await endMs()]);
     await waitFor(
-      "two renewals",
+      "two certificate renewals",
       async () => ends.add(await endMs()).size > 2 && Date.now() > Math.min(...ends),
       90_000,
     );

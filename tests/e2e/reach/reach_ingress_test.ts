@@ -114,7 +114,7 @@ async function avoidsDown(scene: Scene): Promise<void> {
 async function isTaken({ entry }: Scene): Promise<void> {
   const refused = await entry.agent("exec", "shop", "--publish", "8080:80", "--", "true");
   assert.notEqual(refused.status, 0);
-  assert.match(refused.stderr, /TCP ingress port 8080 forwards to the endpoint .* of shop/);
+  assert.match(refused.stderr, /TCP ingress port 8080 already forwards to the endpoint .* of shop/);
 }
 
 async function yields({ entry, near, outside }: Scene): Promise<void> {

@@ -63,6 +63,6 @@ Deno.test("a network in use is closed by what its hosts have counted, and its ru
 
     await t.step("a host that does not answer is named", async () => {
       await two.killAgent();
-      assert.match((await agent("rule ls shop")).stderr, /The counts lack those of host2/);
+      assert.match((await agent("rule ls shop")).stderr, /Counts from host2/);
     });
   }));

@@ -112,7 +112,10 @@ Deno.test("services before a database", (t) =>
     });
 
     await t.step("a worker drains its own replica, and no other", async () => {
-      assert.match((await one.agent("service", "drain", "b.shop")).stderr, /drains only its own/);
+      assert.match(
+        (await one.agent("service", "drain", "b.shop")).stderr,
+        /can drain only its own/,
+      );
       const path = `/v1/endpoints/${b.attachment.interfaces[0].endpointId}/drain`;
       assert.equal((await one.socket.request("POST", path, { isDrained: true })).status, 403);
       await one.must("service", "drain", "a.shop");

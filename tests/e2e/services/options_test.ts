@@ -200,14 +200,14 @@ Deno.test("the options of a service", (t) =>
         const [options, cause] of [
           ["--port 90-80", /must end above its first port/],
           ["--port 80-90 --port 85", /have the same port/],
-          ["--port 80-90:8080-8090", /listen on the same ports/],
+          ["--port 80-90:8080-8090", /cannot have a different target port/],
           ["--port 80:0", /65535|65,535/],
-          ["--port 80:8080 --publish 8080:8080", /is no port of the service/],
-          ["--port 80 --check tcp --check-host web", /give it a path/],
-          ["--port 80 --check-timeout 5s", /Say what to check/],
-          ["--port 80 --check tcp --check-interval 10ms", /250 ms to 10 minutes/],
-          ["--port 80 --check http:/ --check-host http://web", /Write a host name/],
-          ["--port 80 --keep-source", /add one with --publish/],
+          ["--port 80:8080 --publish 8080:8080", /is not one of the service's ports/],
+          ["--port 80 --check tcp --check-host web", /Add a path/],
+          ["--port 80 --check-timeout 5s", /Specify a health check/],
+          ["--port 80 --check tcp --check-interval 10ms", /250 ms and 10 minutes/],
+          ["--port 80 --check http:/ --check-host http://web", /Expected a host name/],
+          ["--port 80 --keep-source", /Add one with --publish/],
           ["--port all --check tcp", /no single TCP port/],
         ]
       ) await assert.rejects(addService(one, options), cause, options);

@@ -41,7 +41,7 @@ Deno.test("the ingress port of a service", (t) =>
       await allLeadTo("!refused", ipv4);
       await assert.rejects(
         publish("--port 81 --publish 8080:80 --publish [::]:8080:81"),
-        /named twice/,
+        /listed twice/,
       );
     });
 

@@ -68,7 +68,10 @@ Deno.test("every client of a failed replica is reset", (t) =>
 
     await t.step("at the deadline of a drain with --reset", async () => {
       await areResetBy(Object.keys(clients), async () => {
-        await assert.rejects(must("service drain db --timeout 1s"), /--reset ends the connections/);
+        await assert.rejects(
+          must("service drain db --timeout 1s"),
+          /Use --reset to close the connections/,
+        );
         await must("service drain db --timeout 1s --reset");
       });
       await must("service drain db --undo");

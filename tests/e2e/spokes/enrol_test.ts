@@ -148,7 +148,7 @@ Deno.test("boxes from one image wait, and become the shops that an operator name
       const between = await cloud.agent(
         ..."rule add takings --from host:box --to host:shop8".split(" "),
       );
-      assert.match(between.stderr, /No packet passes between two spokes/);
+      assert.match(between.stderr, /Traffic cannot pass between two spokes/);
     });
 
     await t.step("a renamed shop keeps its rules and its packets", async () => {

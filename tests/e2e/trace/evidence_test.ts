@@ -129,7 +129,7 @@ Deno.test("a trace connects, counts, and tries each replica", (t) =>
           await isBlamed(manager, "web db", "lost", /on host3: sysctl .*rp_filter/);
           assert.match(
             (await manager.agent("network", "check", "shop")).stdout,
-            /host3's route to host2 leads into tun0/,
+            /host3's route to host2 goes through tun0/,
           );
         }),
     );

@@ -162,7 +162,7 @@ for (const [name, open] of Object.entries(FILES)) {
     assert.match(older, /is from an older version of agent.*Run the program that wrote it$/);
     assert.doesNotMatch(newer + older, DESTROYS);
     assert.doesNotMatch(damaged, /newer|older/);
-    assert.match(damaged, /(keep|save) a copy|move the directory away|use a different one/i);
+    assert.match(damaged, /(keep|save) a copy|move the directory aside|use a different one/i);
   });
 }
 

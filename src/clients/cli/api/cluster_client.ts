@@ -47,7 +47,10 @@ export function namedLogin(ports: Ports): string | undefined {
 export async function loadLogins(ports: Ports): Promise<Logins> {
   const directory = loginsDirectory(ports);
   if (directory === "") {
-    throw new CommandError(EXIT_CODES.failed, "Set HOME or XDG_CONFIG_HOME: logins are kept there");
+    throw new CommandError(
+      EXIT_CODES.failed,
+      "Cannot find the directory for logins. Set HOME or XDG_CONFIG_HOME",
+    );
   }
   const { Logins } = await import("../../login/mod.ts");
   return new Logins(directory);
@@ -61,8 +64,8 @@ export function chooseLogin(logins: Logins, named: string | undefined): string {
   throw new CommandError(
     EXIT_CODES.failed,
     names.length === 0
-      ? "This user is not logged in: `agent operator add NAME` on a manager prints the command"
-      : `There is no login "${name}": set AGENT_CLUSTER to one of ${names.join(", ")}`,
+      ? "You are not logged in. Run `agent operator add NAME` on a manager to get a login command"
+      : `There is no login "${name}". Set AGENT_CLUSTER to one of ${names.join(", ")}`,
   );
 }
 

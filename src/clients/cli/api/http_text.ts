@@ -99,8 +99,8 @@ export class HttpResponseReader {
     if (this.#framing.kind === "until-close" && this.#status !== null) this.#isComplete = true;
     if (!this.#isComplete) {
       throw new HttpTextError(
-        "The agent closed the connection before it had answered in full: what was asked may have " +
-          "been done",
+        "The agent closed the connection before its response was complete. " +
+          "The request may still have been carried out",
       );
     }
   }
@@ -108,13 +108,15 @@ export class HttpResponseReader {
   #readHead(): boolean {
     const end = indexOfBlankLine(this.#pending);
     if (end === -1) {
-      if (this.#pending.length > MAX_HEAD_BYTES) throw new HttpTextError("The head is too long");
+      if (this.#pending.length > MAX_HEAD_BYTES) {
+        throw new HttpTextError("The response headers are too long");
+      }
       return false;
     }
     const [first = "", ...lines] = decodeLatin1(this.#pending.subarray(0, end)).split("\r\n");
     this.#pending = this.#pending.slice(end + 4);
     const [, digits] = /^HTTP\/1\.1 ([2-5][0-9]{2}) [\t\x20-\x7e]*$/.exec(first) ?? [];
-    if (digits === undefined) throw new HttpTextError(`Not a status line: ${visible(first)}`);
+    if (digits === undefined) throw new HttpTextError(`Invalid status line: ${visible(first)}`);
     this.#status = Number(digits);
     this.#framing = this.#status === 204
       ? { kind: "length", rest: 0 }
@@ -149,17 +151,17 @@ export class HttpResponseReader {
     switch (framing.state) {
       case "size":
         if (!/^[0-9a-fA-F]{1,8}$/.test(line)) {
-          throw new HttpTextError(`Not a chunk's size: ${visible(line)}`);
+          throw new HttpTextError(`Invalid chunk size: ${visible(line)}`);
         }
         framing.rest = parseInt(line, 16);
         framing.state = framing.rest === 0 ? "trailer" : "data";
         return true;
       case "after-data":
-        if (line !== "") throw new HttpTextError("A chunk is longer than it said");
+        if (line !== "") throw new HttpTextError("A chunk is longer than its declared size");
         framing.state = "size";
         return true;
       case "trailer":
-        if (line !== "") throw new HttpTextError("A trailer is not expected");
+        if (line !== "") throw new HttpTextError("Unexpected HTTP trailer");
         this.#isComplete = true;
         return false;
     }
@@ -168,10 +170,12 @@ export class HttpResponseReader {
   #takeLine(): string | null {
     const end = this.#pending.indexOf(LF);
     if (end === -1) {
-      if (this.#pending.length > 16) throw new HttpTextError("A chunk's line is too long");
+      if (this.#pending.length > 16) throw new HttpTextError("A chunk header is too long");
       return null;
     }
-    if (this.#pending[end - 1] !== CR) throw new HttpTextError("A chunk's line ends without CR");
+    if (this.#pending[end - 1] !== CR) {
+      throw new HttpTextError("A chunk line does not end with CRLF");
+    }
     const line = decodeLatin1(this.#pending.subarray(0, end - 1));
     this.#pending = this.#pending.slice(end + 1);
     return line;
@@ -194,7 +198,7 @@ function framingOf(fields: readonly (readonly [name: string, value: string])[]):
   const lengths = of("content-length");
   // Contradicting lengths allow response smuggling: RFC 9112 section 6.1.
   if (codings.length + lengths.length > 1) {
-    throw new HttpTextError("The length of the body is told more than once");
+    throw new HttpTextError("The response specifies its body length more than once");
   }
   const [coding] = codings;
   if (coding !== undefined) {
@@ -205,7 +209,9 @@ function framingOf(fields: readonly (readonly [name: string, value: string])[]):
   }
   const [length] = lengths;
   if (length === undefined) return { kind: "until-close" };
-  if (!/^[0-9]{1,9}$/.test(length)) throw new HttpTextError(`Not a length: ${visible(length)}`);
+  if (!/^[0-9]{1,9}$/.test(length)) {
+    throw new HttpTextError(`Invalid Content-Length: ${visible(length)}`);
+  }
   return { kind: "length", rest: Number(length) };
 }
 
@@ -213,7 +219,7 @@ function parseField(line: string): readonly [name: string, value: string] {
   const match = /^([!#$%&'*+.^_`|~0-9A-Za-z-]+):[\t ]*([\t\x20-\x7e\x80-\xff]*?)[\t ]*$/.exec(line);
   const [, name, value] = match ?? [];
   if (name === undefined || value === undefined) {
-    throw new HttpTextError(`Not a header field: ${visible(line)}`);
+    throw new HttpTextError(`Invalid header field: ${visible(line)}`);
   }
   return [name.toLowerCase(), value];
 }

@@ -142,7 +142,7 @@ for (const [what, text] of WRONG) {
 for (const text of [HEAD, LENGTH.slice(0, -1), CHUNKED.slice(0, -2)]) {
   Deno.test(`an answer that ends after ${text.length} bytes is incomplete`, () => {
     const reader = read(text);
-    assert.throws(() => reader.end(), /before it had answered in full/);
+    assert.throws(() => reader.end(), /before its response/);
   });
 }
 

@@ -35,7 +35,7 @@ export async function poll<Result>(
       if (!(error instanceof CommandError) || error.exitCode !== EXIT_CODES.unavailable) {
         throw error;
       }
-      say(`still waiting; no manager answers now: ${error.message}`);
+      say(`still waiting; no manager is reachable: ${error.message}`);
     }
     await pause(POLL_MS);
   }

@@ -27,18 +27,18 @@ export async function explainMismatch(
   if (status !== null) {
     const order = status.agentVersion.localeCompare(ports.version, "en", { numeric: true });
     const than = `than this command (${status.agentVersion} and ${ports.version})`;
-    if (order > 0) return explained(`The running agent is newer ${than}: use the newer program`);
+    if (order > 0) return explained(`The running agent is newer ${than}. Use the newer program`);
     // Both releases before the list of faults call themselves 0.1.0.
     if (order < 0 || status.hostFaults === undefined) {
       return explained(
-        `The running agent is older ${than}, and cannot do this: restart the agent, for instance by ` +
-          "`systemctl restart agent`",
+        `The running agent is older ${than} and does not support this request. ` +
+          "Restart the agent, for example with `systemctl restart agent`",
       );
     }
   }
   if (!isUnknown) return error;
   return explained(
-    `${messageOf(error)}. The leader runs an older version of agent: upgrade the managers`,
+    `${messageOf(error)}. The leader runs an older version of agent. Upgrade the managers`,
   );
 }
 

@@ -22,12 +22,12 @@ async function against(agentVersion: string, status: number, body: object) {
 
 Deno.test("a failure that a different version explains names what to upgrade", CLEAN, async () => {
   const table: readonly (readonly [string, number, object, RegExp])[] = [
-    ["1.2.0", 422, UNKNOWN, /is older .*restart the agent/],
-    ["1.2.0", 404, { code: "no-such-path", detail: "No path" }, /is older .*restart the agent/],
-    ["1.2.0", 200, {}, /is older .*restart the agent/],
-    ["1.10.0", 200, {}, /is newer .*use the newer program/],
-    ["1.2.3", 422, UNKNOWN, /"internal" is not known.*upgrade the managers/],
-    ["1.2.3", 200, {}, /A defect of the agent/],
+    ["1.2.0", 422, UNKNOWN, /is older .*Restart the agent/],
+    ["1.2.0", 404, { code: "no-such-path", detail: "No path" }, /is older .*Restart the agent/],
+    ["1.2.0", 200, {}, /is older .*Restart the agent/],
+    ["1.10.0", 200, {}, /is newer .*Use the newer program/],
+    ["1.2.3", 422, UNKNOWN, /"internal" is not known.*Upgrade the managers/],
+    ["1.2.3", 200, {}, /Internal error/],
   ];
   for (const [version, status, body, message] of table) {
     const { code, stderr } = await against(version, status, body);

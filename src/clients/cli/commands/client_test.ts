@@ -597,7 +597,7 @@ const REFUSALS: readonly (readonly [answer: Response, code: number, line: string
   [
     new Response("<html>", { status: 502 }),
     EXIT_CODES.failed,
-    "agent: The agent answered 502 and no reason (internal)\n",
+    "agent: The agent returned status 502 without an explanation (internal)\n",
   ],
 ];
 
@@ -611,7 +611,7 @@ for (const [answer, code, line] of REFUSALS) {
 Deno.test("a new encrypted network with a way out says what is not encrypted", CLEAN, async () => {
   const answers = { "POST /v1/networks": SHOP };
   const open = await run("network create shop --encrypted", answers);
-  assert.match(open.stderr, /with the outside is not: --internal/);
+  assert.match(open.stderr, /External traffic is not; use --internal/);
   const closed = await run("network create shop --encrypted --internal", answers);
   assert.equal(closed.stderr, "");
 });
@@ -630,7 +630,7 @@ Deno.test("every command says when no agent runs here", CLEAN, async () => {
   for (const line of ["status", "plan", "network ls", "node rm host2", "token create"]) {
     const { code, stdout, stderr } = await runLine(`${line} --run-dir /nix`);
     assert.deepEqual([code, stdout], [EXIT_CODES.notRunning, ""], line);
-    assert.match(stderr, /^agent: No agent runs here \(\/nix\/agent\.sock\)[^\n]*\n$/);
+    assert.match(stderr, /^agent: The agent is not running \(\/nix\/agent\.sock\)[^\n]*\n$/);
   }
 });
 
@@ -646,7 +646,10 @@ Deno.test("the end of an agent during a request is reported", CLEAN, async () =>
     const { code, stdout, stderr } = await runLine(`status --run-dir ${runDir}`);
     await dying;
     assert.deepEqual([code, stdout], [EXIT_CODES.failed, ""]);
-    assert.match(stderr, /^agent: The agent closed the connection[^\n]*may have been done\n$/);
+    assert.match(
+      stderr,
+      /^agent: The agent closed the connection[^\n]*may still have been carried out\n$/,
+    );
   } finally {
     listener.close();
     Deno.removeSync(runDir, { recursive: true });
@@ -659,7 +662,7 @@ Deno.test("a socket without a listener is not a running agent", CLEAN, async () 
     Deno.writeTextFileSync(`${runDir}/agent.sock`, "");
     const { code, stderr } = await runLine(`status --run-dir ${runDir}`);
     assert.equal(code, EXIT_CODES.notRunning);
-    assert.match(stderr, /`agent run` starts it.* never a member needs `agent init`.*`agent join`/);
+    assert.match(stderr, /`agent run` on.* without systemd\. Use `agent init`.*`agent join`/);
   } finally {
     Deno.removeSync(runDir, { recursive: true });
   }

@@ -74,7 +74,7 @@ Deno.test(
 
 Deno.test("a network's MTU is that of its workloads, not the chosen one", CLEAN, async () => {
   const cases = [
-    [null, /^MTU +1416, what the hosts' network carries$/m],
+    [null, /^MTU +1416, the maximum for the underlay$/m],
     [1416, /^MTU +1416$/m],
     [9000, /^MTU +1416, although 9000 was chosen$/m],
   ] as const;
@@ -113,7 +113,7 @@ Deno.test("an endpoint is found by its name, unless several have it", CLEAN, asy
   assert.equal((await run("endpoint rm web.bank", answers)).sent?.line, "DELETE /v1/endpoints/e2");
   const both = await run("endpoint rm web", answers);
   assert.equal(both.sent, undefined);
-  assert.match(both.stderr, /write web\.shop or web\.bank/);
+  assert.match(both.stderr, /Use web\.shop or web\.bank/);
   const { sent } = await run(
     "endpoint update 10.64.0.2 --name www --network-alias new --rm-alias old",
     answers,
@@ -133,6 +133,6 @@ Deno.test("a token is revoked by its text, which is neither sent nor printed", C
   const unknown = await run(`token rm ${text}`, {
     [lookUp]: problem(404, "not-found", "There is no token"),
   });
-  assert.match(unknown.stderr, /Nothing was revoked: `agent token ls`/);
+  assert.match(unknown.stderr, /Nothing was revoked\. Run `agent token ls`/);
   assert.doesNotMatch(JSON.stringify([done, unknown]), /AGTKN/);
 });

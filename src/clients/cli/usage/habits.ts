@@ -1,24 +1,23 @@
 /** What people type out of habit from Docker and other tools, and what holds here. */
 
-const NOT_NEEDED = "It is not needed: leave it out";
+const NOT_NEEDED = "This option is not needed";
 
 const OF_WORKLOADS: Readonly<Record<string, string>> = {
-  "-i -t --interactive --tty": "The command always has this terminal: leave it out",
-  "--rm": "The endpoint always ends with its workload: leave it out",
+  "-i -t --interactive --tty": "The command always uses this terminal, so omit this option",
+  "--rm": "The endpoint is always removed when its workload exits, so omit this option",
   "-d --detach":
-    "The command stays in the foreground: start it as a service, or end the line with &",
-  "-e --env": "The command inherits the environment: set the variable before `agent`",
-  "-v --volume -w --workdir -u --user":
-    "The command runs with the files and the user of this shell",
-  "-P --publish-all": "Name each port with --publish",
-  "--net": "It is called --network",
-  "--alias --net-alias": "It is called --network-alias",
-  "--hostname": "Others find it by --name",
+    "The command runs in the foreground. Start it as a service, or end the line with &",
+  "-e --env": "The command inherits the environment. Set the variable before `agent`",
+  "-v --volume -w --workdir -u --user": "The command inherits this shell's file system and user",
+  "-P --publish-all": "Specify each port with --publish",
+  "--net": "Use --network instead",
+  "--alias --net-alias": "Use --network-alias instead",
+  "--hostname": "Use --name to set the workload's DNS name",
 };
 
 const OF_MEMBERS: Readonly<Record<string, string>> = {
-  "--advertise-addr --listen-addr": "It is called --advertise",
-  "--data-path-addr": "It is called --vtep",
+  "--advertise-addr --listen-addr": "Use --advertise instead",
+  "--data-path-addr": "Use --vtep instead",
 };
 
 /** By command, then by options with a space between them. `agent` stands for all commands. */
@@ -28,9 +27,9 @@ const OPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       "Use --json, and choose the fields with a tool such as jq",
   },
   "agent network create": {
-    "--ipam-driver": "A network is always an overlay of the whole cluster: leave it out",
+    "--ipam-driver": "Every network is a cluster-wide overlay, so omit this option",
     "--gateway --aux-address":
-      "The first address of the subnet is always the agent's. --ip-range keeps others free",
+      "The subnet's first address is reserved for the agent. Use --ip-range to keep other addresses free",
     "--ingress": `${NOT_NEEDED}. --publish with mode=ingress works on any network`,
   },
   "agent exec": OF_WORKLOADS,
@@ -38,21 +37,22 @@ const OPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "agent attachment add": OF_WORKLOADS,
   "agent init": {
     ...OF_MEMBERS,
-    "--default-addr-pool": "It is called --pool",
+    "--default-addr-pool": "Use --pool instead",
     "--autolock": "Run `agent autolock enable` afterwards",
     "--cert-expiry": "Run `agent settings set certificate-validity=DURATION` afterwards",
   },
   "agent join": OF_MEMBERS,
   "agent node update": {
-    "--label-add": "It is called --label",
-    "--label-rm": "It is called --rm-label",
+    "--label-add": "Use --label instead",
+    "--label-rm": "Use --rm-label instead",
     "--role": "Use `agent node promote` or `demote`",
   },
-  "agent token create": { "--ttl --expires": "It is called --lifetime" },
-  "agent operator add": { "--ttl --lifetime": "It is called --expires" },
+  "agent token create": { "--ttl --expires": "Use --lifetime instead" },
+  "agent operator add": { "--ttl --lifetime": "Use --expires instead" },
 };
 
-const TO_JOIN = "A host joins by itself: `agent token create` prints the command to run there";
+const TO_JOIN =
+  "To add a host, run `agent token create`, then run the printed command on that host";
 const TO_ATTACH =
   "Use `agent exec` for a command, `agent attachment add` for a process or a namespace, or `agent docker enable`";
 
@@ -60,16 +60,16 @@ const TO_ATTACH =
 const ELSEWHERE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "agent": {
     "restore": "On a fresh host, run `agent init --restore FILE`",
-    "recover": "On a manager that is left, run `agent init --recover`",
+    "recover": "On a surviving manager, run `agent init --recover`",
     "hosts nodes": "`agent node ls` lists the hosts with their sites",
     "sites": "`agent site ls` lists the sites",
     "ps workload workloads":
       "`agent attachment ls` lists this host's workloads, and `agent endpoint ls` those of all hosts",
     "stack":
-      "The agent starts no workloads. Start them with Docker, Podman, systemd or `agent exec`",
-    "upgrade": "Run `install` of the newer program, then `systemctl restart agent`",
+      "The agent does not start workloads. Start them with Docker, Podman, systemd or `agent exec`",
+    "upgrade": "Run the new binary's `install` command, then `systemctl restart agent`",
     "logs log": "Run `journalctl -u agent`; without systemd, read /var/lib/agent/agent.log",
-    "policy acl": "`agent rule` says who may reach whom",
+    "policy acl": "Use `agent rule` to control which workloads can connect",
     "attach connect": TO_ATTACH,
   },
   "agent network": {
@@ -78,12 +78,12 @@ const ELSEWHERE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   "agent host": {
     "add create join": `${TO_JOIN}. \`agent host attach\` puts this host on a network`,
-    "inspect update promote demote": "`agent node` has the commands for the cluster's hosts",
+    "inspect update promote demote": "Use `agent node` to manage the cluster's hosts",
     "rm remove":
       "`agent node rm` removes a host from the cluster, and `agent host detach` takes this one off a network",
   },
   "agent node": { "add create join": TO_JOIN },
-  "agent endpoint": { "inspect show": "`agent endpoint ls --json` has all fields" },
+  "agent endpoint": { "inspect show": "`agent endpoint ls --json` shows all fields" },
 };
 
 /** Other tools' words for commands, and ours that may be meant. */

@@ -22,8 +22,8 @@ for (
 
 for (
   const [line, says] of [
-    ["--json node ls", /Options come after the command/],
-    ["node --json ls", /Options come after the command/],
+    ["--json node ls", /Options must come after the command/],
+    ["node --json ls", /Options must come after the command/],
     ["network list", /Did you mean `ls`/],
     ["endpoint new shop", /Did you mean `add`/],
     ["restore cluster.backup", /`agent init --restore FILE`/],
@@ -31,16 +31,16 @@ for (
     ["host rm host2", /`agent node rm`.*`agent host detach`/],
     ["network connect shop web", /`agent attachment add`/],
     ["endpoint inspect web", /`agent endpoint ls --json`/],
-    ["operator create ann --lifetime 1d", /called --expires/],
+    ["operator create ann --lifetime 1d", /Use --expires instead/],
     ["rule ls", /`agent network ls`/],
     ["x", /`x` is not a command \(/],
     ["network create --opt encrpyted shop", /`--opt`.*no option "encrpyted"/],
     ["network create -o encrypted=true,internal=true shop", /repeat --opt/],
     ["network create -o com.docker.network.driver.mtu=big shop", /number of bytes/],
-    ["network create -o com.docker.network.driver.mtu=1300 --mtu 1400 shop", /give only one/],
+    ["network create -o com.docker.network.driver.mtu=1300 --mtu 1400 shop", /Specify only one/],
     ["network create -d bridge shop", /`--driver`.*leave it out/],
     ["network create --scope local shop", /leave it out/],
-    ["network create --ipam-driver default shop", /leave it out/],
+    ["network create --ipam-driver default shop", /omit this option/],
     ["network create shop --gateway 10.0.0.1", /first address/],
     ["network create shop --encrypt", /Did you mean `--encrypted`/],
     ["network create shop --encrypted=true", /`--encrypted` takes no value/],
@@ -48,12 +48,12 @@ for (
     ["network create shop --mtu --json", /`--mtu` needs a value/],
     ["network create \u2013encrypted", /long dash/],
     ["node ls --format json", /--json/],
-    ["exec -it shop -- bash", /`-i`.*leave it out/],
-    ["init --advertise-addr 192.0.2.1", /called --advertise/],
-    ["backup -", /name a file/],
-    ["settings set rotation=1h", /none of key-rotation-interval/],
+    ["exec -it shop -- bash", /`-i`.*omit this option/],
+    ["init --advertise-addr 192.0.2.1", /Use --advertise instead/],
+    ["backup -", /Specify a file/],
+    ["settings set rotation=1h", /not one of key-rotation-interval/],
     ["settings set epoch-limit 1h", /write epoch-limit=DURATION/],
-    ["join 192.0.2.1 --token AGTKN-1-aaaa-se cret", /wrapped/],
+    ["join 192.0.2.1 --token AGTKN-1-aaaa-se cret", /split across lines/],
   ] as const
 ) {
   Deno.test(`agent ${line}: the refusal names the right form`, async () => {

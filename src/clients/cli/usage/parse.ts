@@ -100,7 +100,7 @@ function resultsOf(command: Command, path: string, args: readonly string[]): Par
     throw new SyntaxError(`Unexpected argument: \`${unexpected}\``);
   }
   throw new SyntaxError(
-    "A further word follows the token. If it was wrapped, put all of it in quotes",
+    "Unexpected argument after the token. If the token was split across lines, put all of it in quotes",
   );
 }
 
@@ -123,11 +123,11 @@ function resultOf(parameter: Parameter<unknown>, texts: readonly string[]): unkn
 
 function notACommand({ commands }: Command, path: string, args: readonly string[]): SyntaxError {
   const [word] = args;
-  if (word === undefined) return new SyntaxError("Say what to do");
+  if (word === undefined) return new SyntaxError("A command is required");
   const names = commands.map(({ name }) => name);
   if (word.startsWith("-") && args.some((later) => names.includes(later))) {
     return new SyntaxError(
-      `Options come after the command: put \`${word.split("=")[0]}\` at the end`,
+      `Options must come after the command. Put \`${word.split("=")[0]}\` at the end`,
     );
   }
   const advice = adviceOnCommand(path, word);

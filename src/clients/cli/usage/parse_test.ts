@@ -187,7 +187,7 @@ Deno.test("--version is one line, also after a command", async () => {
 });
 
 const WRONG: readonly (readonly [line: string, says: RegExp])[] = [
-  ["", /Say what to do \(see `agent --help`\)/],
+  ["", /A command is required \(see `agent --help`\)/],
   ["netwrk ls", /`netwrk`.*Did you mean `network`/],
   ["network", /see `agent network --help`/],
   ["network lss", /`lss`.*see `agent network --help`/],
@@ -198,13 +198,13 @@ const WRONG: readonly (readonly [line: string, says: RegExp])[] = [
   ["network create shop --label zone", /"zone" is not KEY=VALUE/],
   ["network create shop bank", /"?bank/],
   ["network rm", /at least one NETWORK/],
-  ["network inspect ..", /"\.\." is not an id or a name/],
+  ["network inspect ..", /"\.\." is not a valid ID or name/],
   ["endpoint add", /NETWORK/],
   ["exec shop", /Say what to run/],
   ["exec shop -l ls", /Unknown option `-l`/],
   ["exec shop --network bank,port=1 -- ls", /"port=1" is neither/],
   ["exec shop -p 8080 -- ls", /"8080" is not \[ADDRESS:\]HOSTPORT:PORT/],
-  ["exec shop --publish 0:80 -- ls", /"0:80".*ports are 1 to 65535/],
+  ["exec shop --publish 0:80 -- ls", /"0:80".*ports must be from 1 to 65535/],
   ["exec shop --publish 80:65536 -- ls", /"80:65536"/],
   ["exec shop --publish 80:80/sctp -- ls", /"80:80\/sctp"/],
   ["token create --lifetime 5", /"5" is not a duration/],

@@ -54,7 +54,7 @@ export function readOptions(command: Command, path: string, args: readonly strin
       values.set(token.name, [...values.get(token.name) ?? [], token.value ?? ""]);
     } else if (!isLiteral && /^[\u2010-\u2015\u2212]/.test(token.value)) {
       throw new SyntaxError(
-        "A word begins with a long dash, as word processors write it: type two hyphens",
+        "An argument starts with a long dash, probably pasted from a word processor. Type two hyphens instead",
       );
     } else words.push(token.value);
   }
@@ -79,7 +79,7 @@ function requireValid(
   }
   if (parameter.value === undefined) {
     if (value !== undefined) {
-      throw new SyntaxError(`\`${rawName}\` takes no value: give it alone, or leave it out`);
+      throw new SyntaxError(`\`${rawName}\` takes no value`);
     }
   } else if (value === undefined || (!inlineValue && /^-./.test(value))) {
     throw new SyntaxError(`\`${rawName}\` needs a value: --${name}=${parameter.value.metavar}`);

@@ -89,7 +89,7 @@ const createEndpoint = clusterRoute({
     const [created] = valueOf("endpoints.create", value).endpoints.map((one) =>
       newViewOf(one, found.view)
     );
-    if (created === undefined) throw new TypeError("The state made no endpoint");
+    if (created === undefined) throw new TypeError("No endpoint was created");
     return {
       body: created,
       revision: created.revision,
@@ -275,15 +275,16 @@ const deleteEndpoint = clusterRoute({
     if (object?.hasPods === true && call.query.force !== "true") {
       throw new ApiProblem(
         "in-use",
-        "The endpoint is a node of Kubernetes: run `agent kubernetes disable` on it, " +
-          "or cut its pods off with `agent endpoint rm --force`",
+        "The endpoint belongs to a Kubernetes node. Run `agent kubernetes disable` on that " +
+          "node, or disconnect its pods with `agent endpoint rm --force`",
       );
     }
     if (object?.isSpare === true && call.query.force !== "true") {
       throw new ApiProblem(
         "in-use",
-        "The endpoint is a spare, and a host without a leader may use it: lower the number with " +
-          "`agent network update NAME --spare N`, or free the address with `agent endpoint rm --force`",
+        "The endpoint is a spare, which an offline host may be using. " +
+          "Reduce the number of spares with `agent network update NAME --spare N`, or free the " +
+          "address with `agent endpoint rm --force`",
       );
     }
     const isSilent = object !== undefined && view.state.level >= Level.services &&
@@ -330,7 +331,7 @@ function newEndpoint(
   if (node === undefined && principal.kind !== "node") {
     throw new ApiProblem(
       "invalid-value",
-      "Name the node of the endpoint: an operator has none of its own",
+      "Operators must specify the endpoint's node",
       {
         field: `${field}/node`,
       },

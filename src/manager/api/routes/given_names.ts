@@ -57,9 +57,8 @@ export class GivenNames {
     if (found.replicas === undefined) return { ...terms, name: found.service };
     throw new ApiProblem(
       "invalid-value",
-      `Several projects have ${found.service} on this network: give the replicas the alias ${
-        quote(terms.name)
-      } first`,
+      `Several projects have ${found.service} on this network. ` +
+        `Give the replicas the alias ${quote(terms.name)} first`,
       { field: `${at}/name` },
     );
   }

@@ -39,7 +39,8 @@ export function rethrowWithRemedy(view: View, command: SilentNodes, error: unkno
   const remedy = holder !== undefined && view.contact(holder.nodeId).heardForMs === 0
     ? remedyForSilent(view, command, error, holder)
     : error.code === "name-taken"
-    ? "Choose a different name, or end that workload: `agent endpoint ls` on a manager shows its host"
+    ? "Choose a different name, or stop that workload. " +
+      "To find its host, run `agent endpoint ls` on a manager"
     : null;
   throw remedy === null ? error : new ApiProblem(error.code, `${error.message}. ${remedy}`, error);
 }

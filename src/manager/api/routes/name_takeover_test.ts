@@ -30,11 +30,14 @@ async function setUp(old: JsonObject, level: number = Level.names) {
 
 Deno.test("a replacement takes a name only after its host's long silence, and never the address", async () => {
   const { id, old, silence, create } = await setUp({ name: "db", aliases: ["sql"] });
-  assert.match((await create({ name: "db" })).detail, /already\. Choose a different name/);
+  assert.match(
+    (await create({ name: "db" })).detail,
+    /already called "db"\. Choose a different name/,
+  );
   silence(TAKEOVER_MS - 10_000);
   assert.equal(
     (await create({ name: "db" })).detail,
-    'An endpoint of shop is called "db" already. Its host has been unreachable for 20 seconds. ' +
+    'An endpoint of shop is already called "db". Its host has been unreachable for 20 seconds. ' +
       `Try again in 10 seconds, or run \`agent endpoint rm ${id}\` on a manager`,
   );
   silence(TAKEOVER_MS);

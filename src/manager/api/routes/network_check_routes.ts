@@ -59,7 +59,7 @@ const getCheck = clusterRoute({
     if (check !== null) return { body: viewOf(check, view.faults(id)) };
     throw new ApiProblem(
       "not-found",
-      `${name} was not checked since this manager became the leader: begin a check with POST`,
+      `${name} has not been checked since this manager became the leader. Start a check with POST`,
     );
   },
 });

@@ -232,7 +232,7 @@ const updateNetwork = clusterRoute({
       if (patch.cancelEncryption && (patch.encrypted || giveUp?.length)) {
         throw new ApiProblem(
           "invalid-value",
-          'It cannot be combined with "encrypted" or "giveUp"',
+          '"cancelEncryption" cannot be combined with "encrypted" or "giveUp"',
           { field: "/cancelEncryption" },
         );
       }
@@ -289,7 +289,7 @@ const rotateNetwork = clusterRoute({
     const { id, object } = found.network(call.param, IN_PATH);
     // A new key undoes no change, so the leader's check is enough.
     if (object !== undefined && (call.ifRevision ?? object.revision) !== object.revision) {
-      throw new ApiProblem("revision-mismatch", `${object.name} has changed: read it again`, {
+      throw new ApiProblem("revision-mismatch", `${object.name} has changed. Read it again`, {
         details: { revision: object.revision },
       });
     }

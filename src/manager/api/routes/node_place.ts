@@ -19,11 +19,13 @@ export type PlaceChange = Pick<CommandBodies["node.update"], "site" | "publicAdd
  */
 export function placeChangeOf(patch: NodePatch, node: Node, state: View["state"]): PlaceChange {
   const { site, newSite = false, publicAddresses, relay } = patch;
-  if (site === undefined && newSite) throw refuse("/newSite", "A new site needs a name, in `site`");
+  if (site === undefined && newSite) {
+    throw refuse("/newSite", "A new site needs a name. Set `site`");
+  }
   if (site !== undefined && site !== siteOf(node)) {
     const known = [...state.sites.keys()].sort();
     if (state.siteMembers.has(site) && newSite) {
-      throw refuse("/site", `The site ${site} exists already: use --site to move a node into it`);
+      throw refuse("/site", `The site ${site} already exists. Use --site to move a node into it`);
     }
     if (!known.includes(site) && !newSite) throw refuse("/site", unknownSite(site, known));
   }
@@ -42,9 +44,9 @@ export function placeChangeOf(patch: NodePatch, node: Node, state: View["state"]
 function unknownSite(site: string, known: readonly string[]): string {
   const meant = closestTo(site, known);
   const named = known.slice(0, MAX_NAMED).join(", ") + (known.length > MAX_NAMED ? ", …" : "");
-  return `There is no site ${site}. ${
-    meant === undefined ? `The cluster has: ${named}.` : `Did you mean ${meant}?`
-  } To make it, use --new-site ${site}`;
+  return `There is no site ${site}. ` +
+    `${meant === undefined ? `Existing sites: ${named}.` : `Did you mean ${meant}?`} To ` +
+    `create it, use --new-site ${site}`;
 }
 
 function refuse(field: string, message: string): Error {

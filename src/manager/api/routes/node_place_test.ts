@@ -43,10 +43,10 @@ Deno.test("a wrong place is refused with its cause, and changes nothing", async 
   const { revision } = client.control.state;
   const refusals: [Json, RegExp][] = [
     [{ site: "defaut" }, /no site defaut. Did you mean default\? .* --new-site defaut/],
-    [{ site: "office" }, /no site office. The cluster has: default, shop/],
-    [{ site: "default", newSite: true }, /exists already/],
+    [{ site: "office" }, /no site office. Existing sites: default, shop/],
+    [{ site: "default", newSite: true }, /already exists/],
     [{ newSite: true }, /needs a name/],
-    [{ site: "My Shop", newSite: true }, /cannot be a site/],
+    [{ site: "My Shop", newSite: true }, /is not a valid site/],
     [{ publicAddresses: ["https://shop.example.com"] }, /not an address or a name/],
     [{ publicAddresses: ["192.0.2.300"] }, /not an address or a name/],
   ];

@@ -47,7 +47,8 @@ const createOperator = clusterRoute({
     if (text === null) {
       throw new ApiProblem(
         "token-already-shown",
-        `${name} was added, but only the first answer had its token: agent operator rm ${name}, then add it again`,
+        `${name} was already added, and the token is shown only once. ` +
+          `Run \`agent operator rm ${name}\`, then add the operator again`,
       );
     }
     return {

@@ -200,17 +200,17 @@ function remedyOf(
   }
   if (from.end === null || to.end === null) {
     const { address } = from.end === null ? from : to;
-    return advise(`No workload with a name has ${address}, and a rule needs the name`);
+    return advise(`A rule needs a workload name, but no named workload has the address ${address}`);
   }
-  if (kind.port === 0) return advise("No rule can name the port 0");
+  if (kind.port === 0) return advise("Rules cannot match port 0");
   if (kind.direction === "ingress" && kind.source === UNKNOWN_ADDRESS) {
     return advise(
-      "Its host or a proxy there has hidden the client's address, so only outside:any allows it",
+      "The host or a proxy on it hid the client's address, so only outside:any can allow this connection",
     );
   }
   const protocol = isQuery(kind) ? "any" : PROTOCOLS.get(kind.protocol);
   if (protocol === undefined) {
-    return advise("Only a rule for every protocol and port allows this protocol");
+    return advise("This protocol can be allowed only by a rule for all protocols and ports");
   }
   const ports = range === null || protocol === "icmp" ? [] : [range];
   const rule = spellRule({ from: from.end, to: to.end, protocol, ports }, hostnameOf);

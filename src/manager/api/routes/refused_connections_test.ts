@@ -54,10 +54,10 @@ Deno.test("refused connections get names, and a command only where it widens no 
     "3 web: --from web --to db --port 22/tcp",
     "2 db: --from db --to web --port 32768-65535/udp",
     `1 web-2: The rule ${added[0]} allows it, but only on the hosts that it trusts`,
-    "1 10.64.0.5: No workload with a name has 10.64.0.5, and a rule needs the name",
+    "1 10.64.0.5: A rule needs a workload name, but no named workload has the address 10.64.0.5",
     "1 host:host2: --from host:host2 --to db --protocol icmp",
     "1 job: --from job --to db --port 5432/udp",
-    "1 192.168.7.20: Only a rule for every protocol and port allows this protocol",
+    "1 192.168.7.20: This protocol can be allowed only by a rule for all protocols and ports",
     "1 db: --from db --to 10.64.0.255/32 --port 137/udp",
     "1 web: --from web --to db --port 51820/udp",
   ]);

@@ -61,7 +61,7 @@ const addRoute = clusterRoute({
       ? node && { nodeId: node.id, via: null }
       : findRouteTarget(view.state, network, { prefix, via, node });
     if (target === undefined) {
-      throw new ApiProblem("invalid-value", 'Name the endpoint in "via", or a host in "node"', {
+      throw new ApiProblem("invalid-value", 'Specify an endpoint in "via", or a host in "node"', {
         field: "/via",
       });
     }

@@ -49,10 +49,9 @@ export function findRouteTarget(
     const where = node === undefined ? "" : ` on ${node.facts.hostname}`;
     throw new ApiProblem(
       "not-found",
-      `${network.name} has no endpoint ${
-        quote(given)
-      }${where}. \`agent endpoint ls ${network.name}\` lists them. ` +
-        "For one that does not exist yet, give its name and its node (--node)",
+      `${network.name} has no endpoint ${quote(given)}${where}. ` +
+        `See \`agent endpoint ls ${network.name}\`. ` +
+        "If the endpoint does not exist yet, specify its name and its node (--node)",
       IN_VIA,
     );
   }
@@ -65,10 +64,8 @@ export function findRouteTarget(
     ];
     throw new ApiProblem(
       "invalid-value",
-      `${quote(given)} fits ${
-        all.join(" and ")
-      }: give the endpoint's name and its node (--node), ` +
-        "or only the node for a host's own interface",
+      `${quote(given)} matches ${all.join(" and ")}. Specify the endpoint's name and its node ` +
+        "(--node), or only the node for a host's own interface",
       IN_VIA,
     );
   }
@@ -76,7 +73,7 @@ export function findRouteTarget(
   if (endpoint.name !== null) return { nodeId: endpoint.nodeId, via: endpoint.name };
   throw new ApiProblem(
     "invalid-value",
-    `A route is bound to a name, and that endpoint has none: agent endpoint update ${endpoint.id} --name NAME`,
+    `A route requires a named endpoint. Name it with: agent endpoint update ${endpoint.id} --name NAME`,
     IN_VIA,
   );
 }

@@ -61,7 +61,7 @@ const replaceRules = clusterRoute({
     if (rules === undefined || (items !== undefined && rules !== items)) {
       const detail = rules === undefined
         ? '"rules" is missing'
-        : 'Give only one of "rules" and "items"';
+        : 'Specify only one of "rules" and "items"';
       throw new ApiProblem("invalid-value", detail, { field: "/rules" });
     }
     const asked = { ...call, body: { rules, ...actions } };

@@ -123,25 +123,26 @@ export class RuleSubjects {
     if (end.kind === "host") {
       if (this.#attachedHosts.has(end.nodeId)) return null;
       const hostname = this.hostnameOf(end.nodeId);
-      return `${hostname} has no interface on ${network}. Run there: agent host attach ${network}`;
+      return `${hostname} has no interface on ${network}. On that host, run: agent host attach ${network}`;
     }
     const holders = this.#workloads.get(end.name);
     if (namesSpokeHosts(end)) {
       return holders === undefined
-        ? `No host of such a spoke has an interface on ${network}. Run there: agent host attach ${network}`
+        ? `No matching spoke host has an interface on ${network}. ` +
+          `On those hosts, run: agent host attach ${network}`
         : this.#olderHostsWarning();
     }
     if (holders === undefined) {
-      return `No workload of ${network} is called ${end.name} now.${this.#guess(end.name)}`;
+      return `No workload on ${network} is currently named ${end.name}.${this.#guess(end.name)}`;
     }
     if (holders.some(({ nodeId }) => this.isTrusted(rule, nodeId))) return null;
-    return `No workload that is called ${end.name} is on a host that the rule trusts.`;
+    return `No workload named ${end.name} is on a host that the rule trusts.`;
   }
 
   #spokesWarning({ from, to }: RuleTerms): string | null {
     const [one, other] = [this.#state.spokeOfEnd(from), this.#state.spokeOfEnd(to)];
     if (knowEachOther(one, other)) return null;
-    return `No packet passes between two spokes, such as ${one} and ${other}.`;
+    return `Traffic cannot pass between two spokes (${one} and ${other}).`;
   }
 
   #olderHostsWarning(): string | null {
@@ -167,12 +168,13 @@ export class RuleSubjects {
     const covers = (one: Cidr): boolean => range !== null && isWithin(range, one);
     if (NEVER_OUTSIDE.some(covers)) {
       return direction === "ingress"
-        ? `No client arrives from ${prefix}. Those of the host itself get an address of the host, so only outside:any allows them.`
-        : `No connection leaves for ${prefix}, so this allows nothing.`;
+        ? `Clients never appear to come from ${prefix}. ` +
+          "Local clients appear with one of the host's addresses, so only outside:any allows them."
+        : `Egress traffic never goes to ${prefix}, so this rule allows nothing.`;
     }
     const isInside = this.#prefixes.some(covers);
     return isInside
-      ? `${prefix} is in ${name} or behind one of its routes: leave out outside:.`
+      ? `${prefix} is in ${name} or behind one of its routes. Omit the outside: prefix.`
       : null;
   }
 
@@ -187,9 +189,11 @@ export class RuleSubjects {
         `For egress, or for clients of published ports, write outside:${text}.`;
     }
     if (this.#network?.multicast === undefined) {
-      return `${network} carries no multicast: agent network update ${network} --multicast`;
+      return `Multicast is disabled on ${network}. To enable it, run: agent network update ${network} --multicast`;
     }
-    return protocol === "tcp" ? "No TCP goes to a group: write /udp after the port." : null;
+    return protocol === "tcp"
+      ? "Multicast groups do not support TCP. Add /udp after the port."
+      : null;
   }
 
   /** Clients try IPv6 first, and many wait for their whole timeout before they try IPv4. */
@@ -246,9 +250,9 @@ export class RuleSubjects {
   #guess(name: string): string {
     if (this.#state.nodeByName(name) !== undefined) return ` The host itself is host:${name}.`;
     if (this.#hostNames.has(name)) {
-      return " For the hosts of spokes themselves, write spoke:host:any.";
+      return " For the spoke hosts themselves, write spoke:host:any.";
     }
-    if (name === "outside") return " For all that lies beyond the border, write outside:any.";
+    if (name === "outside") return " For everything outside the network, write outside:any.";
     if (EVERYBODY.includes(name)) return " For every address, write any.";
     // In DNS, the network's name follows that of the workload.
     const [short = name] = `${name}.`.split(`.${this.#network?.name}.`);

@@ -251,7 +251,7 @@ function checkOf(
   }
   throw new ApiProblem(
     "invalid-value",
-    "A check connects by TCP, and the service has no single TCP port: name one in the check",
+    "Health checks use TCP, but the service has no single TCP port. Specify a port in the check",
     { field: `${at}/check/port` },
   );
 }

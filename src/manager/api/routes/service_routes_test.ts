@@ -45,18 +45,18 @@ Deno.test("a bad or clashing option is refused with its cause, and changes nothi
   const { revision } = client.control.state;
   for (
     const [more, cause] of [
-      [{ ports: [{ port: 80 }, { port: 80 }] }, /80\/tcp is named twice/],
-      [at(81, 81), /81\/tcp is no port of the service/],
+      [{ ports: [{ port: 80 }, { port: 80 }] }, /80\/tcp is listed twice/],
+      [at(81, 81), /81\/tcp is not one of the service's ports \(/],
       [at(8080), /forwards to the service api of shop/],
       [at(5432), /forwards to the endpoint db of shop/],
       [at(7443), /The cluster itself needs/],
       [{ ports: [{ protocol: "udp", port: 53 }], check: {} }, /no single TCP port/],
       [{ check: { path: "/ HTTP/1.1\r\nHost: other" } }, /no spaces/],
       [{ addresses: ["192.168.7.20"] }, /No route of shop covers 192.168.7.20/],
-      [{ addresses: ["192.168.7.20"], check: {} }, /a fixed address has none/],
+      [{ addresses: ["192.168.7.20"], check: {} }, /fixed addresses cannot have/],
       [{ ip: "10.64.0.2" }, /is taken/],
       [{ ip: "10.64.0.1" }, /never given out/],
-      [{ name: "api", ip: "10.64.0.5" }, /which its clients keep/],
+      [{ name: "api", ip: "10.64.0.5" }, /which its clients may have cached\. To change it/],
     ] as const
   ) assert.match((await post(SERVICES, { ...WEB, ...more })).detail, cause);
   assert.match(

@@ -76,8 +76,8 @@ const createToken = clusterRoute({
     if (text === null) {
       throw new ApiProblem(
         "token-already-shown",
-        `The token ${token.id} was made by this request before, and its text was shown then. ` +
-          "Delete it and make a new one",
+        `This request already created the token ${token.id}, and tokens are shown only once. ` +
+          "Delete it and create a new one",
         { details: { token: token.id } },
       );
     }

@@ -94,7 +94,7 @@ function findHost(all: readonly WaitingHost[], text: string): WaitingHost | unde
   if (named.length <= 1) return named[0];
   throw new ApiProblem(
     "invalid-value",
-    `${named.length} hosts wait for the site ${text}: name one by its fingerprint`,
+    `${named.length} hosts are waiting to join the site ${text}. Specify one by its fingerprint`,
     { in: "path", field: "host" },
   );
 }

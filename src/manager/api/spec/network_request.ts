@@ -45,7 +45,7 @@ export function encryptionOf({ encrypted, rotationIntervalMs }: NetworkRequest) 
     if (rotationIntervalMs === undefined) return {};
     throw new ApiProblem(
       "invalid-value",
-      '"rotationIntervalMs" is of encrypted networks only: add "encrypted": true, or leave it out',
+      '"rotationIntervalMs" applies only to encrypted networks. Add "encrypted": true, or omit the field',
       { field: "/rotationIntervalMs" },
     );
   }

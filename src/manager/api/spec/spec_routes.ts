@@ -92,7 +92,7 @@ const putSpec = clusterRoute({
     if (newId !== undefined && principal.kind !== "node") {
       throw new ApiProblem(
         "not-permitted",
-        "Only a manager's own agent may choose the id of a network",
+        "Only a manager's own agent may choose a network ID",
       );
     }
     const found = new Found(await control.leader().read(), call);
@@ -101,7 +101,7 @@ const putSpec = clusterRoute({
     if (param !== name && param !== network?.id) {
       throw new ApiProblem(
         "invalid-value",
-        "The path names a different network, and a network cannot be renamed",
+        "The name does not match the network in the path. Networks cannot be renamed",
         { field: "/name" },
       );
     }
@@ -152,7 +152,7 @@ function existenceAsked({ headers }: Request, tag: number): TagCondition {
   if (headers.get("if-none-match") === "*") return { ifTag: 0 };
   if (headers.get("if-match") !== "*") return {};
   if (tag === 0) {
-    throw new ApiProblem("revision-mismatch", "There is no such network, and If-Match demands one");
+    throw new ApiProblem("revision-mismatch", "If-Match was given, but the network does not exist");
   }
   return { ifTag: tag };
 }

@@ -50,9 +50,8 @@ function ruleWarnings(state: View["state"], network: Network, put: NetworkPut): 
   return [
     ...idleDirections(rules.map(directionOf), network).map((direction) => ({
       field: "/rules",
-      message: `${formatIdleRules(network.name, direction)} They count with "${
-        direction ?? "defaultAction"
-      }: deny".`,
+      message: `${formatIdleRules(network.name, direction)} To enforce them, set ` +
+        `"${direction ?? "defaultAction"}: deny".`,
     })),
     ...rules.flatMap((rule, at) =>
       subjects.warningsOf(rule, isJudged).map((message) => ({ field: `/rules/${at}`, message }))

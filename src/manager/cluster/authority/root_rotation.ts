@@ -74,7 +74,7 @@ export class RootRotation {
     await this.#steps.want();
     await this.#log.read();
     if (!this.#log.state.rootHistory.isDue) return;
-    const message = "The root CA is about to be replaced: try again in a second";
+    const message = "The root CA is about to be replaced. Try again in a second";
     throw new RejectedError({ code: "rotation-conflict", message });
   }
 
@@ -140,7 +140,7 @@ export class RootRotation {
       return readExternalRoot(external, { clusterId, roots }, this.#ports.clock.nowMs());
     } catch (error) {
       if (!(error instanceof RootRejectedError)) throw error;
-      const message = `${error.message}. This command makes a root CA that fits: \`${
+      const message = `${error.message}. To create a suitable root CA, run: \`${
         externalRootCommand(clusterId)
       }\``;
       throw new RejectedError({ code: "invalid-value", message, field: "/external" });
@@ -156,8 +156,8 @@ export class RootRotation {
     throw new RejectedError({
       code: "upgrade-needed",
       message:
-        `The root CA's name is a PrintableString, which the agent of ${first.facts.hostname} cannot read. ` +
-        "Upgrade all hosts, or make a root CA whose name is a UTF8String",
+        `The root CA's name is a PrintableString, which the agent on ${first.facts.hostname} ` +
+        "cannot read. Upgrade all hosts, or create a root CA whose name is a UTF8String",
       details: { level: Level.names, nodes: older.map(({ id }) => id) },
     });
   }

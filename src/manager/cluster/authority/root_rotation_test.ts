@@ -171,7 +171,7 @@ Deno.test("a root named in a PrintableString waits until workers can read it, to
       { principal, requestId: plane.newId(), from: null, bodyHash: "rotate" },
       external,
     );
-  await assert.rejects(rotate, /the agent of old cannot read/);
+  await assert.rejects(rotate, /the agent on old cannot read/);
   assert.equal(plane.state.rootHistory.rootNumber, 0);
   await commit(plane, principal, DEPARTURES.removed(old.id));
   await rotate();

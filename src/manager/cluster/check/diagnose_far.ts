@@ -78,7 +78,7 @@ export function diagnoseFar(
   const lacking = [from, to].find(({ nodeId }) => around.lackOf(nodeId) !== null);
   if (lacking !== undefined && from.isConnected && to.isConnected) {
     const lack = clipped(around.lackOf(lacking.nodeId) ?? "");
-    const verdict = blame("esp", `${lacking.hostname} reaches no other site, because it ${lack}`);
+    const verdict = blame("esp", `${lacking.hostname} cannot reach other sites because it ${lack}`);
     const path = { way: "none", relayId: null, roundTripMs: null } as const;
     return { from: from.nodeId, to: to.nodeId, small: verdict, full: verdict, path };
   }
@@ -110,19 +110,19 @@ function verdictOf(ends: Pick<Pair, "from" | "to" | "around">, size: ProbeSize):
 }
 
 function tooNarrow({ from, to, sender, around }: Pair): ProbeVerdict {
-  const lost = `small packets from ${from.hostname} reach ${to.hostname}, large ones do not: ` +
-    `${
-      pathWords(sender.far?.path, around)
-    } carries less than the ${around.siteMtuBytes} bytes of the setting site-mtu`;
+  const lost = `small packets from ${from.hostname} reach ${to.hostname}, but large ones do not: ` +
+    `${pathWords(sender.far?.path, around)} has an MTU below the site-mtu setting of ` +
+    `${around.siteMtuBytes} bytes`;
   const fittingBytes = sender.far?.fittingMtuBytes ?? null;
   if (fittingBytes === null) {
     return blame(
       "mtu",
-      `${lost}, and no lower value has passed: raise the MTU of the narrow link, or let fragments pass it`,
+      `${lost}, and no lower value worked. ` +
+        "Raise the MTU of the limiting link, or allow fragments through it",
     );
   }
   return {
-    ...blame("mtu", `${lost}. Packets of ${fittingBytes} bytes pass: lower the setting`),
+    ...blame("mtu", `${lost}. Packets of ${fittingBytes} bytes get through, so lower the setting`),
     command: `agent settings set site-mtu=${fittingBytes}`,
   };
 }
@@ -133,16 +133,17 @@ function noPath({ from, to, around }: Pair): ProbeVerdict {
     if (relay === null) continue;
     return blame(
       "firewall",
-      `the pings of ${hostname} reach the relay ${relay}, and its answers are lost: let UDP from port ` +
-        `${CARRIER_PORT} out of the network of ${relay}, and answers into that of ${hostname}`,
+      `pings from ${hostname} reach the relay ${relay}, but the replies are lost. ` +
+        `Allow outbound UDP from port ${CARRIER_PORT} on ${relay}'s network, and inbound replies ` +
+        `on ${hostname}'s network`,
     );
   }
   const blocked = [from, to].find(({ nodeId }) => around.isUdpBlocked(nodeId))?.hostname;
   if (blocked !== undefined) {
     return blame(
       "firewall",
-      `UDP is blocked between ${blocked} and the relays, although TCP reaches the leader: let UDP port ` +
-        `${CARRIER_PORT} out of the network of ${blocked}, and into the relays`,
+      `UDP is blocked between ${blocked} and the relays, although TCP reaches the leader. ` +
+        `Allow UDP port ${CARRIER_PORT} from the network of ${blocked} to the relays`,
     );
   }
   // The same words for both directions.
@@ -150,29 +151,32 @@ function noPath({ from, to, around }: Pair): ProbeVerdict {
   if (around.hasIpv6Underlay(from.nodeId) !== around.hasIpv6Underlay(to.nodeId)) {
     return blame(
       "route",
-      `${one} and ${other} have no direct path, and no relay that both reach. One has an IPv4 underlay and one IPv6: ` +
-        `make a host with both a relay (agent node update HOST --relay --public NAME), and open UDP port ${CARRIER_PORT} to it in both`,
+      `${one} and ${other} have no direct path and no common relay. ` +
+        "One has an IPv4 underlay and the other IPv6. Make a dual-stack host a relay (agent node " +
+        `update HOST --relay --public NAME), and open UDP port ${CARRIER_PORT} to it over both ` +
+        "IPv4 and IPv6",
     );
   }
   return blame(
     "route",
-    `${one} and ${other} have no direct path, and no relay that both reach: open UDP port ${CARRIER_PORT} to a manager ` +
-      "or to one of the two, or make a host that both reach a relay (agent node update HOST --relay)",
+    `${one} and ${other} have no direct path and no common relay. ` +
+      `Open UDP port ${CARRIER_PORT} to a manager or to either host, or set up a relay that ` +
+      "both can reach (agent node update HOST --relay)",
   );
 }
 
 function whyNoKey({ from, to, sender, receiver, around }: Pair): ProbeVerdict | null {
   const [sent, received] = [sender.esp, receiver.esp];
   const remedy = around.encrypted
-    ? "agent network rotate gives them new keys"
-    : "agent doctor on both says what they wait for";
+    ? "run agent network rotate to issue new keys"
+    : "run agent doctor on both hosts to see what they are waiting for";
   const lack = (what: string): ProbeVerdict => blame("key", `${what}: ${remedy}`);
   if (sent === null || sent.outPackets === 0) {
-    return lack(`${from.hostname} has no key with which it may send to ${to.hostname}`);
+    return lack(`${from.hostname} has no key for sending to ${to.hostname}`);
   }
   if (received === null || !sent.outEpochs.some((epoch) => received.inEpochs.includes(epoch))) {
     return lack(
-      `${to.hostname} has no key for what ${from.hostname} sends (epoch ${
+      `${to.hostname} has no key for traffic from ${from.hostname} (epoch ${
         sent.outEpochs.join(", ")
       })`,
     );
@@ -180,7 +184,7 @@ function whyNoKey({ from, to, sender, receiver, around }: Pair): ProbeVerdict | 
   const refused = received.integrityFailures + received.replays;
   if (refused === 0) return null;
   return lack(
-    `${to.hostname} refuses ESP from ${from.hostname} as damaged or replayed (${refused} packets)`,
+    `${to.hostname} rejects ESP from ${from.hostname} as corrupt or replayed (${refused} packets)`,
   );
 }
 
@@ -189,23 +193,21 @@ function lostOnPath({ from, to, sender, receiver, around }: Pair): ProbeVerdict 
   if ((receiver.esp?.inPackets ?? 0) > 0) {
     return blame(
       "route",
-      `ESP from ${from.hostname} reaches ${to.hostname}, but not every frame does: ${
-        pathWords(path, around)
-      } loses ` +
-        "packets, or one of the two lacks a part of the network: see agent doctor on both",
+      `ESP from ${from.hostname} reaches ${to.hostname}, but some frames are lost: either ` +
+        `${pathWords(path, around)} drops packets, or the network is not fully set up on one ` +
+        "host. Run agent doctor on both",
     );
   }
-  const relay = path?.relayId ? `, and agent doctor on ${around.hostnameOf(path.relayId)}` : "";
+  const relay = path?.relayId ? `, and run agent doctor on ${around.hostnameOf(path.relayId)}` : "";
   return blame(
     "firewall",
-    `packets leave ${from.hostname} and do not reach ${to.hostname}, although ${
-      pathWords(path, around)
-    } has answered ` +
-      `pings: see what filters UDP port ${CARRIER_PORT} on the way${relay}`,
+    `packets leave ${from.hostname} but do not reach ${to.hostname}, although pings over ` +
+      `${pathWords(path, around)} succeeded. ` +
+      `Check for a firewall that filters UDP port ${CARRIER_PORT}${relay}`,
   );
 }
 
 function pathWords(path: CheckedPath | undefined, around: FarSurroundings): string {
-  if (path?.relayId) return `the path by the relay ${around.hostnameOf(path.relayId)}`;
+  if (path?.relayId) return `the path through the relay ${around.hostnameOf(path.relayId)}`;
   return path?.way === "direct" ? "the direct path" : "the path";
 }

@@ -56,7 +56,7 @@ const words = ({ outcome, reason }: ProbeVerdict): string => `${outcome}: ${reas
 Deno.test("hosts of two address families without a path are told to make a relay with both", () => {
   const hasIpv6Underlay = (id: string) => id === "office";
   const lost = { frames: NONE, path: NO_PATH };
-  assert.match(words(judge(lost, lost, { hasIpv6Underlay }).small), /a host with both a relay/);
+  assert.match(words(judge(lost, lost, { hasIpv6Underlay }).small), /a dual-stack host a relay/);
 });
 
 Deno.test("a far pair that works has its path, and needs no route", () => {
@@ -75,11 +75,11 @@ Deno.test("lost frames of full size name the path, the setting, and the value th
   assert.equal(small.outcome, "ok");
   assert.match(
     words(full),
-    /^mtu: .* by the relay cloud .* 1400 bytes of the setting site-mtu/,
+    /^mtu: .* through the relay cloud .* site-mtu setting of 1400 bytes/,
   );
   assert.equal(full.command, "agent settings set site-mtu=1300");
   const hopeless = judge({ frames: SMALL }).full;
-  assert.match(words(hopeless), /^mtu: .* the direct path .* no lower value has passed/);
+  assert.match(words(hopeless), /^mtu: .* the direct path .* no lower value worked/);
   assert.equal(hopeless.command, undefined);
 });
 
@@ -87,7 +87,7 @@ Deno.test("without a path, a network that blocks UDP is named, and otherwise the
   const lost = { frames: NONE, path: NO_PATH };
   assert.match(
     words(judge(lost).small),
-    /^route: home and office have no direct path, and no relay/,
+    /^route: home and office have no direct path and no common relay/,
   );
   const isUdpBlocked = (id: string) => id === "office";
   // The sender may still believe in its relay.
@@ -98,18 +98,18 @@ Deno.test("without a path, a network that blocks UDP is named, and otherwise the
   const unheardRelayOf = (id: string) => id === "office" ? "cloud" : null;
   assert.match(
     words(judge(lost, lost, { isUdpBlocked, unheardRelayOf }).small),
-    /^firewall: the pings of office reach the relay cloud, and its answers are lost/,
+    /^firewall: pings from office reach the relay cloud, but the replies are lost/,
   );
 });
 
 Deno.test("on a path that answers, the counters tell a missing key from a loss", () => {
   const lost = (esp: Partial<CheckedEsp> = {}): Seen => ({ frames: NONE, path: RELAYED, esp });
   const cases: readonly (readonly [Seen, Seen, RegExp])[] = [
-    [lost({ outPackets: 0 }), lost(), /^key: home has no key with which it may send to office/],
-    [lost(), lost({ inEpochs: [2] }), /^key: office has no key for what home sends \(epoch 3\)/],
-    [lost(), lost({ integrityFailures: 2 }), /^key: office refuses ESP from home/],
+    [lost({ outPackets: 0 }), lost(), /^key: home has no key for sending to office/],
+    [lost(), lost({ inEpochs: [2] }), /^key: office has no key for traffic from home \(epoch 3\)/],
+    [lost(), lost({ integrityFailures: 2 }), /^key: office rejects ESP from home/],
     [lost(), lost({ inPackets: 2 }), /^route: ESP from home reaches office, but/],
-    [lost(), lost(), /^firewall: .* UDP port 19998 on the way, and agent doctor on cloud$/],
+    [lost(), lost(), /^firewall: .* UDP port 19998, and run agent doctor on cloud$/],
     [lost(), { ...lost(), atMs: 5_000 }, /^not-checked: office is busy/],
   ];
   for (const [from, to, expected] of cases) assert.match(words(judge(from, to).small), expected);
@@ -120,7 +120,7 @@ Deno.test("a host that can have no far peers is a fault, with its reason", () =>
   const { small, path } = judge({ frames: NONE }, { frames: NONE }, { lackOf });
   assert.equal(
     words(small),
-    "esp: office reaches no other site, because it cannot encrypt: no ESP",
+    "esp: office cannot reach other sites because it cannot encrypt: no ESP",
   );
   assert.deepEqual(path, NO_PATH);
 });

@@ -101,9 +101,10 @@ function verdictOf(ends: Ends, size: ProbeSize): ProbeVerdict {
   if (size === "full" && arrived("small")) {
     return blameMtu(
       ends,
-      `small packets from ${from.hostname} reach ${to.hostname}, large ones do not: something between ` +
-        "the two has a smaller MTU than the route, or drops fragments: find it, or give the network a smaller " +
-        "MTU (agent network update --mtu). agent trace between two of their workloads measures the path",
+      `small packets from ${from.hostname} reach ${to.hostname}, but large ones do not: ` +
+        "something between them has a smaller MTU than the route, or drops fragments. " +
+        "Fix that link, or give the network a smaller MTU (agent network update --mtu). " +
+        "To measure the path, run agent trace between workloads on these hosts",
       null,
     );
   }
@@ -135,13 +136,14 @@ function narrowRoute({ from, to }: Ends, sender: CheckedPeer): string | null {
   const neededBytes = from.report?.neededMtuBytes ?? 0;
   if (routeMtuBytes === null || routeMtuBytes >= neededBytes) return null;
   const carries =
-    `${from.hostname}'s route to ${to.hostname} carries ${routeMtuBytes} bytes, and full packets of the ` +
-    `network need ${neededBytes}`;
+    `${from.hostname}'s route to ${to.hostname} has an MTU of ${routeMtuBytes} bytes, but ` +
+    `the network's full-size packets need ${neededBytes}`;
   return mtuLearned
-    ? `${carries}: it was learned from an ICMP message, which any host on the way can forge; ` +
-      "`ip route flush cache` forgets it. If it is learned again, something between the two carries less"
-    : `${carries}: see \`ip route get\` on ${from.hostname}, and set the MTU of the route or the link, or ` +
-      "give the network a smaller one";
+    ? `${carries}. That MTU was learned from an ICMP message, which any host on the path can ` +
+      "forge. Clear it with `ip route flush cache`. " +
+      "If it comes back, a link between the hosts has a lower MTU"
+    : `${carries}. Check \`ip route get\` on ${from.hostname}, then raise the MTU of the route ` +
+      "or link, or lower the network's MTU";
 }
 
 /** A VXLAN device caches its route, even when the IPsec policy that led to the route is gone. */
@@ -150,17 +152,18 @@ function whyGuarded({ from, to }: Pair): ProbeVerdict | null {
   if (dropped.length === 0) return null;
   return blame(
     "route",
-    `${from.hostname} would send to ${to.hostname} in the clear, so its guard drops the packets: a different program ` +
-      `has changed the IPsec policies there, perhaps only for a moment: see \`ip xfrm policy\` on ${from.hostname}, then ` +
-      "`ip route flush cache`",
+    `${from.hostname} would send to ${to.hostname} in the clear, so its guard drops the ` +
+      "packets: another program changed its IPsec policies, perhaps only briefly. " +
+      `Check \`ip xfrm policy\` on ${from.hostname}, then run \`ip route flush cache\``,
   );
 }
 
 function whySome({ from, to }: Pair): ProbeVerdict {
   return blame(
     "route",
-    `only some packets from ${from.hostname} reach ${to.hostname}: the kernel of ${from.hostname} keeps a route ` +
-      "that is no longer right (`ip route flush cache` forgets it), or one of several ways between the two is broken",
+    `only some packets from ${from.hostname} reach ${to.hostname}: either ${from.hostname} ` +
+      "has a stale cached route (clear it with `ip route flush cache`), or one of several " +
+      "paths between them is broken",
   );
 }
 
@@ -174,15 +177,15 @@ function whyNothing({ from, to, network, sender, receiver }: Pair): ProbeVerdict
   if (!sender.hasSent) {
     return blame(
       "firewall",
-      `packets from ${near} to ${far} do not leave ${near}: its own firewall drops UDP port ${network.port} ` +
-        "outbound: let it pass",
+      `packets from ${near} to ${far} do not leave ${near}: its own firewall drops UDP port ` +
+        `${network.port} outbound. Allow that port`,
     );
   }
   if (receiver.refusesSource) return refusedSource(near, far);
   return blame(
     "firewall",
-    `packets leave ${near} and do not reach ${far}: the firewall of ${far}, or something between the two, drops ` +
-      `UDP port ${network.port} in this direction: let it pass`,
+    `packets leave ${near} but do not reach ${far}: the firewall of ${far}, or something ` +
+      `between the two, drops UDP port ${network.port} in this direction. Allow that port`,
   );
 }
 
@@ -193,23 +196,24 @@ function whyNoEsp(pair: Pair, sent: CheckedEsp, received: CheckedEsp): ProbeVerd
   if (received.integrityFailures > 0) {
     return blame(
       "key",
-      `ESP from ${near} reaches ${far} and is damaged there (${received.integrityFailures} packets): ` +
-        "the two have different keys, or it is changed on the way: agent network rotate gives them new keys",
+      `ESP from ${near} reaches ${far} but fails the integrity check ` +
+        `(${received.integrityFailures} packets): the hosts have different keys, or packets are ` +
+        "modified in transit. Run agent network rotate to issue new keys",
     );
   }
   if (sent.outPackets === 0) return whyNotEncrypted(pair);
   if (!sent.outEpochs.some((epoch) => received.inEpochs.includes(epoch))) {
     return blame(
       "key",
-      `${far} has no key for what ${near} sends (epoch ${sent.outEpochs.join(", ")}): ` +
-        "agent network rotate gives them new keys",
+      `${far} has no key for traffic from ${near} (epoch ${sent.outEpochs.join(", ")}). ` +
+        "Run agent network rotate to issue new keys",
     );
   }
   if (received.replays > 0) {
     return blame(
       "esp",
-      `ESP from ${near} is refused on ${far} as a replay (${received.replays} packets): its sequence ` +
-        "numbers went back: agent network rotate gives them new keys",
+      `ESP from ${near} is rejected on ${far} as a replay (${received.replays} packets): its ` +
+        "sequence numbers went backwards. Run agent network rotate to issue new keys",
     );
   }
   if (received.inPackets === 0) {
@@ -219,22 +223,27 @@ function whyNoEsp(pair: Pair, sent: CheckedEsp, received: CheckedEsp): ProbeVerd
     return espDropped(pair, sent);
   }
   const refused = refusedBy(to, (name) => name.startsWith("XfrmIn"));
-  if (refused.length > 0) return blame("esp", `${far} refuses what comes: ${wordsOf(refused)}`);
+  if (refused.length > 0) {
+    return blame("esp", `${far} rejects incoming packets: ${wordsOf(refused)}`);
+  }
   return blame(
     "firewall",
-    `ESP from ${near} is decrypted on ${far} (${received.inPackets} packets), and what is in it does not reach ` +
-      `VXLAN: the firewall of ${far} drops UDP port ${network.port}: let it pass, it is never on the wire`,
+    `ESP from ${near} is decrypted on ${far} (${received.inPackets} packets), but the ` +
+      `payload does not reach VXLAN: the firewall of ${far} drops UDP port ${network.port}. ` +
+      "Allow that port; it never appears on the wire",
   );
 }
 
 function espDropped({ from, to, network }: Pair, { outPackets }: CheckedEsp): ProbeVerdict {
   const reason =
-    `ESP leaves ${from.hostname} (${outPackets} packets) and does not reach IPsec on ${to.hostname}: the firewall of ` +
-    `${to.hostname}, or something between the two, drops IP protocol 50 (ESP): let it pass`;
+    `ESP leaves ${from.hostname} (${outPackets} packets) but does not reach IPsec on ` +
+    `${to.hostname}: the firewall of ${to.hostname}, or something between the two, drops IP ` +
+    "protocol 50 (ESP). Allow that protocol";
   const site = network.proposeOwnSite?.(from, to) ?? null;
   if (site === null) return blame("esp", reason);
   const instead =
-    `Or give ${site.hostname} a site of its own, because between sites ESP travels in UDP`;
+    `Alternatively, move ${site.hostname} to its own site, because ESP between sites is ` +
+    "encapsulated in UDP";
   return { ...blame("esp", `${reason}. ${instead}`), command: site.command };
 }
 
@@ -246,38 +255,39 @@ function whyNotEncrypted({ from, to, network, sender }: Pair): ProbeVerdict {
   if (keyless.length > 0) {
     return blame(
       "key",
-      `${near} has no key with which it may send to ${far} (${
-        wordsOf(keyless)
-      }): agent status there says ` +
-        "what it waits for; agent network rotate gives them new keys",
+      `${near} has no key for sending to ${far} (${wordsOf(keyless)}). ` +
+        "Run agent status there to see what it is waiting for, or agent network rotate to issue new keys",
     );
   }
   if (refused.length > 0) return blame("esp", `${near} sends nothing: ${wordsOf(refused)}`);
   return blame(
     "firewall",
-    `nothing from ${near} to ${far} reaches the encryption: the firewall of ${near} drops UDP port ` +
-      `${network.port} outbound: let it pass, it leaves as ESP only`,
+    `packets from ${near} to ${far} are dropped before encryption: the firewall of ${near} ` +
+      `drops UDP port ${network.port} outbound. ` +
+      "Allow that port; the traffic leaves the host only as ESP",
   );
 }
 
 function noRoute(near: string, far: string): ProbeVerdict {
-  return blame("route", `${near} has no route to ${far}: see \`ip route get\` there`);
+  return blame("route", `${near} has no route to ${far}. Check \`ip route get\` there`);
 }
 
 function strayRoute(near: string, far: string, interfaceName: string): ProbeVerdict {
   return blame(
     "route",
-    `${near}'s route to ${far} leads into ${interfaceName}, which does not have ${near}'s address, and the packets do not ` +
-      `arrive: a VPN may have set it: see \`ip rule\` and \`ip route get\` on ${near}. If it is meant, a firewall may drop them`,
+    `${near}'s route to ${far} goes through ${interfaceName}, which does not have ${near}'s ` +
+      "address, and the packets do not arrive. A VPN may have added the route: check `ip " +
+      `rule\` and \`ip route get\` on ${near}. ` +
+      "If the route is intended, a firewall may be dropping the packets",
   );
 }
 
 function refusedSource(near: string, far: string): ProbeVerdict {
   return blame(
     "route",
-    `${far} refuses packets from ${near}, because it would not answer by the interface at which they come ` +
-      `(strict rp_filter): set net.ipv4.conf.all.rp_filter and that of the interface to 2 on ${far}, or let ` +
-      "both hosts join by addresses of the same network (agent join --vtep)",
+    `${far} drops packets from ${near} because its return route uses a different interface ` +
+      "(strict rp_filter). Set net.ipv4.conf.all.rp_filter and the interface's rp_filter to 2 " +
+      `on ${far}, or join both hosts with addresses on the same network (agent join --vtep)`,
   );
 }
 
@@ -304,19 +314,22 @@ export function notChecked(end: CheckedEnd): ProbeVerdict {
 
 function whySilent({ report, isConnected }: CheckedEnd): string {
   if (report !== null) {
-    return `could not check: ${clipped(report.problem ?? "it knows nothing of the other")}`;
+    return `could not check: ${clipped(report.problem ?? "the other host is unknown to it")}`;
   }
   return isConnected
-    ? "did not answer in time, though its agent is connected: the host is very busy, or has just gone: check again"
-    : "did not take part: it is off, its agent does not run, or it cannot reach the leader: see agent status there, or " +
-      "remove it if it is gone for good (agent node rm)";
+    ? "did not answer in time, though its agent is connected: the host is overloaded or has " +
+      "just gone down. Run the check again"
+    : "did not take part: it is off, its agent is not running, or it cannot reach the leader. " +
+      "Check agent status there, or remove the host if it is permanently gone (agent node rm)";
 }
 
 /** The verdict when the two ends did not probe at the same time. */
 export function apart(late: CheckedEnd, other: CheckedEnd): ProbeVerdict {
   return {
     outcome: "not-checked",
-    reason: `${late.hostname} is busy, and began when ${other.hostname} had given up: check again`,
+    reason:
+      `${late.hostname} is busy, and started its check only after ${other.hostname} had timed ` +
+      "out. Run the check again",
   };
 }
 

@@ -96,7 +96,7 @@ const ON_BOTH_KINDS: readonly Case[] = [
     from: { peer: LOST },
     to: "off",
     outcomes: ["not-checked", "not-checked"],
-    says: /^host2 did not take part: it is off, its agent does not run/,
+    says: /^host2 did not take part: it is off, its agent is not running/,
   },
   {
     what: "nothing came, and the other end is busy",
@@ -110,7 +110,7 @@ const ON_BOTH_KINDS: readonly Case[] = [
     from: { peer: LOST, reportedAtMs: 3_100 },
     to: { ...DEAF, reportedAtMs: 5_200 },
     outcomes: ["not-checked", "not-checked"],
-    says: /^host2 is busy, and began when host1 had given up/,
+    says: /^host2 is busy, and started its check only after host1 had timed out/,
   },
   {
     what: "nothing came, and this end has a problem",
@@ -131,7 +131,7 @@ const ON_BOTH_KINDS: readonly Case[] = [
     from: { peer: LOST },
     to: { peer: { heard: NONE, refusesSource: true }, esp: { inPackets: 0 } },
     outcomes: ["route", "route"],
-    says: /^host2 refuses packets from host1.*rp_filter/,
+    says: /^host2 drops packets from host1.*rp_filter/,
   },
   {
     what: "some ways are silent",
@@ -151,13 +151,13 @@ const ON_BOTH_KINDS: readonly Case[] = [
     from: { peer: { routeMtuBytes: 1400 } },
     outcomes: ["ok", "mtu"],
     says:
-      /^host1's route to host2 carries 1400 bytes, and .* need 1500: see `ip route get` on host1/,
+      /^host1's route to host2 has an MTU of 1400 bytes, but .* need 1500\. Check `ip route get` on host1/,
   },
   {
     what: "an ICMP message says that the way carries less",
     from: { peer: { routeMtuBytes: 600, mtuLearned: true } },
     outcomes: ["ok", "mtu"],
-    says: /learned from an ICMP message, which any host on the way can forge/,
+    says: /learned from an ICMP message, which any host on the path can forge/,
   },
   {
     what: "the other end's route is no concern of this direction",
@@ -172,7 +172,7 @@ const ON_PLAIN_ONES: readonly Case[] = [
     from: { peer: LOST },
     to: DEAF,
     outcomes: ["firewall", "firewall"],
-    says: /^packets leave host1 and do not reach host2: the firewall of host2.* UDP port 19999/,
+    says: /^packets leave host1 but do not reach host2: the firewall of host2.* UDP port 19999/,
   },
   {
     what: "they do not leave",
@@ -189,7 +189,7 @@ const ON_ENCRYPTED_ONES: readonly Case[] = [
     from: { peer: LOST },
     to: DEAF,
     outcomes: ["esp", "esp"],
-    says: /^ESP leaves host1 \(4 packets\) and does not reach IPsec on host2.*firewall of host2/,
+    says: /^ESP leaves host1 \(4 packets\) but does not reach IPsec on host2.*firewall of host2/,
   },
   {
     what: "the guard drops what would be cleartext",
@@ -210,7 +210,7 @@ const ON_ENCRYPTED_ONES: readonly Case[] = [
     from: { peer: LOST },
     to: { ...DEAF, esp: {}, refused: ["XfrmInPolBlock", "XfrmOutNoStates"] },
     outcomes: ["esp", "esp"],
-    says: /^host2 refuses what comes: what XfrmInPolBlock means \(XfrmInPolBlock\)$/,
+    says: /^host2 rejects incoming packets: what XfrmInPolBlock means \(XfrmInPolBlock\)$/,
   },
   {
     what: "nothing comes to be encrypted",
@@ -224,7 +224,7 @@ const ON_ENCRYPTED_ONES: readonly Case[] = [
     from: { ...NOT_SENT, refused: ["XfrmOutNoStates"] },
     to: DEAF,
     outcomes: ["key", "key"],
-    says: /^host1 has no key with which it may send to host2/,
+    says: /^host1 has no key for sending to host2/,
   },
   {
     what: "the pair is closed",
@@ -244,14 +244,14 @@ const ON_ENCRYPTED_ONES: readonly Case[] = [
     from: { peer: LOST },
     to: { ...DEAF, esp: { integrityFailures: 4 }, refused: ["XfrmInStateProtoError"] },
     outcomes: ["key", "key"],
-    says: /is damaged there \(4 packets\): the two have different keys/,
+    says: /but fails the integrity check \(4 packets\): the hosts have different keys/,
   },
   {
     what: "no key of that epoch",
     from: { peer: LOST },
     to: { ...DEAF, esp: { inEpochs: [2] }, refused: ["XfrmInNoStates"] },
     outcomes: ["key", "key"],
-    says: /^host2 has no key for what host1 sends \(epoch 3\)/,
+    says: /^host2 has no key for traffic from host1 \(epoch 3\)/,
   },
   {
     what: "sequence numbers went back",

@@ -171,7 +171,7 @@ function faultOf({ small, full }: DirectionVerdict): DirectionVerdict["small"] {
 function shortened(lines: readonly PeerFault[]): readonly PeerFault[] {
   const rest = Map.groupBy(lines.slice(MAX_LINES), ({ outcome }) => outcome);
   const more = [...rest].map(([outcome, { length }]) => (
-    { outcome, text: `${length} more of this kind: see agent network inspect on a manager` }
+    { outcome, text: `${length} more similar faults. See agent network inspect on a manager` }
   ));
   return [...lines.slice(0, MAX_LINES), ...more];
 }

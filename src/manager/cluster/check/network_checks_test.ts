@@ -156,7 +156,10 @@ Deno.test(
     );
     second.goAway();
     const [gone = ""] = await reasons();
-    assert.match(gone, /^not-checked: host2 did not take part: it is off, its agent does not run/);
+    assert.match(
+      gone,
+      /^not-checked: host2 did not take part: it is off, its agent is not running/,
+    );
     assert(clock.monotonicMs() - againAtMs < 2_000);
   },
 );

@@ -42,8 +42,10 @@ export function withBurst(
   const wasSent = (from.peers.get(to.nodeId)?.answered.small ?? "none") !== "none";
   if (!isWell || !wasSent || !to.peers.get(from.nodeId)?.missesBurst) return verdict;
   const reason =
-    `single packets from ${from.hostname} reach ${to.hostname}, but GSO bursts do not, so bulk TCP stalls: an offload of ` +
-    `${from.hostname} is faulty. Try ethtool -K INTERFACE tx-udp_tnl-segmentation off tx-udp_tnl-csum-segmentation off there, and see agent doctor`;
+    `single packets from ${from.hostname} reach ${to.hostname}, but GSO bursts do not, so ` +
+    `bulk TCP stalls: a NIC offload on ${from.hostname} is faulty. ` +
+    "Try ethtool -K INTERFACE tx-udp_tnl-segmentation off tx-udp_tnl-csum-segmentation off " +
+    "there, and see agent doctor";
   return { ...verdict, full: blame("route", reason) };
 }
 
@@ -59,8 +61,9 @@ export function withLoss(
   if (loss.lost < FAULTY_LOSS) return { ...verdict, loss };
   const lossy = blame(
     "route",
-    `${loss.lost} of ${loss.sent} small packets from ${from.hostname} to ${to.hostname} are lost: a link may be faulty or ` +
-      "overloaded, or a filter may limit the rate: agent trace between two of their workloads shows where",
+    `${loss.lost} of ${loss.sent} small packets from ${from.hostname} to ${to.hostname} are ` +
+      "lost: a link may be faulty, overloaded or rate-limited. " +
+      "To locate the loss, run agent trace between workloads on these hosts",
   );
   return {
     ...verdict,

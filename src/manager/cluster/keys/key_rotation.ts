@@ -203,7 +203,7 @@ export class KeyRotation {
       return true;
     } catch (error) {
       if (!this.#checks.isClosed) {
-        this.#warnOnce(what, "A change of keys failed, and is tried again", {
+        this.#warnOnce(what, "Key rotation failed and will be retried", {
           command: command.kind,
           subject,
           reason: messageOf(error),

@@ -83,7 +83,7 @@ export class DialTrials {
         throw new RejectedError({
           code: "trial-needed",
           message:
-            "A new manager must first dial the others, and they have just changed: join again",
+            "A new manager must first connect to the other managers, but they have just changed. Join again",
           details: {
             targets: managers.map(({ id, ...one }) => ({ id, addresses: addressesOf(one) })),
           },
@@ -125,7 +125,10 @@ export class DialTrials {
     const { random, isSilent, isConnected } = this.#options;
     const { hostname } = node.facts;
     if (isSilent(node.id) && !isConnected(node.id)) {
-      throw refusal(node, "it does not report, so nobody can try to reach it. Start its agent");
+      throw refusal(
+        node,
+        "it is not reporting to the leader, so its connectivity cannot be tested. Start its agent",
+      );
     }
     const managers = this.#runningManagers();
     const mark = newId(random);
@@ -163,8 +166,9 @@ export class DialTrials {
       if (result.outcome === "reached") return;
       throw refusal(
         host,
-        `the manager ${manager.facts.hostname} does not reach it. ${result.reason}. Let TCP pass to ` +
-          `${host.facts.controlAddress}. If that is behind a NAT, forward a port to it, and ${remedy}`,
+        `the manager ${manager.facts.hostname} cannot reach it. ${result.reason}. ` +
+          `Allow TCP connections to ${host.facts.controlAddress}. ` +
+          `If that address is behind a NAT, forward a port to it and ${remedy}`,
       );
     }));
   }
@@ -246,9 +250,9 @@ function requireReached(
     if (result?.outcome === "reached") continue;
     throw refusal(
       host,
-      `it does not reach the manager ${facts.hostname}. ${result?.reason}. Let TCP pass to ` +
-        `${facts.controlAddress}. If that is behind a NAT, forward a port to it, and run ` +
-        `\`agent node update ${facts.hostname} --public ADDRESS\``,
+      `it cannot reach the manager ${facts.hostname}. ${result?.reason}. ` +
+        `Allow TCP connections to ${facts.controlAddress}. If that address is behind a NAT, ` +
+        `forward a port to it and run \`agent node update ${facts.hostname} --public ADDRESS\``,
     );
   }
 }
@@ -264,7 +268,7 @@ function unreachable(message: string): RejectedError {
 function takesNoPart({ facts: { hostname } }: Party): UnavailableError {
   return new UnavailableError(
     "unavailable",
-    `Managers must reach each other, and ${hostname} does not answer the trial yet: ask again. If it stays so, ` +
-      "`agent doctor` says why",
+    `Managers must be able to reach each other, and ${hostname} has not completed the ` +
+      "connectivity test yet. Try again. If the problem persists, run `agent doctor`",
   );
 }

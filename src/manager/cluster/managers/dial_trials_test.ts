@@ -74,10 +74,10 @@ const PROMOTE = { role: "manager" } as const;
 Deno.test("a promotion needs every pair in both directions, and leaves the port free either way", async () => {
   for (
     const [cut, message] of [
-      ["a>c", /^c cannot be a manager: the manager a does not reach it/],
-      ["b>c", /the manager b does not reach it/],
-      ["c>a", /it does not reach the manager a/],
-      ["c>b", /it does not reach the manager b/],
+      ["a>c", /^c cannot be a manager: the manager a cannot reach it/],
+      ["b>c", /the manager b cannot reach it/],
+      ["c>a", /it cannot reach the manager a/],
+      ["c>b", /it cannot reach the manager b/],
     ] as const
   ) {
     const scene = new Scene({ a: "manager", b: "manager", c: "worker" });
@@ -99,9 +99,14 @@ Deno.test("a cluster of one site promotes without a trial", async () => {
 Deno.test("a dead manager does not hold up its replacement, and one that starts does", async () => {
   const scene = new Scene({ a: "manager", b: "manager", c: "worker", d: "worker" });
   scene.starting.add("b");
-  await assert.rejects(scene.update("c", PROMOTE), { code: "unavailable", message: /and b does/ });
+  await assert.rejects(scene.update("c", PROMOTE), {
+    code: "unavailable",
+    message: /and b has not/,
+  });
   scene.off.add("b").add("d");
-  await assert.rejects(scene.update("d", PROMOTE), { message: /it does not report/ });
+  await assert.rejects(scene.update("d", PROMOTE), {
+    message: /it is not reporting to the leader/,
+  });
   assert.ok(await scene.update("c", PROMOTE));
 });
 
@@ -109,7 +114,7 @@ Deno.test("two promotions at once are tried against each other", async () => {
   const scene = new Scene({ a: "manager", b: "worker", c: "worker" });
   scene.cuts.add("b>c");
   const [first, second] = [scene.update("b", PROMOTE), scene.update("c", PROMOTE)];
-  await assert.rejects(second, { message: /the manager b does not reach it/ });
+  await assert.rejects(second, { message: /the manager b cannot reach it/ });
   assert.ok(await first);
 });
 
@@ -137,7 +142,7 @@ Deno.test("a joining manager is first told whom to dial, and is then dialled", a
   );
   const reached = [{ id: "a", outcome: "reached", reason: "" }] as const;
   scene.leadsTo.set("b.example:7443", "b");
-  await assert.rejects(join(reached), /a does not reach it.*join with --public/);
+  await assert.rejects(join(reached), /a cannot reach it.*join with --public/);
   scene.marks.set("b", "mark");
   assert.ok(await join(reached));
 });

@@ -173,8 +173,8 @@ async function requireQuorumWithout(
   const rest = voters.filter((voter) => voter !== id);
   if (rest.length === 0) {
     throw atRisk(
-      `${facts.hostname} is the only manager that votes so far: wait until a second one has caught up ` +
-        "(agent status)",
+      `${facts.hostname} is currently the only voting manager. ` +
+        "Wait until a second one has caught up (agent status)",
     );
   }
   const silent = await store.missingAmong(rest);
@@ -186,17 +186,15 @@ async function requireQuorumWithout(
   const names = silent.map((voter) => hostnameOf(state, voter)).sort();
   const [answer, them] = names.length === 1 ? ["does not answer", "it"] : ["do not answer", "them"];
   throw atRisk(
-    `Without ${facts.hostname} the managers would have no quorum, because ${
-      names.join(", ")
-    } ${answer}: ` +
-      `start ${them}, or remove ${them} first (agent node rm)`,
+    `Without ${facts.hostname} the managers would have no quorum, because ` +
+      `${names.join(", ")} ${answer}. Start ${them}, or remove ${them} first (agent node rm)`,
     silent,
   );
 }
 
 function stillVotes(hostname: string): RejectedError {
   return atRisk(
-    `${hostname} was a manager a moment ago and still has a vote: try again in a second`,
+    `${hostname} was a manager a moment ago and still has a vote. Try again in a second`,
   );
 }
 

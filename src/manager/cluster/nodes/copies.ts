@@ -187,9 +187,9 @@ export class Copies {
     const { hostname } = node.facts;
     // The caller's address may be that of its router.
     const own = this.#options.state().siteMembers.size > 1 ? "ADDRESS" : foreign.address;
-    return `A different machine, at ${foreign.address}, runs as ${hostname} and is refused. If it is a copy, run ` +
-      `\`agent leave --force\` on it, then \`agent join\`. If it replaces ${hostname} for good, run ` +
-      `\`agent advertise ${own}\` on it`;
+    return `Another machine, at ${foreign.address}, is using the identity of ${hostname} and is ` +
+      "refused. If it is a clone, run `agent leave --force` on it, then `agent join`. " +
+      `If it permanently replaces ${hostname}, run \`agent advertise ${own}\` on it`;
   }
 
   /** Notes that this machine was heard now. */
@@ -253,7 +253,7 @@ function describe(
   copy: Pick<Machine, "address">,
 ): string {
   const which = copy.address === current.address && !current.isAtHome
-    ? `both call from ${copy.address}, and \`agent status\` fails on the one that is refused`
+    ? `both connect from ${copy.address}, and \`agent status\` fails on the one that is refused`
     : `the one at ${current.address} is in the cluster, the one at ${copy.address} is refused`;
   return `Two machines run as ${hostname}: ${which}. If the refused one is the copy, run \`agent leave --force\` on it, then ` +
     "`agent join`. If it is the original, switch the other one off and wait " +
@@ -263,6 +263,6 @@ function describe(
 function tooSoon({ facts: { hostname } }: Node): UnavailableError {
   return new UnavailableError(
     "unavailable",
-    `${hostname} was heard a moment ago from a different machine, or before a reboot: ask again in 10 seconds`,
+    `${hostname} was just seen on another machine, or has just rebooted. Try again in 10 seconds`,
   );
 }

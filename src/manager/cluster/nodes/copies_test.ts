@@ -206,7 +206,7 @@ Deno.test("a copy behind the node's router is refused, also in a moment without 
     "taken",
     "copied",
   ]);
-  assert.match(scene.fault ?? "", /both call from 198\.51\.100\.1/);
+  assert.match(scene.fault ?? "", /both connect from 198\.51\.100\.1/);
   assert.equal(scene.replaced, 0);
 });
 

@@ -29,11 +29,12 @@ export class IncarnationCheck {
     if (!state.exists || heard.generation < state.generation) return;
     if (heard.generation === state.generation && heard.id === state.incarnation) return;
     const which = heard.generation === state.generation ? "a different" : "an earlier";
-    const message = `This manager is in ${which} incarnation of the cluster ` +
-      `(${state.incarnation}, generation ${state.generation}), which was recovered or restored without ` +
-      `it (${heard.id}, generation ${heard.generation}). If the managers of that one are lost, run ` +
-      "`agent follow` with this manager's address on each host. Only if they still exist, run " +
-      "`agent leave --force` here, and join them";
+    const message =
+      `This manager is in ${which} incarnation of the cluster (${state.incarnation}, ` +
+      `generation ${state.generation}): the cluster was recovered or restored without it ` +
+      `(${heard.id}, generation ${heard.generation}). If the recovered cluster's managers are ` +
+      "lost, run `agent follow` with this manager's address on each host. " +
+      "Only if they still exist, run `agent leave --force` here and join them";
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#loggedAtMs >= LOG_INTERVAL_MS) {
       this.#loggedAtMs = nowMs;

@@ -105,7 +105,7 @@ export class NodeReports {
     const whole = this.#whole.get(nodeId);
     // A stopped workload may have started again since.
     if (whole?.number === since) return { ...whole, stopped: [], number, nowMs };
-    const message = `This leader does not have report ${since}: send a whole one`;
+    const message = `This leader does not have report ${since}. Send a full report`;
     throw new RejectedError({ code: "not-found", message });
   }
 
@@ -184,7 +184,7 @@ export class NodeReports {
     }
     const what = error.field === HOSTNAME
       ? `name ${node.facts.hostname}`
-      : "earlier addresses and facts";
+      : "previous addresses and details";
     this.#refused.set(node.id, {
       digest,
       askAgainAtMs: nowMs + ASK_AGAIN_MS,

@@ -27,7 +27,7 @@ export async function checkNewPublicAddresses(
     const { host, port } = parsePublicAddress(address);
     const found = await lookUp(host);
     if (found.length === 0) {
-      throw refuse(`The leader ${self.facts.hostname} finds no address for the name ${host}`);
+      throw refuse(`The leader ${self.facts.hostname} cannot resolve the name ${host}`);
     }
     if (found.includes(host) && !isPublicCandidate(host)) {
       throw refuse(`No other host can reach ${hostname} at ${host}`);
@@ -47,7 +47,7 @@ export async function checkNewPublicAddresses(
       }),
     );
     if (refusals.length > 0 && !refusals.includes(null)) {
-      throw refuse(`${address} does not lead to ${hostname}: ${refusals[0]}`);
+      throw refuse(`${address} does not point to ${hostname}: ${refusals[0]}`);
     }
   }));
 }

@@ -109,13 +109,14 @@ export class SiteProofs {
     if (isTaken) return;
     const hasMoved = () => state().nodes.get(id)?.facts.vtepAddress !== vtepAddress;
     const miss = await this.#probe(node, vtepAddress, site) ??
-      (hasMoved() ? `${hostname} has just got a different address` : null);
+      (hasMoved() ? `The address of ${hostname} has just changed` : null);
     if (miss === null) return;
     throw new RejectedError({
       code: "address-unreachable",
       field: "/site",
-      message: `${miss}. Hosts of one site send each other plain networks in the clear, so ` +
-        `${hostname} comes into ${site} only when a host there reaches it at its own address`,
+      message:
+        `${miss}. Plain networks are not encrypted within a site, so ${hostname} can move to ` +
+        `${site} only if a host there can reach it without NAT`,
     });
   }
 
@@ -140,8 +141,9 @@ export class SiteProofs {
       (miss === null ? RESULT_LASTS.proof : move.pauses.next());
     move.verdict = miss === null ? PROVED : {
       isProved: false,
-      objection: `${miss}. So the cluster keeps the address ${node.facts.vtepAddress} for this ` +
-        "host's networks, and tries again. If the host has left its site, run on a manager: " +
+      objection:
+        `${miss}. The cluster keeps the address ${node.facts.vtepAddress} for this host's ` +
+        "networks and will retry. If the host has left its site, run on a manager: " +
         `\`${ownSiteCommand(node, [...state().siteMembers.keys()])}\``,
     };
   }
@@ -155,11 +157,11 @@ export class SiteProofs {
     const echo = isConnected(node.id)
       ? await questions.askOne(node.id, "echo", { probeId: newId(random), ...probe }, ECHO_MS)
       : null;
-    if (echo === null) return `The agent of ${hostname} does not answer the leader`;
+    if (echo === null) return `The agent on ${hostname} is not responding to the leader`;
     if (echo.fault !== null) return `${hostname} cannot answer at ${address}: ${echo.fault}`;
     const testimony = await witnesses.ask(this.#witnessesFor(node, site), probe);
     return testimony === null
-      ? `No other host of the site ${site} is there to confirm that it reaches ${address}`
+      ? `No other host in the site ${site} is available to confirm that ${address} is reachable`
       : missOf(testimony, site, probe);
   }
 

@@ -93,9 +93,9 @@ export function unsealBackup(bytes: Uint8Array, key: SecretBytes, random: Random
   const [head, ...parts] = framesOf(bytes);
   const header = head?.kind === BackupFrame.head ? head.header : {};
   if (header.format !== FORMAT) {
-    throw new BackupError("not-a-backup", "The file is no backup of an agent's cluster");
+    throw new BackupError("not-a-backup", "The file is not a cluster backup");
   }
-  if (typeof header.v !== "number") throw damaged("its head has no version");
+  if (typeof header.v !== "number") throw damaged("its header has no version");
   if (header.v !== VERSION) {
     const { message } = new FormatError("The backup", header.v, VERSION);
     throw new BackupError("unknown-version", message);
@@ -108,14 +108,14 @@ export function unsealBackup(bytes: Uint8Array, key: SecretBytes, random: Random
   }
   const isWhole = parts.length === header.parts &&
     parts.every(({ kind, header: { part } }, place) => kind === BackupFrame.part && part === place);
-  if (!isWhole) throw damaged(`${parts.length} of its ${header.parts} parts are there`);
+  if (!isWhole) throw damaged(`only ${parts.length} of its ${header.parts} parts are present`);
   const sealer = new Sealer(key.reveal(), random);
   try {
     const opened = parts.map(({ body }, part) => sealer.open(body, placeOf(header, part)));
     return concatBytes(...opened);
   } catch (error) {
     if (!(error instanceof UnsealError)) throw error;
-    throw damaged("a part is not as it was written");
+    throw damaged("one of its parts is corrupt");
   }
 }
 
@@ -134,7 +134,7 @@ function framesOf(bytes: Uint8Array): readonly Frame[] {
   if (frames.length === 0) {
     throw new BackupError(
       "not-a-backup",
-      `The file (${bytes.length} bytes) is no backup of an agent's cluster, or only the beginning of one`,
+      `The file (${bytes.length} bytes) is not a cluster backup, or is truncated`,
     );
   }
   if (decoder.pendingBytes > 0) throw damaged("it ends in the middle of a part");
@@ -149,6 +149,6 @@ function placeOf(head: JsonObject, part: number): Bytes {
 function damaged(why: string): BackupError {
   return new BackupError(
     "damaged",
-    `The backup is damaged or cut off (${why}): use a different one`,
+    `The backup is damaged or truncated (${why}). Use a different one`,
   );
 }

@@ -39,8 +39,8 @@ export function recoverStore(options: RecoverStoreOptions): RecoveryReport {
   const { uncommitted } = salvageStore({ directory: from, machine, random, lockedKeys });
   if (!machine.state.exists) {
     const message =
-      "This manager's disk has no state of the cluster: it had joined, and not heard " +
-      "from a leader yet. Use a different manager, or a backup";
+      "This manager's disk holds no cluster state: it joined but never heard from a leader. " +
+      "Use a different manager, or a backup";
     throw new RejectedError({ code: "no-cluster", message });
   }
   const begin = { to, memberId: nodeId, clock, random, lockedKeys };

@@ -49,7 +49,7 @@ export function parseRecoveryKey(text: string): SecretBytes {
     throw badKey("its third part is not lower-case base32");
   }
   if (secret.length !== KEY_BYTES || recoveryKeyCheck(secret) !== check) {
-    throw badKey("its checksum does not fit: a character was changed or left out");
+    throw badKey("its checksum does not match: a character is wrong or missing");
   }
   return secret;
 }
@@ -57,6 +57,6 @@ export function parseRecoveryKey(text: string): SecretBytes {
 function badKey(why: string): BackupError {
   return new BackupError(
     "bad-key",
-    `This is no recovery key (${why}): copy it as \`agent backup\` printed it`,
+    `Invalid recovery key (${why}). Copy it exactly as \`agent backup\` printed it`,
   );
 }

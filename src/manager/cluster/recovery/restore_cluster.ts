@@ -91,8 +91,7 @@ function choosePlace(
   if (level >= Level.sites || Object.keys(place).length === 0) return place;
   throw new RejectedError({
     code: "upgrade-needed",
-    message:
-      `The backup has format level ${level}, which has no sites. Restore it without --site and --public, ` +
-      "and set them afterwards: agent node update",
+    message: `The backup has format level ${level}, which does not support sites. ` +
+      "Restore it without --site and --public, then set them with `agent node update`",
   });
 }

@@ -21,7 +21,7 @@ export const rotateRoot: Decide<"ca.rotate"> = (tables, body) => {
   const cluster = tables.requireCluster();
   const { authority: { roots }, rootHistory: before } = cluster;
   if (rootNumber !== before.rootNumber + 1) {
-    reject("rotation-conflict", "A different CA rotation has just begun: agent ca status");
+    reject("rotation-conflict", "Another CA rotation has just started. See `agent ca status`");
   }
   return {
     commit: () => {

@@ -10,7 +10,7 @@ export const setAutolock: Decide<"autolock.set"> = (tables, { lockKey, ifRevisio
   requireRevision(tables.autolock.revision, ifRevision);
   if (lockKey === tables.autolock.lockKey) return { value: tables.autolock };
   if (lockKey !== null && isWeakKey(decodeBase64url(lockKey))) {
-    rejectValue("/lockKey", "Nothing can be sealed to this key: it is a point of low order");
+    rejectValue("/lockKey", "This key cannot be used for encryption: it is a low-order point");
   }
   return {
     commit: (revision) => {

@@ -21,18 +21,20 @@ export function operatorRemainingMs(
 
 export const createOperator: Decide<"operator.create"> = (tables, body) => {
   const { operators, nodes } = tables;
-  if (operators.has(body.id) || nodes.has(body.id)) rejectValue("/id", "The id is in use");
+  if (operators.has(body.id) || nodes.has(body.id)) rejectValue("/id", "The ID is already in use");
   if (operators.values().some(({ name }) => name === body.name)) {
     reject(
       "name-taken",
-      `An operator is called ${
-        quote(body.name)
-      } already. To replace it: agent operator rm ${body.name}`,
+      `An operator named ${quote(body.name)} already exists. ` +
+        `To replace it, first run: agent operator rm ${body.name}`,
       { field: "/name" },
     );
   }
   if (operators.size >= MAX_OPERATORS) {
-    reject("in-use", `There can be ${MAX_OPERATORS} operators: remove those that have expired`);
+    reject(
+      "in-use",
+      `A cluster can have at most ${MAX_OPERATORS} operators. Remove any that have expired`,
+    );
   }
   return {
     commit: (revision) => {
@@ -46,9 +48,10 @@ export const createOperator: Decide<"operator.create"> = (tables, body) => {
 export const logInOperator: Decide<"operator.login"> = (tables, { id, spkiHash }) => {
   const operator = findOperator(tables, id);
   if (operator.spkiHash === spkiHash) return { value: operator };
-  const advice = `On a manager: agent operator rm ${operator.name}, then add it again`;
+  const advice =
+    `On a manager, run \`agent operator rm ${operator.name}\`, then add the operator again`;
   if (operator.spkiHash !== null) {
-    reject("token-used-up", `A machine has logged in with this token already. ${advice}`);
+    reject("token-used-up", `This token has already been used to log in. ${advice}`);
   }
   if (operatorRemainingMs(operator, tables.now) <= 0) {
     reject("token-expired", `The token has expired. ${advice}`);
@@ -56,14 +59,15 @@ export const logInOperator: Decide<"operator.login"> = (tables, { id, spkiHash }
   if (tables.requireCluster().rootHistory.isDue) {
     reject(
       "token-dead",
-      "The token is revoked, because the cluster's root CA is being replaced. On a manager: agent operator add",
+      "The token is revoked, because the cluster's root CA is being replaced. " +
+        "Run `agent operator add` on a manager",
     );
   }
   if (
     tables.nodeBySpki.has(spkiHash) ||
     tables.operators.values().some((one) => one.spkiHash === spkiHash)
   ) {
-    rejectValue("/csr", "The key is in use: make a new key");
+    rejectValue("/csr", "The key is already in use. Generate a new key");
   }
   return {
     commit: (revision) => {

@@ -51,9 +51,9 @@ export function planRotation(
       field: "/epoch",
       details: { newest },
     });
-  if (epoch <= newest || epoch > newest + EPOCH_TAGS) refuse(`its newest is ${newest}`);
+  if (epoch <= newest || epoch > newest + EPOCH_TAGS) refuse(`the newest epoch is ${newest}`);
   if (keys.epochs.some((one) => epochTag(epoch) === epochTag(one.epoch))) {
-    refuse("a live epoch has the same tag in SPIs");
+    refuse("a live epoch has the same SPI tag");
   }
   if (keys.epochs.length >= LIVE_EPOCHS_MAX) {
     refuse(`${LIVE_EPOCHS_MAX} epochs are live, and one has to end first`);
@@ -76,7 +76,7 @@ export function planRetirement(
   if (epochs.includes(newest)) {
     reject(
       "epoch-conflict",
-      `Epoch ${newest} of ${name} is its newest: it ends after the next has begun`,
+      `Epoch ${newest} is the newest epoch of ${name}, and cannot end until the next one begins`,
       { field: "/epochs", details: { newest } },
     );
   }
@@ -99,8 +99,9 @@ export function freeSlot(tables: Tables): number {
   if (slot !== null) return slot;
   reject(
     "slots-exhausted",
-    `All ${SLOTS} slots of encrypted networks are in use, or may still be in SAs on hosts that have ` +
-      "not confirmed their deletion: delete networks, and remove nodes that are gone for good",
+    `All ${SLOTS} encrypted network slots are in use, or reserved until hosts confirm that ` +
+      "their SAs are deleted. " +
+      "Delete unused networks, and remove nodes that are permanently gone",
     { field: "/encryption" },
   );
 }
@@ -220,7 +221,7 @@ function findEncrypted(tables: Tables, id: Id): Network & Keyed {
   if (keys === null) {
     reject(
       "not-encrypted",
-      `${network.name} is not encrypted: that is chosen when a network is made`,
+      `${network.name} is not encrypted, so it has no keys to rotate`,
       { field: "/id" },
     );
   }

@@ -15,19 +15,19 @@ Deno.test("an encrypted network gets the next slot and begins with epoch 1; late
     > rotate shop 2
     shop 10.64.0.0/24 vni 4096 slot 0 epochs 2,1 | rev 5
     > rotate shop 2
-    epoch-conflict /epoch: Epoch 2 of shop cannot begin: its newest is 2 | {"newest":2}
+    epoch-conflict /epoch: Epoch 2 of shop cannot begin: the newest epoch is 2 | {"newest":2}
     > rotate shop 10
-    epoch-conflict /epoch: Epoch 10 of shop cannot begin: its newest is 2 | {"newest":2}
+    epoch-conflict /epoch: Epoch 10 of shop cannot begin: the newest epoch is 2 | {"newest":2}
     > rotate plain 2
-    not-encrypted /id: plain is not encrypted: that is chosen when a network is made
+    not-encrypted /id: plain is not encrypted, so it has no keys to rotate
     > retire shop 2
-    epoch-conflict /epochs: Epoch 2 of shop is its newest: it ends after the next has begun | {"newest":2}
+    epoch-conflict /epochs: Epoch 2 is the newest epoch of shop, and cannot end until the next one begins | {"newest":2}
     > retire shop 1
     shop 10.64.0.0/24 vni 4096 slot 0 epochs 2 | rev 6
     > retire shop 1
     shop 10.64.0.0/24 vni 4096 slot 0 epochs 2 | rev 6
     > retire plain 1
-    not-encrypted /id: plain is not encrypted: that is chosen when a network is made
+    not-encrypted /id: plain is not encrypted, so it has no keys to rotate
     > rotate nobody 2
     not-found /id: There is no network <nobody>
     > change shop every=4
@@ -39,7 +39,7 @@ Deno.test("an encrypted network gets the next slot and begins with epoch 1; late
     > change shop every=none
     shop 10.64.0.0/24 vni 4096 slot 0 epochs 2 | rev 8
     > change plain every=5
-    not-encrypted /rotationIntervalMs: plain is not encrypted: it has no keys that could be changed
+    not-encrypted /rotationIntervalMs: plain is not encrypted, so it has no keys to rotate
   `);
 });
 
@@ -51,11 +51,11 @@ Deno.test("at most six epochs are live, and no two have the same tag in SPIs", (
     > retire shop 2 3
     shop 10.64.0.0/24 vni 4096 slot 0 epochs 6,5,4,1 | rev 11
     > rotate shop 8
-    epoch-conflict /epoch: Epoch 8 of shop cannot begin: a live epoch has the same tag in SPIs | {"newest":6}
+    epoch-conflict /epoch: Epoch 8 of shop cannot begin: a live epoch has the same SPI tag | {"newest":6}
     > rotate shop 9
     shop 10.64.0.0/24 vni 4096 slot 0 epochs 9,6,5,4,1 | rev 12
     > rotate shop 7
-    epoch-conflict /epoch: Epoch 7 of shop cannot begin: its newest is 9 | {"newest":9}
+    epoch-conflict /epoch: Epoch 7 of shop cannot begin: the newest epoch is 9 | {"newest":9}
   `);
 });
 
@@ -251,7 +251,7 @@ Deno.test("the ports of encrypted networks cannot change while there is such a n
   const c = after("network shop encrypted=one", "delete shop", "network bank encrypted=two");
   c.check(`
     > set encryptedVxlanPortBase=30000
-    in-use /settings/encryptedVxlanPortBase: Encrypted networks (1) have ports from there on: delete them first | {"networks":["<bank>"]}
+    in-use /settings/encryptedVxlanPortBase: The current port range is in use by encrypted networks (1). Delete them first | {"networks":["<bank>"]}
     > delete bank
     <bank> | rev 8
     > set encryptedVxlanPortBase=30000

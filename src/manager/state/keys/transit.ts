@@ -22,7 +22,7 @@ export function needsTransit(tables: Tables): boolean {
 export const openTransit: Decide<"transit.open"> = (tables, { id, secret }) => {
   // The leader has decided on an earlier state.
   if (tables.transit !== null || !needsTransit(tables)) return { value: {} };
-  if (tables.networks.has(id)) rejectValue("/id", "A network has this id already");
+  if (tables.networks.has(id)) rejectValue("/id", "A network with this ID already exists");
   const slot = freeSlot(tables);
   return change((revision) => {
     const able = [...tables.nodes.values()].filter(({ facts }) => lackForSites(facts) === null);

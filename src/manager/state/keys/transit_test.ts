@@ -34,7 +34,7 @@ Deno.test("the transit keys open only when needed, and close only when not", () 
   assert.deepEqual(encryption?.epochs, [{ epoch: 1, secret: hashOf("secret 1 of transit") }]);
   assert.equal(talk.state.networks.size, 1);
   sayAll(talk, "delete bank");
-  assert.match(talk.say("set encryptedVxlanPortBase=30000"), /^in-use.*transit keys/);
+  assert.match(talk.say("set encryptedVxlanPortBase=30000"), /^in-use.*transit encryption/);
 
   sayAll(talk, "place host2 site=default", "transit close transit");
   assert.equal(projected(talk, "host2").transit, undefined);

@@ -41,8 +41,10 @@ export class NameDraft {
       const holder = holders.find((one) => !this.#takeFrom(one, wanted));
       const isInCommand = (as === "name" ? this.#names : this.#aliases).has(`${wanted} ${spoke}`);
       if (holder === undefined && !isInCommand) continue;
-      const what = `${as === "name" ? "is called" : "has the alias"} ${quote(wanted)}`;
-      reject("name-taken", `An endpoint of ${this.#network.name} ${what} already`, {
+      const what = `${as === "name" ? "is already called" : "already has the alias"} ${
+        quote(wanted)
+      }`;
+      reject("name-taken", `An endpoint of ${this.#network.name} ${what}`, {
         field: field + at,
         ...(holder === undefined ? {} : { details: { endpoint: holder.id } }),
       });

@@ -234,7 +234,7 @@ function plan(
   return body.endpoints.map((one, position) => {
     const field = `/endpoints/${position}`;
     if (ids.has(one.id) || (one.resumes !== true && tables.endpoints.has(one.id))) {
-      rejectValue(`${field}/id`, "An endpoint has this id already");
+      rejectValue(`${field}/id`, "An endpoint already has this ID");
     }
     ids.add(one.id);
     const draft = drafts.get(one.networkId) ?? openDraft(tables, body, one.networkId, field);

@@ -87,7 +87,7 @@ Deno.test("a name is unique in its network", () => {
     > endpoint a/web@host1
     web 10.64.0.2 02:00:0a:40:00:02 | rev 4 | changed <host1>
     > endpoint a/web@host1 id=other
-    name-taken /endpoints/0/name: An endpoint of a is called "web" already | {"endpoint":"<web>"}
+    name-taken /endpoints/0/name: An endpoint of a is already called "web" | {"endpoint":"<web>"}
     > endpoint b/web@host1 id=other
     web 10.64.1.2 02:01:0a:40:01:02 | rev 5 | changed <host1>
     > endpoint b/Web@host1
@@ -108,11 +108,11 @@ Deno.test("several endpoints are created all or none", () => {
     > endpoint a/x@host1 nowhere/y@host1
     not-found /endpoints/1/networkId: There is no network <nowhere>
     > endpoint a/x@host1 b/db@host1 id=y
-    name-taken /endpoints/1/name: An endpoint of b is called "db" already | {"endpoint":"<db>"}
+    name-taken /endpoints/1/name: An endpoint of b is already called "db" | {"endpoint":"<db>"}
     > endpoint a/x@host1 a/x@host1 id=y
-    name-taken /endpoints/1/name: An endpoint of a is called "x" already
+    name-taken /endpoints/1/name: An endpoint of a is already called "x"
     > endpoint a/x@host1 b/x@host1
-    invalid-value /endpoints/1/id: An endpoint has this id already
+    invalid-value /endpoints/1/id: An endpoint already has this ID
     > endpoint a/x@host1 b/y@host9
     not-found /endpoints/1/nodeId: There is no node <host9>
     > endpoint a/x@host1 a/y@host1 ip=10.64.0.3
@@ -227,19 +227,19 @@ Deno.test("several endpoints can share an alias, but not one that is a name", ()
     > endpoint a/web1@host1 aliases=www,web1 a/web2@host1 aliases=www
     web1 10.64.0.2 02:00:0a:40:00:02, web2 10.64.0.3 02:00:0a:40:00:03 | rev 4 | changed <host1>
     > endpoint a/x@host1 aliases=y,web2
-    name-taken /endpoints/0/aliases/1: An endpoint of a is called "web2" already | {"endpoint":"<web2>"}
+    name-taken /endpoints/0/aliases/1: An endpoint of a is already called "web2" | {"endpoint":"<web2>"}
     > endpoint a/x@host1 a/y@host1 aliases=x
-    name-taken /endpoints/1/aliases/0: An endpoint of a is called "x" already
+    name-taken /endpoints/1/aliases/0: An endpoint of a is already called "x"
     > endpoint a/www@host1
-    name-taken /endpoints/0/name: An endpoint of a has the alias "www" already | {"endpoint":"<web1>"}
+    name-taken /endpoints/0/name: An endpoint of a already has the alias "www" | {"endpoint":"<web1>"}
     > endpoint a/x@host1 aliases=y a/y@host1
-    name-taken /endpoints/1/name: An endpoint of a has the alias "y" already
+    name-taken /endpoints/1/name: An endpoint of a already has the alias "y"
     > endpoint b/www@host1 aliases=web1
     www 10.64.1.2 02:01:0a:40:01:02 | rev 5 | changed <host1>
     > drop web1
     ids <web1> | rev 6 | changed <host1>
     > endpoint a/www@host1 id=other
-    name-taken /endpoints/0/name: An endpoint of a has the alias "www" already | {"endpoint":"<web2>"}
+    name-taken /endpoints/0/name: An endpoint of a already has the alias "www" | {"endpoint":"<web2>"}
     > drop web2
     ids <web2> | rev 7 | changed <host1>
     > endpoint a/www@host1 id=other

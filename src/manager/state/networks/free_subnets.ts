@@ -58,11 +58,11 @@ export function addedSubnetsAfter(
   ) {
     const own = all.find((one) => Cidr.parse(one).overlaps(Cidr.parse(subnet)));
     if (own !== undefined) {
-      rejectValue(field, `${subnet} overlaps ${own}, which ${network.name} has`);
+      rejectValue(field, `${subnet} overlaps ${own}, which already belongs to ${network.name}`);
     }
     if (asked.includes(subnet)) chosenSubnet(tables, subnet, field);
     if (all.push(subnet) > MAX_ADDED_SUBNETS + 1) {
-      rejectValue(field, `A network has at most ${MAX_ADDED_SUBNETS + 1} subnets`);
+      rejectValue(field, `A network can have at most ${MAX_ADDED_SUBNETS + 1} subnets`);
     }
   }
   return all.slice(1);
@@ -94,10 +94,9 @@ function subnetOverRoutes(tables: Tables, pool: Ipv4Prefix, length: number): Ipv
   const obstacle = unused === null ? null : obstacleOf(tables, binding, unused);
   reject(
     "pool-exhausted",
-    `No /${length} of the pool ${addressPool} is free of networks and of hosts' routes` +
-      `${
-        obstacle === null ? "" : `, such as ${obstacle.text}`
-      }: choose a subnet, or enlarge the pool`,
+    `Every /${length} in the pool ${addressPool} overlaps a network or a host ` +
+      `route${obstacle === null ? "" : `, such as ${obstacle.text}`}. ` +
+      "Specify a subnet, or enlarge the pool",
   );
 }
 
@@ -115,7 +114,7 @@ export function requireFreeOnHosts(tables: Tables, subnet: string, field: string
   const binding = bindingPrefixes(tables.nodes.values(), tables.requireCluster().settings);
   const obstacle = obstacleOf(tables, binding, prefix);
   if (obstacle === null) return;
-  reject("subnet-in-use-on-host", `${subnet} overlaps ${obstacle.text}: choose a different one`, {
+  reject("subnet-in-use-on-host", `${subnet} overlaps ${obstacle.text}. Choose a different one`, {
     field,
     details: obstacle.details,
   });

@@ -41,8 +41,8 @@ export function subnet6After(
     rejectValue(
       "/ipv6",
       before === undefined
-        ? "A network without IPv6 can have no IPv6 prefix"
-        : `IPv6 cannot be taken from ${name}: make a new network`,
+        ? "An IPv6 prefix requires IPv6 to be enabled on the network"
+        : `IPv6 cannot be disabled on ${name}. Create a new network`,
     );
   }
   if (before !== undefined && (subnet6 ?? before) !== before) {
@@ -107,14 +107,14 @@ function automaticSubnet6(tables: Tables): string {
   for (let offset = SUBNET_SIZE; offset < own.size; offset += SUBNET_SIZE) {
     if (!tables.subnets6.has(own.address.value + offset)) return `${new Cidr(own.at(offset), 64)}`;
   }
-  reject("pool-exhausted", `No /64 of the cluster's prefix ${own} is free: choose a prefix`);
+  reject("pool-exhausted", `The cluster's prefix ${own} has no free /64. Specify a prefix`);
 }
 
 function chosenSubnet6(tables: Tables, prefix: Cidr): string {
   if (prefix.overlaps(Cidr.parse(GATEWAY_PREFIX6))) {
     rejectValue(
       "/subnet6",
-      `The hosts' gateways use ${GATEWAY_PREFIX6}: choose a different prefix`,
+      `The hosts' gateways use ${GATEWAY_PREFIX6}. Choose a different prefix`,
     );
   }
   const field = "/subnet6";
@@ -122,7 +122,7 @@ function chosenSubnet6(tables: Tables, prefix: Cidr): string {
   if (holder !== undefined) {
     reject(
       "subnet-taken",
-      `${prefix} is the prefix of the network ${holder.name}: choose a different one`,
+      `${prefix} is the prefix of the network ${holder.name}. Choose a different one`,
       { field, details: { network: holder.id } },
     );
   }
@@ -134,7 +134,7 @@ function chosenSubnet6(tables: Tables, prefix: Cidr): string {
       : [`the address ${address}`, `${address}/128`];
     reject(
       "subnet-in-use-on-host",
-      `${prefix} contains ${what} of the host ${node.facts.hostname}: choose a different one`,
+      `${prefix} contains ${what} of the host ${node.facts.hostname}. Choose a different one`,
       { field, details: { node: node.id, route } },
     );
   }

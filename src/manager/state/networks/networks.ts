@@ -29,11 +29,11 @@ export const createNetwork = (
   body: CommandBodies["network.create"] & Pick<Network, "set">,
 ): NetworkDecision => {
   if (tables.networks.has(body.id) || tables.transit?.id === body.id) {
-    rejectValue("/id", "A network has this id already");
+    rejectValue("/id", "A network with this ID already exists");
   }
   const namesake = tables.networkByName.get(body.name);
   if (namesake !== undefined) {
-    reject("name-taken", `A network is called ${quote(body.name)} already`, {
+    reject("name-taken", `A network named ${quote(body.name)} already exists`, {
       field: "/name",
       details: { network: namesake.id },
     });
@@ -116,8 +116,8 @@ export const updateNetwork = (
   if (inTheWay.length > 0) {
     rejectInUse(
       inTheWay,
-      `Endpoints of ${network.name} (${inTheWay.length}) are on nodes that would not be allowed: ` +
-        "delete them first",
+      `The network ${network.name} has endpoints (${inTheWay.length}) on nodes that would no ` +
+        "longer be allowed. Delete them first",
     );
   }
   const attached = [...tables.networkIndex(network.id).nodes.keys()].flatMap((id) =>
@@ -175,7 +175,7 @@ export const deleteNetwork: Decide<"network.delete"> = (tables, body) => {
   if (inTheWay.length > 0) {
     rejectInUse(
       inTheWay,
-      `The network ${network.name} has endpoints (${inTheWay.length}): delete them first` +
+      `The network ${network.name} has endpoints (${inTheWay.length}). Delete them first` +
         howHostsLeave(network, [...hosts.values()]),
     );
   }
@@ -196,7 +196,7 @@ function keysWithInterval(
 ): NetworkKeys | null {
   if (rotationIntervalMs === undefined) return keys;
   if (keys === null) {
-    reject("not-encrypted", `${name} is not encrypted: it has no keys that could be changed`, {
+    reject("not-encrypted", `${name} is not encrypted, so it has no keys to rotate`, {
       field: "/rotationIntervalMs",
     });
   }
@@ -221,7 +221,7 @@ function howHostsLeave({ name }: Network, interfaces: readonly Endpoint[]): stri
   const others = interfaces.length - withPods;
   return (others > 0 ? `. On its hosts (${others}), run \`agent host detach ${name}\`` : "") +
     (withPods > 0
-      ? `. On its nodes of Kubernetes (${withPods}), run \`agent kubernetes disable\``
+      ? `. On its Kubernetes nodes (${withPods}), run \`agent kubernetes disable\``
       : "");
 }
 

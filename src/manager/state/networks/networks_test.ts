@@ -28,9 +28,9 @@ Deno.test("a network needs a free name", () => {
     > network shop
     shop 10.64.0.0/24 vni 4096 | rev 2
     > network shop id=other
-    name-taken /name: A network is called "shop" already | {"network":"<shop>"}
+    name-taken /name: A network named "shop" already exists | {"network":"<shop>"}
     > network other id=shop
-    invalid-value /id: A network has this id already
+    invalid-value /id: A network with this ID already exists
     > network A
     invalid-value /name: A name is 1 to 63 of a-z, 0-9, hyphens and underscores, with a letter or digit at both ends, and does not look like an id
     > network -a
@@ -49,11 +49,11 @@ Deno.test("a chosen subnet must be an IPv4 prefix that workloads can use", () =>
     > network b subnet=10.64.7.9/24
     invalid-value /subnet: "10.64.7.9/24" has host bits set: the network is 10.64.7.0/24
     > network b subnet=fd00::/64
-    invalid-value /subnet: This must be an IPv4 prefix. A network can have an IPv6 prefix beside it
+    invalid-value /subnet: This must be an IPv4 prefix. A network's IPv6 prefix is set separately
     > network b subnet=10.0.0.0/7
-    invalid-value /subnet: 10.0.0.0/7 is too large: the shortest length is /8
+    invalid-value /subnet: 10.0.0.0/7 is too large: the minimum prefix length is /8
     > network b subnet=10.0.0.0/30
-    invalid-value /subnet: 10.0.0.0/30 is too small: the longest length is /29: three addresses of a subnet are never given out
+    invalid-value /subnet: 10.0.0.0/30 is too small: the maximum prefix length is /29, because three addresses in each subnet are reserved
     > network b subnet=127.1.0.0/16
     invalid-value /subnet: 127.1.0.0/16 overlaps 127.0.0.0/8 (loopback): hosts cannot use it
     > network b subnet=224.0.0.0/8
@@ -105,15 +105,15 @@ Deno.test("a subnet overlaps no route and no address of a host", () => {
     > network a
     a 10.64.3.0/24 vni 4096 | rev 4
     > network b subnet=10.64.1.0/24
-    subnet-in-use-on-host /subnet: 10.64.1.0/24 overlaps the route 10.64.0.0/23 of the host host1: choose a different one | {"node":"<host1>","route":"10.64.0.0/23"}
+    subnet-in-use-on-host /subnet: 10.64.1.0/24 overlaps the route 10.64.0.0/23 of the host host1. Choose a different one | {"node":"<host1>","route":"10.64.0.0/23"}
     > network b subnet=10.70.8.0/24
-    subnet-in-use-on-host /subnet: 10.70.8.0/24 overlaps the route 10.70.0.0/16 of the host host1: choose a different one | {"node":"<host1>","route":"10.70.0.0/16"}
+    subnet-in-use-on-host /subnet: 10.70.8.0/24 overlaps the route 10.70.0.0/16 of the host host1. Choose a different one | {"node":"<host1>","route":"10.70.0.0/16"}
     > network b subnet=10.0.0.0/8
     subnet-taken /subnet: 10.0.0.0/8 overlaps 10.64.3.0/24 of the network a: choose a different one | {"network":"<a>"}
     > network b subnet=10.64.2.0/25
-    subnet-in-use-on-host /subnet: 10.64.2.0/25 overlaps the address or route 10.64.2.9/32 of the host host2: choose a different one | {"node":"<host2>","route":"10.64.2.9/32"}
+    subnet-in-use-on-host /subnet: 10.64.2.0/25 overlaps the address or route 10.64.2.9/32 of the host host2. Choose a different one | {"node":"<host2>","route":"10.64.2.9/32"}
     > network b subnet=192.0.2.0/24
-    subnet-in-use-on-host /subnet: 192.0.2.0/24 overlaps the address or route 192.0.2.1/32 of the host host1: choose a different one | {"node":"<host1>","route":"192.0.2.1/32"}
+    subnet-in-use-on-host /subnet: 192.0.2.0/24 overlaps the address or route 192.0.2.1/32 of the host host1. Choose a different one | {"node":"<host1>","route":"192.0.2.1/32"}
     > describe host1 routes=10.70.0.0/16
     <host1> | rev 5
     > network b
@@ -134,7 +134,7 @@ Deno.test("an exhausted pool refuses networks until a subnet is free again", () 
     > network d
     d 10.1.0.192/26 vni 4099 | rev 5
     > network e
-    pool-exhausted: No /26 of the pool 10.1.0.0/24 is free of networks and of hosts' routes: choose a subnet, or enlarge the pool
+    pool-exhausted: Every /26 in the pool 10.1.0.0/24 overlaps a network or a host route. Specify a subnet, or enlarge the pool
     > delete c
     <c> | rev 6
     > network f
@@ -246,11 +246,11 @@ Deno.test("a network with endpoints cannot be deleted", () => {
     > endpoint a/web@host1 a/db@host1
     web 10.64.0.2 02:00:0a:40:00:02, db 10.64.0.3 02:00:0a:40:00:03 | rev 3 | changed <host1>
     > delete a
-    in-use: The network a has endpoints (2): delete them first | {"endpoints":["<db>","<web>"],"endpointCount":2}
+    in-use: The network a has endpoints (2). Delete them first | {"endpoints":["<db>","<web>"],"endpointCount":2}
     > drop web
     ids <web> | rev 4 | changed <host1>
     > delete a
-    in-use: The network a has endpoints (1): delete them first | {"endpoints":["<db>"],"endpointCount":1}
+    in-use: The network a has endpoints (1). Delete them first | {"endpoints":["<db>"],"endpointCount":1}
     > drop db
     ids <db> | rev 5 | changed <host1>
     > delete a
@@ -271,7 +271,7 @@ Deno.test("a change of allowedNodes is refused while it would exclude a node wit
     > endpoint a/web@host1 a/db@host2
     web 10.64.0.2 02:00:0a:40:00:02, db 10.64.0.3 02:00:0a:40:00:03 | rev 5 | changed <host1> <host2>
     > change a having=zone:a
-    in-use: Endpoints of a (1) are on nodes that would not be allowed: delete them first | {"endpoints":["<db>"],"endpointCount":1}
+    in-use: The network a has endpoints (1) on nodes that would no longer be allowed. Delete them first | {"endpoints":["<db>"],"endpointCount":1}
     > change a having=zone:a allow=host2
     a 10.64.0.0/24 vni 4096 | rev 6
   `);

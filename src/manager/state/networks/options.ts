@@ -69,7 +69,7 @@ export function optionsAfter(
   });
   const asked = OPTIONS.find((one) => one.isIn(after));
   if (asked !== undefined && before.kubernetes !== undefined) {
-    rejectValue("", `${asked.what} is not for pod networks, and ${before.name} is one`);
+    rejectValue("", `${asked.what} is not supported on the pod network ${before.name}`);
   }
   if (after.ipRange !== undefined) requireRangeIn(before.subnet, after.ipRange);
   return after;

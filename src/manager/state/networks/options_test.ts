@@ -58,7 +58,7 @@ Deno.test("an IPv6 prefix is a /64 for workloads that nothing else has, and it s
   ) assertRefused(talk, `network b subnet6=${prefix}`, why);
   assertRefused(talk, "place host2 public=[fd00:1::9]:7443", /address-taken.*fd00:1::\/64/);
   assertRefused(talk, "change a subnet6=fd00:2::/64", /cannot be changed/);
-  assertRefused(talk, "change a ipv6=no", /cannot be taken from a/);
+  assertRefused(talk, "change a ipv6=no", /cannot be disabled on a/);
 });
 
 Deno.test("a network with IPv6 never has an MTU below 1280, whatever comes second", () => {
@@ -95,7 +95,11 @@ Deno.test("IPv6, multicast and a default action reach only hosts that know them,
     );
     assertRefused(talk, `change a ${option}`, /upgrade-needed.*Upgrade old/);
     assertRefused(talk, "endpoint b/b2@old", /upgrade-needed.*Upgrade old/);
-    assertRefused(talk, `network p pods=10.244.0.0/16 ${option}`, /not for pod networks/);
+    assertRefused(
+      talk,
+      `network p pods=10.244.0.0/16 ${option}`,
+      /not supported on the pod network/,
+    );
     assertDone(talk, "describe host2 level=7");
     assert.deepEqual(projected(talk, "host2").networks, []);
   }

@@ -99,7 +99,8 @@ export function requireNoService(
   const { name } = present(tables.networks.get(holder.networkId), "The network of a service");
   reject(
     "port-taken",
-    `${protocol.toUpperCase()} ingress port ${hostPort} forwards to the service ${holder.name} of ${name} already`,
+    `${protocol.toUpperCase()} ingress port ${hostPort} already forwards to the service ` +
+      `${holder.name} of ${name}`,
     { field },
   );
 }
@@ -153,7 +154,7 @@ function requireIngress(
       `${field}/mode`,
       `${facts.hostname} is in the spoke ${
         siteOf(node)
-      }, which has no ingress ports: publish in mode host`,
+      }, which has no ingress ports. Publish in mode host`,
     );
   }
   if (port.hostAddress !== null && port.hostAddress !== ALL_OF_IPV6) {
@@ -171,7 +172,8 @@ function requireNoClusterPort(tables: Tables, port: PublishedPort, field: string
   if (!isClusterPort(tables, port)) return;
   rejectValue(
     field,
-    `The cluster itself needs ${port.protocol.toUpperCase()} port ${port.hostPort} on its hosts: choose a different one`,
+    `The cluster itself needs ${port.protocol.toUpperCase()} port ${port.hostPort} on its ` +
+      "hosts. Choose a different one",
   );
 }
 
@@ -238,9 +240,8 @@ function rejectTaken(
     : "";
   reject(
     "port-taken",
-    `${protocol.toUpperCase()} ${port} forwards to the endpoint ${
-      name ?? id
-    } of ${network.name} already${hint}`,
+    `${protocol.toUpperCase()} ${port} already forwards to the endpoint ${name ?? id} of ` +
+      `${network.name}${hint}`,
     { field, details: { endpoint: id } },
   );
 }

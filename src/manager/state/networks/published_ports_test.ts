@@ -18,11 +18,11 @@ Deno.test("a host port leads to one endpoint", () => {
     > endpoint a/web@host1 ports=8080:80,8443:443
     web 10.64.0.2 02:00:0a:40:00:02 | rev 6 | changed <host1>
     > endpoint b/x@host1 ports=9000:80,8080:81
-    port-taken /endpoints/0/ports/1/hostPort: TCP port 8080 of host1 forwards to the endpoint web of a already | {"endpoint":"<web>"}
+    port-taken /endpoints/0/ports/1/hostPort: TCP port 8080 of host1 already forwards to the endpoint web of a | {"endpoint":"<web>"}
     > endpoint b/x@host1 ports=9000:80,9000:81
-    port-taken /endpoints/0/ports/1/hostPort: TCP port 9000 of host1 forwards to the endpoint x of b already | {"endpoint":"<x>"}
+    port-taken /endpoints/0/ports/1/hostPort: TCP port 9000 of host1 already forwards to the endpoint x of b | {"endpoint":"<x>"}
     > endpoint b/x@host1 ports=9000:80 a/y@host1 ports=9000:80
-    port-taken /endpoints/1/ports/0/hostPort: TCP port 9000 of host1 forwards to the endpoint x of b already | {"endpoint":"<x>"}
+    port-taken /endpoints/1/ports/0/hostPort: TCP port 9000 of host1 already forwards to the endpoint x of b | {"endpoint":"<x>"}
     > endpoint b/x@host1 ports=8080:80/udp b/y@host2 ports=8080:80
     x 10.64.1.2 02:01:0a:40:01:02, y 10.64.1.3 02:01:0a:40:01:03 | rev 7 | changed <host1> <host2>
     > drop web
@@ -37,7 +37,7 @@ Deno.test("a port of a host leads to one workload, whatever the addresses", () =
     > endpoint a/one@host1 ports=192.0.2.1:53:53/udp
     one 10.64.0.2 02:00:0a:40:00:02 | rev 6 | changed <host1>
     > endpoint a/two@host1 ports=127.0.0.1:53:53/udp
-    port-taken /endpoints/0/ports/0/hostPort: UDP port 53 of host1 forwards to the endpoint one of a already | {"endpoint":"<one>"}
+    port-taken /endpoints/0/ports/0/hostPort: UDP port 53 of host1 already forwards to the endpoint one of a | {"endpoint":"<one>"}
     > endpoint a/two@host1 ports=53:53
     two 10.64.0.3 02:00:0a:40:00:03 | rev 7 | changed <host1>
   `);
@@ -81,11 +81,11 @@ Deno.test("endpoints of one network with the same first alias share a port of ev
     > endpoint a/web2@host1 aliases=web,two ports=8080:81/ingress
     web2 10.64.0.3 02:00:0a:40:00:03 | rev 7 | changed <host1> <host2>
     > endpoint a/x@host2 aliases=two,web ports=8080:80/ingress
-    port-taken /endpoints/0/ports/0/hostPort: TCP ingress port 8080 forwards to the endpoint web1 of a already. Endpoints share it if they are on one network and have the same first alias | {"endpoint":"<web1>"}
+    port-taken /endpoints/0/ports/0/hostPort: TCP ingress port 8080 already forwards to the endpoint web1 of a. Endpoints share it if they are on one network and have the same first alias | {"endpoint":"<web1>"}
     > endpoint b/x@host2 aliases=web ports=8080:80/ingress
-    port-taken /endpoints/0/ports/0/hostPort: TCP ingress port 8080 forwards to the endpoint web1 of a already. Endpoints share it if they are on one network and have the same first alias | {"endpoint":"<web1>"}
+    port-taken /endpoints/0/ports/0/hostPort: TCP ingress port 8080 already forwards to the endpoint web1 of a. Endpoints share it if they are on one network and have the same first alias | {"endpoint":"<web1>"}
     > endpoint a/x@host2 ports=9000:80/ingress a/y@host2 ports=9000:80/ingress
-    port-taken /endpoints/1/ports/0/hostPort: TCP ingress port 9000 forwards to the endpoint x of a already. Endpoints share it if they are on one network and have the same first alias | {"endpoint":"<x>"}
+    port-taken /endpoints/1/ports/0/hostPort: TCP ingress port 9000 already forwards to the endpoint x of a. Endpoints share it if they are on one network and have the same first alias | {"endpoint":"<x>"}
     > drop web2
     ids <web2> | rev 8 | changed <host1> <host2>
   `);
@@ -96,11 +96,11 @@ Deno.test("a port of every host is taken on each of them", () => {
     > endpoint a/web@host1 ports=8080:80/ingress
     web 10.64.0.2 02:00:0a:40:00:02 | rev 6 | changed <host1> <host2>
     > endpoint b/x@host2 ports=127.0.0.1:8080:80
-    port-taken /endpoints/0/ports/0/hostPort: TCP ingress port 8080 forwards to the endpoint web of a already | {"endpoint":"<web>"}
+    port-taken /endpoints/0/ports/0/hostPort: TCP ingress port 8080 already forwards to the endpoint web of a | {"endpoint":"<web>"}
     > endpoint b/x@host2 ports=8080:80/udp,9000:80
     x 10.64.1.2 02:01:0a:40:01:02 | rev 7 | changed <host2>
     > endpoint a/y@host1 ports=9000:80/ingress
-    port-taken /endpoints/0/ports/0/hostPort: TCP port 9000 of host2 forwards to the endpoint x of b already | {"endpoint":"<x>"}
+    port-taken /endpoints/0/ports/0/hostPort: TCP port 9000 of host2 already forwards to the endpoint x of b | {"endpoint":"<x>"}
   `);
 });
 

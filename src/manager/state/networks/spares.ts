@@ -18,7 +18,7 @@ export function requireRoomForSpares(tables: Tables, asked: readonly NewEndpoint
   asked.forEach(({ id: _, networkId, nodeId, isSpare, ...chosen }, position) => {
     if (isSpare !== true) return;
     const field = `/endpoints/${position}/isSpare`;
-    if (Object.keys(chosen).length > 0) rejectValue(field, "Nothing can be chosen for a spare");
+    if (Object.keys(chosen).length > 0) rejectValue(field, "A spare endpoint takes no options");
     requireLevel(tables, SPARE, present(tables.nodes.get(nodeId), "The node of a spare"), field);
     const network = present(tables.networks.get(networkId), "The network");
     const { name, spare = 0 } = network;

@@ -16,15 +16,15 @@ const UNUSABLE: readonly (readonly [Cidr, string])[] = [
 export function subnet(shortest: number, longest: number): Check<string> {
   return (value, at) => {
     if (typeof value === "string" && value.includes(":")) {
-      rejectValue(at, "This must be an IPv4 prefix. A network can have an IPv6 prefix beside it");
+      rejectValue(at, "This must be an IPv4 prefix. A network's IPv6 prefix is set separately");
     }
     const checked = Cidr.parse(prefix(value, at));
     if (checked.prefixLength < shortest) {
-      rejectValue(at, `${checked} is too large: the shortest length is /${shortest}`);
+      rejectValue(at, `${checked} is too large: the minimum prefix length is /${shortest}`);
     }
     if (checked.prefixLength > longest) {
-      const reason = longest === 29 ? ": three addresses of a subnet are never given out" : "";
-      rejectValue(at, `${checked} is too small: the longest length is /${longest}${reason}`);
+      const reason = longest === 29 ? ", because three addresses in each subnet are reserved" : "";
+      rejectValue(at, `${checked} is too small: the maximum prefix length is /${longest}${reason}`);
     }
     for (const [unusable, what] of UNUSABLE) {
       if (checked.overlaps(unusable)) {
@@ -51,7 +51,10 @@ export const subnet6: Check<string> = (value, at) => {
   }
   const checked = Cidr.parse(prefix(value, at));
   if (checked.prefixLength !== 64) {
-    rejectValue(at, `${checked} is not a /64, and the IPv6 prefix of a network must be one`);
+    rejectValue(
+      at,
+      `${checked} is not a /64, which is the required size for a network's IPv6 prefix`,
+    );
   }
   if (!USABLE_6.some((usable) => usable.overlaps(checked))) {
     rejectValue(at, `${checked} is neither unique local (fd00::/8) nor global (2000::/3)`);

@@ -63,7 +63,7 @@ export function withSwitchover(
   if (!begins && giveUp.length === 0) return network;
   const { name, switchover } = network;
   if (!begins && switchover === undefined) {
-    rejectValue("/giveUp", `${name} is not becoming encrypted, so it waits for no host`);
+    rejectValue("/giveUp", `${name} is not being encrypted, so it is not waiting for any host`);
   }
   if (switchover?.step === "done") return network;
   const hosts = [...switchoverHostsOf(tables, network.id).all].flatMap((id) =>
@@ -73,7 +73,7 @@ export function withSwitchover(
   if (stranger !== undefined) {
     rejectValue(
       "/giveUp",
-      `${name} does not wait for ${tables.nodes.get(stranger)?.facts.hostname ?? "this host"}`,
+      `${name} is not waiting for ${tables.nodes.get(stranger)?.facts.hostname ?? "this host"}`,
     );
   }
   const givenUp = [...new Set([...switchover?.givenUp ?? [], ...giveUp])].sort();
@@ -164,9 +164,9 @@ function requireAble(
   const sentences = [
     `${name} cannot be encrypted yet`,
     older.length > 0 && `Upgrade ${hostnamesOf(older)} to 0.6.0`,
-    unable.length > 0 && `${hostnamesOf(unable)} cannot encrypt: agent node inspect says why`,
+    unable.length > 0 && `${hostnamesOf(unable)} cannot encrypt: see agent node inspect`,
     entries.length > 0 &&
-    `Only its ingress ports need ${hostnamesOf(entries)}: --give-up goes on without them`,
+    `Only its ingress ports need ${hostnamesOf(entries)}. Use --give-up to continue without them`,
   ];
   reject(
     older.length > 0 ? "upgrade-needed" : "encryption-unavailable",
@@ -183,6 +183,6 @@ function freeVni({ networks, switchovers }: Tables): number {
   for (let vni = MAX_SWITCHOVERS; vni > 0; vni--) if (!taken.has(vni)) return vni;
   reject(
     "vnis-exhausted",
-    `${MAX_SWITCHOVERS} networks are becoming encrypted: wait for one of them`,
+    `${MAX_SWITCHOVERS} networks are already being encrypted. Wait for one to finish`,
   );
 }

@@ -42,15 +42,16 @@ export function claimHostname(
 function rejectTaken(holder: Node, hostname: string, field: string, asking: Spoke): never {
   const { id, facts } = holder;
   if (!knowEachOther(asking, spokeOf(holder))) {
-    const message = `A member is called ${
+    const message = `A member is already called ${
       quote(hostname)
-    } already. Give this host a different hostname`;
+    }. Give this host a different hostname`;
     reject("node-exists", message, { field });
   }
   reject(
     "node-exists",
-    `A member is called ${quote(hostname)} already (${id}, at ${facts.vtepAddress}). ` +
-      `Give this host a different hostname. Or, if that host is gone: agent node rm ${facts.hostname}`,
+    `A member is already called ${quote(hostname)} (${id}, at ${facts.vtepAddress}). ` +
+      "Give this host a different hostname. " +
+      `Or, if that host is gone: agent node rm ${facts.hostname}`,
     { field, details: { node: id } },
   );
 }

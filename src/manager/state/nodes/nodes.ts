@@ -37,8 +37,8 @@ export const joinNode: Decide<"node.join"> = (tables, body) => {
   if (token === undefined) {
     reject(
       "token-unknown",
-      "The token is not known: it was deleted, or is of a different cluster. " +
-        "Make one on a manager: agent token create",
+      "Unknown token: it was deleted, or belongs to a different cluster. " +
+        "Create one on a manager: agent token create",
     );
   }
   // Before the checks of expiry and uses: a node that lost the reply must get it, even after the last use.
@@ -128,7 +128,7 @@ export function newMember(
   tokenId: Id | null,
   leaving: readonly Node[] = [],
 ): (revision: number) => void {
-  if (tables.nodes.has(node.id)) rejectValue("/node/id", "A node has this id already");
+  if (tables.nodes.has(node.id)) rejectValue("/node/id", "A node with this ID already exists");
   requireUnusedKey(tables, node.certificate, "/node/certificate/spkiHash");
   if (node.role === "manager") requireManagerLevel(tables, node.facts);
   const freeName = claimHostname(tables, node.facts.hostname, leaving, spokeOf(node));
@@ -142,8 +142,8 @@ export function newMember(
   if (tables.keys.indexes.peek() === null) {
     reject(
       "indexes-exhausted",
-      "All 65535 indexes of nodes are in use, or may still be in SAs on hosts that have not " +
-        "confirmed their deletion: remove nodes that are gone for good",
+      "All 65535 node indexes are in use, or reserved until hosts confirm that their SAs are " +
+        "deleted. Remove nodes that are permanently gone",
     );
   }
   return (revision) => {
@@ -255,7 +255,8 @@ export const updateNode: Decide<"node.update"> = (tables, asked) => {
     tables,
     { ...kept, ...placeOf(node), ...labelled },
     (networks) =>
-      `Without these labels the node is not allowed on ${networks}, where it has endpoints: delete them first`,
+      `Without these labels the node is not allowed on ${networks}, where it has endpoints. ` +
+      "Delete them first",
   );
   if (role === "worker") requireOtherManager(tables, node);
   const isReroled = role !== node.role;
@@ -379,7 +380,7 @@ function requireUnusedKey(tables: Tables, certificate: CertificateRecord, field:
   if (holder === undefined) return;
   reject(
     "node-exists",
-    `The key belongs to the member ${holder.facts.hostname} already: make a new key`,
+    `The key already belongs to the member ${holder.facts.hostname}. Make a new key`,
     { field, details: { node: holder.id } },
   );
 }
@@ -403,17 +404,17 @@ function requireOtherSpoke(tables: Tables, node: Node, site: string): void {
   if (tables.level < Level.fleets || siteNamed(tables, site)?.isSpoke === false) {
     rejectValue(
       "/site",
-      `${hostname} is in the spoke ${siteOf(node)}, and cannot leave it${
-        tables.level < Level.fleets ? "" : " for a hub"
-      }. Remove the node, and let it join with a token for the other site`,
+      `${hostname} is in the spoke ${siteOf(node)}, and cannot leave ` +
+        `it${tables.level < Level.fleets ? "" : " for a hub"}. ` +
+        "Remove the node, then rejoin it with a token for the other site",
     );
   }
   const prefixes = tables.routes.ofNode(node.id).map(({ prefix }) => prefix).sort();
   if (prefixes.length === 0) return;
   reject(
     "in-use",
-    `${hostname} routes ${prefixes.slice(0, 10).join(", ")} for the spoke ${siteOf(node)}: ` +
-      "remove that first, with `agent route rm`",
+    `${hostname} routes ${prefixes.slice(0, 10).join(", ")} for the spoke ${siteOf(node)}. ` +
+      "Remove those routes first with `agent route rm`",
     { field: "/site" },
   );
 }

@@ -11,11 +11,11 @@ Deno.test("a join takes one use of the token, and a repeated join none", () => {
     > join host2
     <host2> host2 | rev 3
     > join host3 token=other
-    token-unknown: The token is not known: it was deleted, or is of a different cluster. Make one on a manager: agent token create
+    token-unknown: Unknown token: it was deleted, or belongs to a different cluster. Create one on a manager: agent token create
     > join host3
     <host3> host3 | rev 4 | changed <host3>
     > join host4
-    token-used-up: The token is used up. Make one on a manager: agent token create
+    token-used-up: The token is used up. Create a new one on a manager: agent token create
     > join host2
     <host2> host2 | rev 4
   `);
@@ -32,13 +32,13 @@ Deno.test("a repeated join is answered after the token has expired, but not afte
     > wait 61
     ok
     > join host3
-    token-expired: The token has expired. Make one on a manager: agent token create
+    token-expired: The token has expired. Create a new one on a manager: agent token create
     > join host2
     <host2> host2 | rev 3
     > revoke token
     <token> | rev 4
     > join host2
-    token-unknown: The token is not known: it was deleted, or is of a different cluster. Make one on a manager: agent token create
+    token-unknown: Unknown token: it was deleted, or belongs to a different cluster. Create one on a manager: agent token create
   `);
 });
 
@@ -64,7 +64,7 @@ Deno.test("a host's name is unique among members, in either case", () => {
     > token token
     token worker uses 10 | rev 2
     > join other hostname=HOST1
-    node-exists /node/facts/hostname: A member is called "HOST1" already (<host1>, at 192.0.2.1). Give this host a different hostname. Or, if that host is gone: agent node rm host1 | {"node":"<host1>"}
+    node-exists /node/facts/hostname: A member is already called "HOST1" (<host1>, at 192.0.2.1). Give this host a different hostname. Or, if that host is gone: agent node rm host1 | {"node":"<host1>"}
     > join other hostname=aaaaaaaaaaaaaaaaaaaaaaaaaa
     invalid-value /node/facts/hostname: A host's name is 1 to 253 letters, digits, dots, hyphens and underscores, begins and ends with a letter or digit, and does not look like an id
     > join other hostname=-a
@@ -72,7 +72,7 @@ Deno.test("a host's name is unique among members, in either case", () => {
     > join host2
     <host2> host2 | rev 3 | changed <host2>
     > describe host2 hostname=host1
-    node-exists /facts/hostname: A member is called "host1" already (<host1>, at 192.0.2.1). Give this host a different hostname. Or, if that host is gone: agent node rm host1 | {"node":"<host1>"}
+    node-exists /facts/hostname: A member is already called "host1" (<host1>, at 192.0.2.1). Give this host a different hostname. Or, if that host is gone: agent node rm host1 | {"node":"<host1>"}
     > describe host2 hostname=Host2
     <host2> | rev 4 | changed <host2>
     > describe host2 hostname=renamed
@@ -91,15 +91,15 @@ Deno.test("a key and an id belong to one node", () => {
     > token second
     token worker uses 10 | rev 3
     > join host2 key=host1
-    node-exists /node/certificate/spkiHash: The key belongs to the member host1 already: make a new key | {"node":"<host1>"}
+    node-exists /node/certificate/spkiHash: The key already belongs to the member host1. Make a new key | {"node":"<host1>"}
     > join host2 id=host1
-    invalid-value /node/id: A node has this id already
+    invalid-value /node/id: A node with this ID already exists
     > join host2
     <host2> host2 | rev 4 | changed <host2>
     > join host3 key=host2 token=second
-    node-exists /node/certificate/spkiHash: The key belongs to the member host2 already: make a new key | {"node":"<host2>"}
+    node-exists /node/certificate/spkiHash: The key already belongs to the member host2. Make a new key | {"node":"<host2>"}
     > certify host1 key=host2
-    node-exists /certificate/spkiHash: The key belongs to the member host2 already: make a new key | {"node":"<host2>"}
+    node-exists /certificate/spkiHash: The key already belongs to the member host2. Make a new key | {"node":"<host2>"}
   `);
 });
 
@@ -218,7 +218,7 @@ Deno.test("labels that allow a node on a network cannot be removed while it has 
     > endpoint a/x@host1
     x 10.64.0.2 02:00:0a:40:00:02 | rev 3 | changed <host1>
     > label host1 labels=zone:b
-    in-use: Without these labels the node is not allowed on a, where it has endpoints: delete them first | {"endpoints":["<x>"],"endpointCount":1}
+    in-use: Without these labels the node is not allowed on a, where it has endpoints. Delete them first | {"endpoints":["<x>"],"endpointCount":1}
     > label host1 labels=zone:a,rack:1
     <host1> labels {"rack":"1","zone":"a"} | rev 4
     > label host1 labels=zone:a,rack:1

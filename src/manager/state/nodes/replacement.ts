@@ -18,7 +18,8 @@ export function findReplaceable(tables: Tables, id: Id, field: string): Node {
   if (node.role === "manager") {
     rejectValue(
       field,
-      `${hostname} is a manager, and a token replaces only a worker: agent node demote ${hostname}`,
+      `${hostname} is a manager, and a token can replace only a worker. ` +
+        `First run: agent node demote ${hostname}`,
     );
   }
   return node;
@@ -39,7 +40,7 @@ export function asReplacement(joining: NewNode, old: Node): NewNode {
   if (other !== undefined) {
     rejectValue(
       "/node/labels",
-      `The token gives the labels of ${hostname}: leave the label ${quote(other)} out of the join`,
+      `The token copies the labels of ${hostname}. Join without the label ${quote(other)}`,
     );
   }
   return { ...joining, labels, claimedLabels, facts: { ...joining.facts, hostname } };

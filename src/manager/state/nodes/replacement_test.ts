@@ -81,14 +81,17 @@ Deno.test("a token replaces one worker, once, in its site and with its labels", 
   const talk = withToken();
   assertRefused(talk, "token a uses=1 replaces=host1", /host1 is a manager/);
   assertRefused(talk, "token a uses=1 replaces=nobody", /^not-found/);
-  assertRefused(talk, "token a uses=2 replaces=box7", /is for one host/);
-  assertRefused(talk, "token a uses=1 role=manager replaces=box7", /is for a worker/);
+  assertRefused(talk, "token a uses=2 replaces=box7", /can be used by only one host/);
+  assertRefused(talk, "token a uses=1 role=manager replaces=box7", /must have the worker role/);
   for (const more of [{ site: "shop" }, { labels: { role: "cloud" } }]) {
     const { kind, body } = talk.command("token", ["a", "uses=1", "replaces=box7"]);
-    assert.match(talk.format(talk.apply({ kind, body: { ...body, ...more } })), /of that node/);
+    assert.match(
+      talk.format(talk.apply({ kind, body: { ...body, ...more } })),
+      /so it cannot set its own/,
+    );
   }
   assertRefused(talk, `${SPARE} site=elsewhere`, /is in the site default/);
-  assertRefused(talk, `${SPARE} labels=role:cloud`, /leave the label "role" out/);
+  assertRefused(talk, `${SPARE} labels=role:cloud`, /Join without the label "role"/);
   assertDone(talk, "token second uses=1 replaces=box7", "token third uses=1 replaces=host3");
   assertDone(talk, SPARE, SPARE, "role host3 to=manager");
   assertRefused(talk, "join other level=11 token=box", /^token-used-up/);

@@ -102,7 +102,8 @@ export function requireCarrierPortFree(settings: Settings, field: string): void 
   if (taker === undefined) return;
   reject(
     "port-taken",
-    `Packets between sites need UDP port ${CARRIER_PORT}, and the setting ${taker} takes it: choose a different value`,
+    `Packets between sites need UDP port ${CARRIER_PORT}, which conflicts with the setting ` +
+      `${taker}. Choose a different value`,
     { field },
   );
 }

@@ -21,8 +21,8 @@ export function requireWithinSizes(tables: Tables, { kind, body }: Command): voi
     if (!isNew || tables.nodes.size - tables.managers.size < MAX_WORKERS) return;
     reject(
       "quota-exceeded",
-      `The cluster has ${MAX_WORKERS} workers, and a leader carries no more. Remove hosts that are gone ` +
-        "(agent node rm), or create a second cluster",
+      `The cluster has reached its limit of ${MAX_WORKERS} workers. ` +
+        "Remove hosts that are gone (agent node rm), or create a second cluster",
     );
   }
   if (kind !== "endpoints.create") return;
@@ -40,8 +40,8 @@ export function requireWithinSizes(tables: Tables, { kind, body }: Command): voi
     if (all.length <= most) continue;
     reject(
       "quota-exceeded",
-      `The network ${network.name} may be on at most ${most} hosts. Use a host that is on it ` +
-        "already, or a further network",
+      `The network ${network.name} may be on at most ${most} hosts. ` +
+        "Use a host that is already on it, or add a new network",
     );
   }
 }

@@ -25,7 +25,7 @@ Deno.test("a leader proposes no worker and no host of a network beyond its limit
   apply(join(MAX_WORKERS));
   assert.match(
     refusal(join(MAX_WORKERS + 1)) ?? "",
-    /^quota-exceeded: The cluster has 10000 workers/,
+    /^quota-exceeded: The cluster has reached its limit of 10000 workers/,
   );
   assert.equal(refusal(join(MAX_WORKERS)), null, "a host that has lost the answer");
   assert.equal(refusal(`${join(MAX_WORKERS + 1)} role=manager`), null);
@@ -39,5 +39,9 @@ Deno.test("a leader proposes no worker and no host of a network beyond its limit
     /^quota-exceeded: The network shop may be on at most 3000 hosts/,
   );
   apply(further);
-  assert.equal(refusal(endpoint("second", MAX_NETWORK_HOSTS + 1)), null, "a host that is on it");
+  assert.equal(
+    refusal(endpoint("second", MAX_NETWORK_HOSTS + 1)),
+    null,
+    /a host that is already on it/,
+  );
 });

@@ -14,9 +14,9 @@ import { findReplaceable } from "./replacement.ts";
 const EXPIRED_KEPT_MS = 7 * 24 * 60 * 60 * 1000;
 
 export const createToken: Decide<"token.create"> = (tables, body) => {
-  if (tables.tokens.has(body.id)) rejectValue("/id", "A token has this id already");
+  if (tables.tokens.has(body.id)) rejectValue("/id", "A token with this ID already exists");
   if (tables.tokenBySecret.has(body.secretHash)) {
-    rejectValue("/secretHash", "A token has this secret already");
+    rejectValue("/secretHash", "A token with this secret already exists");
   }
   const { operatorId, replacesNode } = body;
   if (replacesNode !== undefined) requireReplacement(tables, replacesNode, body);
@@ -72,7 +72,7 @@ export const deleteToken: Decide<"token.delete"> = (tables, body) => {
 /** Why a token admits no further host; null: it does. */
 export function refusalOfToken(token: Token, now: Moment, history: RootHistory): Rejection | null {
   const refusal = (code: Rejection["code"], why: string): Rejection => (
-    { code, message: `The token ${why}. Make one on a manager: agent token create` }
+    { code, message: `The token ${why}. Create a new one on a manager: agent token create` }
   );
   if (ageMs(token.created, now) >= token.lifetimeMs) return refusal("token-expired", "has expired");
   if (token.usesLeft <= 0) return refusal("token-used-up", "is used up");
@@ -85,9 +85,15 @@ function requireReplacement(tables: Tables, id: Id, body: CommandBodies["token.c
   const what = `A token that replaces ${
     findReplaceable(tables, id, "/replacesNode").facts.hostname
   }`;
-  if (body.role !== "worker") rejectValue("/role", `${what} is for a worker`);
-  if (body.uses !== 1) rejectValue("/uses", `${what} is for one host`);
-  if (body.labels !== undefined) rejectValue("/labels", `${what} gives the labels of that node`);
-  if (body.site !== undefined) rejectValue("/site", `${what} gives the site of that node`);
-  if (body.isSpoke !== undefined) rejectValue("/isSpoke", `${what} gives the site of that node`);
+  if (body.role !== "worker") rejectValue("/role", `${what} must have the worker role`);
+  if (body.uses !== 1) rejectValue("/uses", `${what} can be used by only one host`);
+  if (body.labels !== undefined) {
+    rejectValue("/labels", `${what} inherits that node's labels, so it cannot set its own`);
+  }
+  if (body.site !== undefined) {
+    rejectValue("/site", `${what} inherits that node's site, so it cannot set its own`);
+  }
+  if (body.isSpoke !== undefined) {
+    rejectValue("/isSpoke", `${what} inherits that node's site, so it cannot set its own`);
+  }
 }

@@ -22,7 +22,7 @@ Deno.test("a token has a lifetime and a number of uses", () => {
     > token c uses=100000
     token worker uses 100000 | rev 4
     > token c
-    invalid-value /id: A token has this id already
+    invalid-value /id: A token with this ID already exists
   `);
 });
 
@@ -54,7 +54,7 @@ Deno.test("a token expires at its time", () => {
     > wait 0.001
     ok
     > join host3
-    token-expired: The token has expired. Make one on a manager: agent token create
+    token-expired: The token has expired. Create a new one on a manager: agent token create
   `);
 });
 
@@ -69,13 +69,13 @@ Deno.test("for a week, an expired token is distinguished from an unknown one", (
     > token second
     token worker uses 10 | rev 3
     > join host2
-    token-expired: The token has expired. Make one on a manager: agent token create
+    token-expired: The token has expired. Create a new one on a manager: agent token create
     > wait 61
     ok
     > token third
     token worker uses 10 | rev 4
     > join host2
-    token-unknown: The token is not known: it was deleted, or is of a different cluster. Make one on a manager: agent token create
+    token-unknown: Unknown token: it was deleted, or belongs to a different cluster. Create one on a manager: agent token create
   `);
 });
 

@@ -11,11 +11,11 @@ export const routePrefix: Check<string> = (value, at) => {
   if (value === "0.0.0.0/0") {
     rejectValue(
       at,
-      "A default route would send the hosts' own packets into the network: name the subnets",
+      "A default route would send the hosts' own packets into the network. Route specific subnets instead",
     );
   }
   if (typeof value === "string" && value.includes(":")) {
-    rejectValue(at, "Routes are only for IPv4, and this prefix is of IPv6");
+    rejectValue(at, "Routes support only IPv4 prefixes");
   }
   return subnet(8, 32)(value, at);
 };

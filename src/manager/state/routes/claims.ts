@@ -69,8 +69,8 @@ export function requireOutsidePool(tables: Tables, prefix: string, field: string
   if (!overlap(prefix, addressPool)) return;
   reject(
     "subnet-taken",
-    `${prefix} overlaps the pool ${addressPool}, from which networks get their subnets: ` +
-      "choose a different one, or change the setting address-pool",
+    `${prefix} overlaps the pool ${addressPool}, from which networks get their subnets. ` +
+      "Choose a different one, or change the setting address-pool",
     { field },
   );
 }
@@ -123,8 +123,9 @@ export function requireNoHostsIn(
   const rule = router === undefined || own.isPublic
     ? "choose a prefix without it"
     : tables.sites.areSeveral
-    ? `only hosts of its own site may stand in a LAN that ${router.facts.hostname} routes`
-    : "with one site, a LAN with further hosts is the underlay, which workloads reach by egress";
+    ? `a LAN that ${router.facts.hostname} routes may contain only hosts from the same site`
+    : "in a single-site cluster, a LAN that contains other hosts is the underlay, which " +
+      "workloads reach through egress";
   reject(
     "subnet-in-use-on-host",
     `${prefix} contains the ${
@@ -193,8 +194,9 @@ function requireOutsideRealPrefixes(tables: Tables, prefix: string, field: strin
   const { id, name } = present(tables.networks.get(route.networkId), "The network of a route");
   reject(
     "subnet-taken",
-    `${prefix} overlaps ${route.to}, to which the route ${route.prefix} of the network ${name} is mapped: ` +
-      "choose a different one. An equal LAN needs a mapped route, too",
+    `${prefix} overlaps ${route.to}, to which the route ${route.prefix} of the network ` +
+      `${name} is mapped. Choose a different prefix. ` +
+      "A second LAN with the same addresses also needs a mapped route",
     { field, details: { network: id } },
   );
 }

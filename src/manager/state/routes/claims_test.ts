@@ -64,7 +64,7 @@ Deno.test("a prefix that no route can have is refused with the reason", () => {
       ["128.0.0.0/1", /too large/],
       ["192.168.7.1/24", /the network is 192\.168\.7\.0\/24/],
       ["192.168.7.1", /is not address\/length/],
-      ["fd00::/64", /IPv6/],
+      ["fd00::/64", /only IPv4/],
       ["127.0.0.1/32", /loopback/],
       ["169.254.169.0/24", /link-local/],
       ["224.0.0.0/24", /multicast/],
@@ -106,7 +106,7 @@ Deno.test("a host routes the LAN on which it stands, unless its address there is
   assertRefused(
     talk,
     "route shop 192.0.2.0/24 @host1",
-    /of the host host.: with one site/,
+    /of the host host.: in a single-site cluster/,
   );
   assertDone(talk, "describe host3 level=6 vtep=100.1.1.3");
   assertRefused(talk, "route shop 100.1.1.0/24 @host3", /the public address 100\.1\.1\.3/);

@@ -33,7 +33,7 @@ export class HostDraft {
     }
     const holder = this.#tables.networkIndex(network.id).hosts.get(node.id);
     if ((holder !== undefined && holder.id !== id) || this.#taken.has(network.id + node.id)) {
-      reject("in-use", `${node.facts.hostname} has an interface on ${network.name} already`, {
+      reject("in-use", `${node.facts.hostname} already has an interface on ${network.name}`, {
         field: `${field}/isHost`,
         ...(holder !== undefined && { details: { endpoint: holder.id } }),
       });

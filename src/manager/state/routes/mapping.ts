@@ -12,7 +12,7 @@ export function requireMappable(tables: Tables, { prefix, to, via }: NetworkRout
   if (via !== null) {
     rejectValue(
       "/to",
-      `Only a host's interface maps addresses. The workload ${via} gets them as they are`,
+      `Only a host's interface can map addresses. The workload ${via} receives them unchanged`,
     );
   }
   const { length } = ipv4Prefix(prefix);
@@ -22,7 +22,7 @@ export function requireMappable(tables: Tables, { prefix, to, via }: NetworkRout
   if (to === prefix) {
     rejectValue(
       "/to",
-      `${prefix} would be mapped to itself: leave --to out, or choose a free prefix for the route`,
+      `${prefix} would be mapped to itself. Omit --to, or choose a free prefix for the route`,
     );
   }
   requireOutsideClaims(tables, to, "/to");
@@ -43,8 +43,9 @@ export function requireSingleMapping(
   const { hostname } = present(tables.nodes.get(nodeId), "The node of a router").facts;
   reject(
     "subnet-taken",
-    `${hostname} maps ${other.prefix} to ${other.to} already, which overlaps ${to}. ` +
-      "A machine has one address on a network: remove that route, or choose a different host",
+    `${hostname} already maps ${other.prefix} to ${other.to}, which overlaps ${to}. ` +
+      "A machine can have only one address on a network. " +
+      "Remove that route, or choose a different host",
     { field: "/to", details: { network: networkId } },
   );
 }
@@ -57,8 +58,8 @@ export function requireSameMapping(
 ): void {
   if (asked.to === to) return;
   const fact = to === undefined
-    ? `${prefix} is routed without --to already`
-    : `${prefix} is routed with --to ${to} already`;
+    ? `${prefix} is already routed without --to`
+    : `${prefix} is already routed with --to ${to}`;
   reject(
     "subnet-taken",
     `${fact}. To change that, remove the route first: agent route rm ${network.name} ${prefix}`,

@@ -62,30 +62,34 @@ Deno.test("a bad or clashing real prefix is refused with the cause", () => {
   const talk = shops(`route shop ${SEVEN} @box7 to=${REAL}`, "route shop 172.20.0.0/16 vpn@cloud");
   for (
     const [words, why] of [
-      [`${EIGHT} vpn@box8 to=${REAL}`, /^invalid-value \/to: Only a host's interface maps/],
+      [`${EIGHT} vpn@box8 to=${REAL}`, /^invalid-value \/to: Only a host's interface can map/],
       [`${EIGHT} @box8 to=192.168.0.0/23`, /^invalid-value \/to: .* must be a \/24/],
       [`${EIGHT} @box8 to=${EIGHT}`, /^invalid-value \/to: .* mapped to itself/],
       [`${EIGHT} @box8 to=127.0.0.0/24`, /loopback/],
       [`${EIGHT} @box8 to=169.254.169.0/24`, /link-local/],
-      [`${EIGHT} @box8 to=fd00::/120`, /only for IPv4/],
+      [`${EIGHT} @box8 to=fd00::/120`, /only IPv4/],
       [`${EIGHT} @box8 to=10.64.0.0/24`, /^subnet-taken \/to: .* of the network shop/],
       [`${EIGHT} @box8 to=10.65.0.0/24`, /^subnet-taken \/to: .* the pool/],
       [`${EIGHT} @box8 to=172.20.1.0/24`, /^subnet-taken \/to: .* the route 172\.20\.0\.0\/16/],
       [`${EIGHT} @box8 to=${SEVEN}`, /^subnet-taken \/to: .* the route 10\.200\.7\.0\/24/],
       [
         "10.200.8.20/32 @box7 to=192.168.1.20/32",
-        /^subnet-taken \/to: box7 maps 10\.200\.7\.0\/24/,
+        /^subnet-taken \/to: box7 already maps 10\.200\.7\.0\/24/,
       ],
-      [`${SEVEN} @box7`, /routed with --to 192\.168\.1\.0\/24 already/],
-      [`${SEVEN} @box7 to=192.168.2.0/24`, /routed with --to 192\.168\.1\.0\/24 already/],
+      [`${SEVEN} @box7`, /already routed with --to 192\.168\.1\.0\/24/],
+      [`${SEVEN} @box7 to=192.168.2.0/24`, /already routed with --to 192\.168\.1\.0\/24/],
       [
         `${SEVEN} @spare standby=yes to=192.168.2.0/24`,
-        /routed with --to 192\.168\.1\.0\/24 already/,
+        /already routed with --to 192\.168\.1\.0\/24/,
       ],
     ] as const
   ) assertRefused(talk, `route shop ${words}`, why);
   assertDone(talk, `route shop ${EIGHT} @spare to=${REAL}`);
-  assertRefused(talk, `route shop ${SEVEN} @spare standby=yes`, /spare maps 10\.200\.8\.0\/24/);
+  assertRefused(
+    talk,
+    `route shop ${SEVEN} @spare standby=yes`,
+    /spare already maps 10\.200\.8\.0\/24/,
+  );
 });
 
 Deno.test("no host has an address in a mapped prefix, not even its router", () => {

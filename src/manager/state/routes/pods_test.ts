@@ -52,7 +52,7 @@ Deno.test("a worker gets a prefix only on one pod network that allows it", () =>
 Deno.test("a node keeps its prefix while it has no pods, and the prefix is closed", () => {
   const talk = routable(PODS, enable(1), enable(2));
   const endpointOf = () => projected(talk, "host1").networks[0]?.routes?.[1]?.endpointId;
-  assertRefused(talk, "unroute pods 10.244.1.0/24", /^in-use: The pods of host2/);
+  assertRefused(talk, "unroute pods 10.244.1.0/24", /^in-use: The pods on host2/);
   assertDone(talk, "pods pods2 off");
   assert.equal(endpointOf(), null);
   assertDone(talk, "drop pods2", enable(3), "endpoint pods/again@host2 isHost=yes");
@@ -109,12 +109,12 @@ Deno.test("the refusal to delete a network says how its hosts leave it", () => {
   assertRefused(
     talk,
     "delete pods",
-    /first\. On its nodes of Kubernetes \(2\), run `agent kubernetes disable` \|/,
+    /first\. On its Kubernetes nodes \(2\), run `agent kubernetes disable` \|/,
   );
   assertDone(talk, "endpoint pods/own@host3 isHost=yes");
   assertRefused(
     talk,
     "delete pods",
-    /On its hosts \(1\), run `agent host detach pods`\. On its nodes/,
+    /On its hosts \(1\), run `agent host detach pods`\. On its Kubernetes nodes/,
   );
 });

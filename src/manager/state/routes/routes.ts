@@ -22,7 +22,7 @@ export const addRoute: Decide<"route.add"> = (
   if (keepsSource && route.via !== null) {
     rejectValue(
       "/keepsSource",
-      `Only a host's interface changes source addresses. The workload ${route.via} gets them as they are`,
+      `Only a host's interface rewrites source addresses. The workload ${route.via} receives them unchanged`,
     );
   }
   const before = tables.routes.get(route.prefix);
@@ -64,7 +64,7 @@ export const deleteRoute: Decide<"route.delete"> = (tables, body) => {
   if (route?.networkId !== network.id) {
     reject(
       "not-found",
-      `The network ${network.name} has no route ${body.prefix}: see \`agent route ls\``,
+      `The network ${network.name} has no route ${body.prefix}. See \`agent route ls\``,
       {
         field: "/prefix",
       },
@@ -77,7 +77,8 @@ export const deleteRoute: Decide<"route.delete"> = (tables, body) => {
     const hostname = hostnameOf(tables, route);
     reject(
       "in-use",
-      `The pods of ${hostname} have ${route.prefix}: run \`agent kubernetes disable\` there, or remove the node`,
+      `The pods on ${hostname} use ${route.prefix}. ` +
+        "Run `agent kubernetes disable` there, or remove the node",
       { details: { node: route.nodeId } },
     );
   }
@@ -118,10 +119,9 @@ function requireSameEndpoint(
   if (before.nodeId === nodeId && before.via === via) return;
   reject(
     "subnet-taken",
-    `${prefix} is routed to ${before.via ?? "the host's interface"} on ${
-      hostnameOf(tables, before)
-    } already. ` +
-      `For a second router, use --standby. To change the route, remove it first: agent route rm ${network.name} ${prefix}`,
+    `${prefix} is already routed to ${before.via ?? "the host's interface"} on ` +
+      `${hostnameOf(tables, before)}. To add a second router, use --standby. ` +
+      `To change the route, remove it first: agent route rm ${network.name} ${prefix}`,
     { field: "/prefix", details: { network: network.id } },
   );
 }

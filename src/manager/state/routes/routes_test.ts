@@ -64,7 +64,7 @@ Deno.test("adding a route again sets only whether it keeps the source", () => {
   assertRefused(
     talk,
     `route shop ${LAN} @host3`,
-    /is routed to the host's interface on host2 already/,
+    /is already routed to the host's interface on host2/,
   );
   assertRefused(talk, `route shop ${LAN} vpn@host2`, /agent route rm shop 192\.168\.7\.0\/24/);
   assertRefused(talk, `route shop ${VPN} vpn@host2 keep=yes`, /^invalid-value \/keepsSource/);
@@ -135,14 +135,22 @@ Deno.test("at level 11 a network has 2,048 routes, of which a host has 256, and 
     }
   };
   fill(0);
-  assertRefused(talk, `route shop ${LAN} @host0`, /^routes-exhausted: A host routes at most 256/);
+  assertRefused(
+    talk,
+    `route shop ${LAN} @host0`,
+    /^routes-exhausted: A host can route at most 256/,
+  );
   sayAll(talk, "endpoint shop/db@old");
   const upgrade = /^upgrade-needed.* more than 256 routes .*Upgrade old/;
   assertRefused(talk, `route shop ${LAN} @host1`, upgrade);
   sayAll(talk, "drop db");
   for (let host = 1; host < 8; host++) fill(host);
   assertRefused(talk, "endpoint shop/db@old", upgrade);
-  assertRefused(talk, "route shop 172.20.1.1/32 @host0 standby=yes", /A host routes at most 256/);
+  assertRefused(
+    talk,
+    "route shop 172.20.1.1/32 @host0 standby=yes",
+    /A host can route at most 256/,
+  );
   assertRefused(talk, `route shop ${LAN} @host8`, /^routes-exhausted: A network has at most 2048/);
 });
 

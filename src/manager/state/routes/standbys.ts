@@ -24,7 +24,7 @@ export function withStandby(tables: Tables, network: Network, asked: NetworkRout
   if (route?.networkId !== network.id || route.isPods === true) {
     reject(
       "not-found",
-      `The network ${network.name} has no route ${prefix}: add its first router without --standby`,
+      `The network ${network.name} has no route ${prefix}. Add its first router without --standby`,
       { field: "/prefix" },
     );
   }
@@ -39,7 +39,8 @@ export function withStandby(tables: Tables, network: Network, asked: NetworkRout
   if (asked.keepsSource && !route.keepsSource) {
     rejectValue(
       "/keepsSource",
-      `All routers of ${prefix} treat sources alike: repeat the command of its first router with --keep-source`,
+      `All routers for ${prefix} must handle source addresses the same way. ` +
+        "Add the first router again with --keep-source",
     );
   }
   if (asked.to !== undefined) requireSameMapping(network, route, asked);
@@ -48,9 +49,9 @@ export function withStandby(tables: Tables, network: Network, asked: NetworkRout
   if (spokeOf(first) !== spokeOf(added)) {
     rejectValue(
       "/nodeId",
-      `All routers of a route are in the hubs, or in one spoke. ${first.facts.hostname} is in the site ${
-        siteOf(first)
-      }, and ${added.facts.hostname} in ${siteOf(added)}`,
+      "A route's routers must all be in hubs, or all in one spoke. " +
+        `${first.facts.hostname} is in the site ${siteOf(first)}, but ${added.facts.hostname} is ` +
+        `in ${siteOf(added)}`,
     );
   }
   const same = routersOf(route).find((one) => one.nodeId === nodeId);
@@ -58,15 +59,14 @@ export function withStandby(tables: Tables, network: Network, asked: NetworkRout
   if (same !== undefined) {
     rejectValue(
       "/nodeId",
-      `${prefix} has the router ${same.via} on ${
-        nodeOf(nodeId).facts.hostname
-      } already: choose a different host`,
+      `${prefix} already has the router ${same.via} on ${nodeOf(nodeId).facts.hostname}. ` +
+        "Choose a different host",
     );
   }
   const listed = tables.level >= Level.spokes && { since: tables.revision };
   const next = { ...route, standbys: [...route.standbys ?? [], { nodeId, via, ...listed }] };
   if (next.standbys.length > MAX_STANDBYS) {
-    reject("routes-exhausted", `A route has at most ${MAX_STANDBYS} standby routers`);
+    reject("routes-exhausted", `A route can have at most ${MAX_STANDBYS} standby routers`);
   }
   requireSingleMapping(tables, { ...route, nodeId });
   requireRoomOnHost(tables, asked);
@@ -85,7 +85,8 @@ export function requireRoomOnHost(tables: Tables, { networkId, nodeId }: Network
   if (own.length < MAX_ROUTES_OF_HOST) return;
   reject(
     "routes-exhausted",
-    `A host routes at most ${MAX_ROUTES_OF_HOST} prefixes of a network: remove some, or replace adjacent ones by a shorter prefix`,
+    `A host can route at most ${MAX_ROUTES_OF_HOST} prefixes per network. ` +
+      "Remove some, or merge adjacent ones into a shorter prefix",
   );
 }
 
@@ -93,13 +94,13 @@ export function requireRoomOnHost(tables: Tables, { networkId, nodeId }: Network
 export function withRouterRemoved(tables: Tables, route: NetworkRoute, nodeId: Id): NetworkRoute {
   const hostname = tables.nodes.get(nodeId)?.facts.hostname ?? nodeId;
   if (!routersOf(route).some((one) => one.nodeId === nodeId)) {
-    reject("not-found", `${route.prefix} has no router on ${hostname}: see \`agent route ls\``);
+    reject("not-found", `${route.prefix} has no router on ${hostname}. See \`agent route ls\``);
   }
   const next = withoutRouter(route, nodeId);
   if (next === null) {
     reject(
       "in-use",
-      `${hostname} has the only router of ${route.prefix}. To delete the route, leave --node out`,
+      `${hostname} has the only router for ${route.prefix}. To delete the route, omit --node`,
     );
   }
   requireNoHostsIn(

@@ -51,7 +51,7 @@ Deno.test("a standby that cannot work is refused with the cause", () => {
   const talk = shop();
   assertRefused(talk, "route shop 172.20.0.0/16 @host3 standby=yes", /without --standby/);
   assertRefused(talk, standby("vpn@host3"), /is routed to a host/);
-  assertRefused(talk, standby("@host3 keep=yes"), /treat sources alike/);
+  assertRefused(talk, standby("@host3 keep=yes"), /must handle source addresses/);
   assertRefused(talk, standby("@old"), /Upgrade old/);
   assertRefused(talk, `unroute shop ${LAN} node=host2`, /only router/);
   assertRefused(talk, `unroute shop ${LAN} node=host3`, /no router on host3/);

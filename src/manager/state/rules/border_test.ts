@@ -56,9 +56,12 @@ Deno.test("a host that knows no borders gets no network with one, also before th
 Deno.test("a border that no host could enforce is refused", () => {
   const talk = shop();
   assert.match(change(talk, {}, "outside:any outside:any"), /Only one end/);
-  assert.match(change(talk, {}, "outside:example.com web"), /write its address or prefix/);
+  assert.match(change(talk, {}, "outside:example.com web"), /Use an address or prefix/);
   assertDone(talk, "network pods pods=10.244.0.0/16");
-  assert.match(change(talk, { networkId: idOf("pods"), egress: "deny" }), /not for pod networks/);
+  assert.match(
+    change(talk, { networkId: idOf("pods"), egress: "deny" }),
+    /not supported on the pod network/,
+  );
   assert.match(change(shop(9), {}, "web outside:any"), /border is not valid at the level/);
   assert.match(
     change(shop(10), {}, "web outside:nas."),

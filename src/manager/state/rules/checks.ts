@@ -22,15 +22,15 @@ import { array, type Check, flag, integer, object, oneOf, pattern } from "../che
 import { reject, rejectValue } from "../rejected.ts";
 import { defaultAction, id, labels, nodeIds, prefix } from "../validate.ts";
 
-const ruleId = pattern(RULE_ID, "the id of a rule");
+const ruleId = pattern(RULE_ID, "a rule ID");
 
 const workloadName: Check<string> = (value, at) => {
-  if (typeof value !== "string" || !isRuleName(value)) rejectValue(at, "This is no name or alias");
+  if (typeof value !== "string" || !isRuleName(value)) rejectValue(at, "Invalid name or alias");
   return value;
 };
 
 const namePattern: Check<string> = (value, at) => {
-  if (typeof value !== "string" || !isNamePattern(value)) rejectValue(at, "This is no name of DNS");
+  if (typeof value !== "string" || !isNamePattern(value)) rejectValue(at, "Invalid DNS name");
   return value;
 };
 
@@ -66,10 +66,10 @@ const hostChoice = object({ ids: nodeIds, labels }, {});
 const trusted: Check<TrustedHosts> = (value, at) => {
   const hosts = hostChoice(value, at);
   if (hosts.ids.length > MAX_RULES.hosts) {
-    rejectValue(at, `A rule lists at most ${MAX_RULES.hosts} hosts: give them a label`);
+    rejectValue(at, `A rule can list at most ${MAX_RULES.hosts} hosts. Use a label instead`);
   }
   if (hosts.ids.length + Object.keys(hosts.labels).length === 0) {
-    rejectValue(at, "Name a trusted host or a label");
+    rejectValue(at, "Specify a trusted host or a label");
   }
   return hosts;
 };
@@ -87,13 +87,13 @@ export const terms: Check<RuleTerms> = (value, at) => {
   if (rule.trusted !== undefined && from.kind !== "name" && to.kind !== "name") {
     rejectValue(
       `${at}/trusted`,
-      "Trusted hosts limit the names of a rule, and this one has no name",
+      "Trusted hosts apply only to workload names, and this rule has none",
     );
   }
   if (
     from.kind === "subnet" && to.kind === "subnet" &&
     Cidr.parse(from.prefix).family !== Cidr.parse(to.prefix).family
-  ) rejectValue(`${at}/to`, "No connection leads from IPv4 to IPv6, or back");
+  ) rejectValue(`${at}/to`, "A rule cannot mix IPv4 and IPv6");
   requireOneCrossing(rule, at);
   requireOneSpoke(rule, at);
   return rule;
@@ -104,7 +104,7 @@ function requireOneSpoke({ from, to }: RuleTerms, at: string): void {
     end.kind === "name" ? splitSpokeRuleName(end.name)?.site : undefined
   );
   if (knowEachOther(one, other)) return;
-  rejectValue(`${at}/to`, `No packet passes between two spokes, such as ${one} and ${other}`);
+  rejectValue(`${at}/to`, `Traffic cannot pass between two spokes (${one} and ${other})`);
 }
 
 function requireOneCrossing({ from, to }: RuleTerms, at: string): void {
@@ -113,19 +113,19 @@ function requireOneCrossing({ from, to }: RuleTerms, at: string): void {
   if ([from, to].some((end) => end.kind === "host" || namesSpokeHosts(end))) {
     rejectValue(
       `${at}/${from.kind === "outside" ? "to" : "from"}`,
-      "The border of a network does not govern a host: name a workload, or any",
+      "Egress and ingress rules do not apply to hosts. Specify a workload, or any",
     );
   }
   if (from.kind === "outside" && from.name !== undefined) {
     rejectValue(
       `${at}/from`,
       from.name === PUBLIC
-        ? "Only a destination can be outside:public: write outside:any, or the prefix of the clients"
-        : "A client has no name that a rule could check: write its address or prefix, such as outside:203.0.113.0/24",
+        ? "Only a destination can be outside:public. Use outside:any, or the clients' prefix"
+        : "Outside clients cannot be matched by name. Use an address or prefix, such as outside:203.0.113.0/24",
     );
   }
   if (to.kind === "outside" && to.name !== undefined && to.prefix !== undefined) {
-    rejectValue(`${at}/to`, "An end has a name or a prefix, and not both");
+    rejectValue(`${at}/to`, "A source or destination can have a name or a prefix, but not both");
   }
 }
 
@@ -155,7 +155,7 @@ export function requireWithinBytes(rules: readonly RuleTerms[]): void {
   if (encodeUtf8(JSON.stringify(rules)).length <= MAX_RULES.networkBytes) return;
   reject(
     "rules-exhausted",
-    `The rules of a network take at most ${MAX_RULES.networkBytes / 1024} KiB: ` +
-      "join ports into ranges, or replace lists of hosts by a label",
+    `A network's rules can take up at most ${MAX_RULES.networkBytes / 1024} KiB. ` +
+      "Combine ports into ranges, or replace host lists with a label",
   );
 }

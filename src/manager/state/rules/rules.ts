@@ -47,7 +47,7 @@ export function planRules(tables: Tables, body: Change) {
     reject("not-found", `There is no network ${networkId}`, { field: "/networkId" });
   }
   if (network.kubernetes !== undefined && body.add.length > 0) {
-    rejectValue("", `${network.name} is a pod network, which can have no rules`);
+    rejectValue("", `${network.name} is a pod network, which does not support rules`);
   }
   body.add.forEach((rule, at) => requireMembers(tables, rule, `/add/${at}`));
   const before = new Map(tables.rules.of(networkId).map((rule) => [rule.id, rule]));
@@ -55,7 +55,7 @@ export function planRules(tables: Tables, body: Change) {
   if (missing !== undefined) {
     reject(
       "not-found",
-      `The network ${network.name} has no rule ${missing}: see \`agent rule ls ${network.name}\``,
+      `The network ${network.name} has no rule ${missing}. See \`agent rule ls ${network.name}\``,
     );
   }
   const wanted = body.add.map(identified);
@@ -153,25 +153,25 @@ function requireMembers(tables: Tables, rule: RuleTerms, field: string): void {
 }
 
 function requireRoom(tables: Tables, { id }: Network, rules: readonly Rule[]): void {
-  const remedy = "give workloads that have the same rights one alias, and name that";
+  const remedy = "Give workloads that need the same access a shared alias, and use it in the rules";
   if (rules.length > MAX_RULES.network) {
-    reject("rules-exhausted", `A network has at most ${MAX_RULES.network} rules: ${remedy}`);
+    reject("rules-exhausted", `A network can have at most ${MAX_RULES.network} rules. ${remedy}`);
   }
   if (tables.rules.size - tables.rules.of(id).length + rules.length > MAX_RULES.cluster) {
-    reject("rules-exhausted", `A cluster has at most ${MAX_RULES.cluster} rules: ${remedy}`);
+    reject("rules-exhausted", `A cluster can have at most ${MAX_RULES.cluster} rules. ${remedy}`);
   }
   const wide = rules.flatMap(({ ports }) => ports).filter(({ first, last }) => first < last);
   if (wide.length > MAX_RULES.wideRanges) {
     reject(
       "rules-exhausted",
-      `The rules of a network have at most ${MAX_RULES.wideRanges} ranges of several ports: ${remedy}`,
+      `A network's rules can have at most ${MAX_RULES.wideRanges} port ranges. ${remedy}`,
     );
   }
   const trusts = rules.flatMap(({ trusted }) => trusted ? [canonicalJson({ ...trusted })] : []);
   if (new Set(trusts).size > MAX_RULES.trusts) {
     reject(
       "rules-exhausted",
-      `The rules of a network have at most ${MAX_RULES.trusts} different choices of trusted hosts: use labels`,
+      `A network's rules can have at most ${MAX_RULES.trusts} different sets of trusted hosts. Use labels`,
     );
   }
   requireWithinBytes(rules);

@@ -112,12 +112,19 @@ Deno.test("each limit of rules is refused with its number, and changes nothing",
   assertRefused(talk, "rule pods web db", /pods is a pod network/);
   const trust = (at: number) => ({ trusted: { ids: [], labels: { rack: `${at}` } } });
   const long = { kind: "name", name: Array(4).fill("a".repeat(60)).join(".") } as const;
-  assert.match(add(talk, many(65, trust)), /at most 64 different choices/);
-  assert.match(add(talk, many(1001, () => ({ ports: [{ first: 1, last: 2 }] }))), /1000 ranges/);
+  assert.match(add(talk, many(65, trust)), /at most 64 different sets/);
+  assert.match(
+    add(talk, many(1001, () => ({ ports: [{ first: 1, last: 2 }] }))),
+    /1000 port ranges/,
+  );
   assert.match(add(talk, many(2000, () => ({ to: long }))), /at most 480 KiB/);
   assert.equal(talk.state.rules(idOf("shop")).length, 0);
   assert.equal(add(talk, many(MAX_RULES.network)), "ok");
-  assertRefused(talk, "rule shop web db", /^rules-exhausted: A network has at most 2000 rules/);
+  assertRefused(
+    talk,
+    "rule shop web db",
+    /^rules-exhausted: A network can have at most 2000 rules/,
+  );
   assert.equal(decodeSnapshot(encodeSnapshot(talk.state)).rules(idOf("shop")).length, 2000);
 });
 

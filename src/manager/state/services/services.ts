@@ -46,7 +46,7 @@ export function yieldToServices(tables: Tables, networkId: Id): void {
 export const planService: Decide<"service.set"> = (tables, body) => {
   const network = networkOf(tables, body);
   if (network.kubernetes !== undefined) {
-    rejectValue("", `${network.name} is a pod network: use a Service of Kubernetes`);
+    rejectValue("", `${network.name} is a pod network. Use a Kubernetes Service`);
   }
   requireSoundPorts(body);
   requireMatchingPorts(body);
@@ -58,12 +58,13 @@ export const planService: Decide<"service.set"> = (tables, body) => {
   const services = tables.services.of(network.id);
   const before = services.get(body.name);
   if (before === undefined && services.size >= MAX_SERVICES) {
-    reject("quota-exceeded", `A network has at most ${MAX_SERVICES} services`);
+    reject("quota-exceeded", `A network can have at most ${MAX_SERVICES} services`);
   }
   if (before !== undefined && (body.ip ?? before.ip) !== before.ip) {
     rejectValue(
       "/ip",
-      `${before.name} has the address ${before.ip}, which its clients keep: remove the service to give it a different one`,
+      `${before.name} has the address ${before.ip}, which its clients may have cached. ` +
+        "To change it, remove the service first",
     );
   }
   if (before === undefined && body.ip !== undefined) {
@@ -88,7 +89,7 @@ export const deleteService: Decide<"service.delete"> = (tables, body) => {
   if (value === undefined) {
     reject(
       "not-found",
-      `The network ${name} has no service ${quote(body.name)}: see \`agent service ls ${name}\``,
+      `The network ${name} has no service ${quote(body.name)}. See \`agent service ls ${name}\``,
     );
   }
   return {
@@ -162,7 +163,7 @@ function requireSoundPorts({ ports }: Asked): void {
       rejectValue(`/ports/${at}/lastPort`, `The range ${text} must end above its first port`);
     }
     if (lastPort !== undefined && targetPort !== undefined) {
-      rejectValue(`/ports/${at}/targetPort`, "The replicas of a range listen on the same ports");
+      rejectValue(`/ports/${at}/targetPort`, "A port range cannot have a different target port");
     }
     const other = findServicePort(ports.toSpliced(at, 1), one);
     if (other === undefined) return;
@@ -174,7 +175,7 @@ function requireSoundCheck({ check }: Asked): void {
   if (check?.path !== undefined || (check?.host ?? check?.isHttps) === undefined) return;
   rejectValue(
     "/check/path",
-    "A host name and TLS belong to a request, and this check only connects: give it a path, as http:/healthz",
+    "A host name and TLS apply only to HTTP checks. Add a path, such as http:/healthz",
   );
 }
 
@@ -185,7 +186,8 @@ function requireFewRanges(tables: Tables, { id, name }: Network, body: Asked): v
   if (new Set(ranges.map(formatServicePort)).size <= MAX_SERVICE_RANGES) return;
   reject(
     "quota-exceeded",
-    `The services of ${name} have at most ${MAX_SERVICE_RANGES} different ranges of ports: use the same range for several`,
+    `The services on ${name} can have at most ${MAX_SERVICE_RANGES} different port ranges. ` +
+      "Reuse a range for several services",
   );
 }
 
@@ -193,7 +195,8 @@ function requireMatchingPorts({ ports, published = [], keepsSource }: Asked): vo
   if (keepsSource && !published.some(({ protocol }) => protocol === "tcp")) {
     rejectValue(
       "/keepsSource",
-      "Only a published TCP port hides its clients, and the service has none: add one with --publish",
+      "Keeping client addresses applies only to published TCP ports, and the service has none. " +
+        "Add one with --publish",
     );
   }
   requireDistinct(published.map(formatServiceIngress), "/published");
@@ -202,7 +205,7 @@ function requireMatchingPorts({ ports, published = [], keepsSource }: Asked): vo
     if (first === one.port) return;
     rejectValue(
       `/published/${at}`,
-      `${one.hostPort}/${one.protocol} is named twice, for the ports ${first} and ${one.port}`,
+      `${one.hostPort}/${one.protocol} is listed twice, for the ports ${first} and ${one.port}`,
     );
   });
   published.forEach((one, at) => {
@@ -210,14 +213,14 @@ function requireMatchingPorts({ ports, published = [], keepsSource }: Asked): vo
     const [port, own] = [formatServicePort(one), ports.map(formatServicePort)];
     rejectValue(
       `/published/${at}/port`,
-      `${port} is no port of the service, which has ${own.join(", ")}`,
+      `${port} is not one of the service's ports (${own.join(", ")})`,
     );
   });
 }
 
 function requireDistinct(texts: readonly string[], field: string): void {
   const at = texts.findIndex((text, place) => texts.indexOf(text) < place);
-  if (at >= 0) rejectValue(`${field}/${at}`, `${texts[at]} is named twice`);
+  if (at >= 0) rejectValue(`${field}/${at}`, `${texts[at]} is listed twice`);
 }
 
 function requireRouted(tables: Tables, { id, name }: Network, body: Asked): void {
@@ -226,7 +229,8 @@ function requireRouted(tables: Tables, { id, name }: Network, body: Asked): void
     if (body[field] === undefined) continue;
     rejectValue(
       `/${field}`,
-      "Checks and published ports are the work of a replica's own host, and a fixed address has none",
+      "A service with fixed addresses cannot have health checks or published ports, because " +
+        "those run on a replica's host",
     );
   }
   requireDistinct(body.addresses, "/addresses");
@@ -235,7 +239,7 @@ function requireRouted(tables: Tables, { id, name }: Network, body: Asked): void
     if (prefixes.some((prefix) => prefix.contains(IpAddress.parse(address)))) return;
     rejectValue(
       `/addresses/${at}`,
-      `No route of ${name} covers ${address}: add one with \`agent route add\``,
+      `No route of ${name} covers ${address}. Add one with \`agent route add\``,
     );
   });
 }
@@ -264,8 +268,7 @@ function highestFree(tables: Tables, network: Network): string {
   if (place !== undefined) return place.ip;
   reject(
     "subnet-exhausted",
-    `All addresses of ${ipRange} are taken in ${name}: delete endpoints or services, or ${
-      howToGrow(network)
-    }`,
+    `All addresses of ${ipRange} are taken in ${name}. ` +
+      `Delete endpoints or services, or ${howToGrow(network)}`,
   );
 }

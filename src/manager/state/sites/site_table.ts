@@ -12,7 +12,7 @@ export function siteNamed(tables: Tables, name: string): Site | undefined {
 /** @throws {Rejected} when there is no site of that name */
 export function findSite(tables: Tables, name: string): Site {
   return siteNamed(tables, name) ??
-    reject("not-found", `There is no site ${name}: see \`agent site ls\``, { field: "/site" });
+    reject("not-found", `There is no site ${name}. See \`agent site ls\``, { field: "/site" });
 }
 
 /** All sites, by name. */

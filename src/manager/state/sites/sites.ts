@@ -30,7 +30,10 @@ export const createSite: Decide<"site.create"> = (tables, { site, isSpoke }) => 
   const tokens = tokensOf(tables, site);
   const ofManagers = tokens.find(({ role }) => role === "manager");
   if (isSpoke && ofManagers !== undefined) {
-    rejectValue("/isSpoke", `A spoke has no managers, and the token ${ofManagers.id} is for those`);
+    rejectValue(
+      "/isSpoke",
+      `A spoke cannot have managers, but the site has the manager token ${ofManagers.id}`,
+    );
   }
   return {
     commit: (revision) => {
@@ -50,7 +53,8 @@ export const renameSite: Decide<"site.rename"> = (tables, { site, name, ifRevisi
   if (heir !== undefined) {
     reject(
       "name-taken",
-      `The token ${heir.id} is for a site ${name}, and would admit hosts to this one: revoke it first`,
+      `The token ${heir.id} was issued for a site named ${name}, and would admit hosts to this ` +
+        "one. Revoke it first",
       { field: "/name" },
     );
   }
@@ -90,12 +94,12 @@ export const deleteSite: Decide<"site.delete"> = (tables, { site, force, ifRevis
   const { hosts, tokens, rules } = parts;
   const managers = hosts.filter(({ role }) => role === "manager");
   if (managers.length > 0) {
-    reject("in-use", `The site ${site} has managers: remove or demote ${hostnamesOf(managers)}`);
+    reject("in-use", `The site ${site} has managers. Remove or demote ${hostnamesOf(managers)}`);
   }
   if (force !== true && hosts.length + tokens.length + rules.length > 0) {
     reject(
       "in-use",
-      `The site ${site} still has ${describe(tables, parts)}. With --force, they are removed, too`,
+      `The site ${site} still has ${describe(tables, parts)}. Use --force to remove them too`,
     );
   }
   return {
@@ -153,7 +157,7 @@ function tokensOf(tables: Tables, site: string): Token[] {
 
 function requireFreeName(tables: Tables, name: string, field: string): void {
   if (siteNamed(tables, name) === undefined) return;
-  reject("name-taken", `The site ${name} exists already`, { field });
+  reject("name-taken", `The site ${name} already exists`, { field });
 }
 
 function describe(tables: Tables, { hosts, routes, tokens, rules }: SiteParts): string {

@@ -144,11 +144,11 @@ Deno.test("a token for many spokes leads into no site that exists, and equal hos
 Deno.test("a token with approval admits nobody by itself, and nobody into a hub", () => {
   const talk = fleetAfter("token image enrols=yes approval=yes");
   assertRefused(talk, {
-    [`join x token=image site=new ${NEW}`]: /needs an approval/,
+    [`join x token=image site=new ${NEW}`]: /join must include an approval/,
     [`join x token=image site=default approved=old ${NEW}`]: /is a hub/,
     [`join x token=image site=typo approved=old ${NEW}`]: /^not-found/,
     "token t approval=yes": /only for spokes/,
-    "token t enrols=yes role=manager": /no managers/,
+    "token t enrols=yes role=manager": /cannot have managers/,
   });
   sayAll(talk, `join x token=image site=shop1 approved=old ${NEW}`);
   assert.equal(talk.state.tokens.get(idOf("image")).usesLeft, 9);

@@ -165,7 +165,7 @@ function decoding(work: () => void): void {
       });
     }
     if (cause instanceof InvariantError) {
-      throw new StateDecodeError("malformed", `A snapshot contradicts itself: ${cause.message}`, {
+      throw new StateDecodeError("malformed", `A snapshot is inconsistent: ${cause.message}`, {
         cause,
       });
     }

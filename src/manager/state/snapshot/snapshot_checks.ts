@@ -169,9 +169,9 @@ export const operator: Check<Operator> = object({
 
 /** `apply` has made this answer, so its content is not checked again. */
 const outcome: Check<Outcome> = (value, at) => {
-  if (!isObject(value) || typeof value.ok !== "boolean") rejectValue(at, "This is not an outcome");
+  if (!isObject(value) || typeof value.ok !== "boolean") rejectValue(at, "Invalid request outcome");
   if (!isObject(value.ok ? value.value : value.rejection)) {
-    rejectValue(at, "This is not an outcome");
+    rejectValue(at, "Invalid request outcome");
   }
   return value as unknown as Outcome;
 };

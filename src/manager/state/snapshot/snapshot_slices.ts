@@ -109,5 +109,5 @@ function orMalformed<T>(read: () => T): T {
 }
 
 function malformed(): StateDecodeError {
-  return new StateDecodeError("malformed", "A snapshot is cut off, or is not JSON in lines");
+  return new StateDecodeError("malformed", "A snapshot is truncated, or is not valid JSON Lines");
 }

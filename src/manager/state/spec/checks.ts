@@ -41,7 +41,7 @@ const route: Check<SpecLists["routes"][number]> = (value, at) => {
   const checked = anyRoute(value, at);
   const nodes = [checked, ...checked.standbys ?? []].map(({ nodeId }) => nodeId);
   if (new Set(nodes).size === nodes.length) return checked;
-  rejectValue(`${at}/standbys`, "Each router of a route needs a host of its own");
+  rejectValue(`${at}/standbys`, "Each of a route's routers must be on a different host");
 };
 
 const service: Check<SpecLists["services"][number]> = (value, at) => {
@@ -77,9 +77,8 @@ export const networkPut: Check<NetworkPut> = (value, at) => {
   if (encodeUtf8(JSON.stringify(body)).length <= MAX_BYTES) return body;
   reject(
     "quota-exceeded",
-    `A specification takes at most ${
-      MAX_BYTES / 1024
-    } KiB: apply its rules and its services in two steps`,
+    `A specification can be at most ${MAX_BYTES / 1024} KiB. ` +
+      "Apply its rules and its services in two steps",
   );
 };
 

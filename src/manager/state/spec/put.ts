@@ -69,7 +69,7 @@ export function planPut(
   if (body.ifTag !== undefined && body.ifTag !== (before ? tagOf(tables, before, "spec") : 0)) {
     reject(
       "revision-mismatch",
-      `The network ${body.name} was made, changed or deleted since it was read`,
+      `The network ${body.name} was created, changed or deleted since it was read`,
     );
   }
   const fieldsBefore = before ? fieldsOf(tables, before) : null;
@@ -101,7 +101,7 @@ function decideCreation(tables: Tables, body: NetworkPut): ReturnType<typeof cre
   const { newId, secret = "", encrypted, kubernetes, mtuBytes, rotationIntervalMs, ...rest } =
     withoutOptions(body);
   if (rotationIntervalMs && !encrypted) {
-    rejectValue("/rotationIntervalMs", "Only an encrypted network has keys that could be changed");
+    rejectValue("/rotationIntervalMs", "Only an encrypted network has keys to rotate");
   }
   return createNetwork(tables, {
     id: newId,
@@ -141,9 +141,8 @@ function decideUpdate(
   if (fixed !== undefined) {
     rejectValue(
       `/${fixed}`,
-      `"${fixed}" of ${network.name} is ${
-        fieldsOf(tables, network)[fixed] ?? null
-      }, and only a new network can have a different value. ` +
+      `"${fixed}" of ${network.name} is ${fieldsOf(tables, network)[fixed] ?? null}, and ` +
+        "cannot be changed on an existing network. " +
         `Use a new name, or delete it first: agent network rm ${network.name}`,
     );
   }

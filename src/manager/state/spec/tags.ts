@@ -64,7 +64,8 @@ export function conditional<Body extends TagCondition & { readonly networkId: Id
     if (network && asked.ifTag !== undefined && asked.ifTag !== tagOf(tables, network, part)) {
       reject(
         "revision-mismatch",
-        `The ${part} of ${network.name} have changed, or the tag is not theirs. Read them again and repeat the change`,
+        `The ${part} of ${network.name} have changed, or the ETag belongs to another resource. ` +
+          "Read them again and repeat the change",
       );
     }
     const body = { ...asked };

@@ -29,7 +29,7 @@ export const updateSite: Decide<"site.update"> = (tables, { site, isSpoke, force
   const before = tokens.length > 0 ? siteNamed(tables, site) : findSite(tables, site);
   const open = tokens.find(({ needsApproval }) => needsApproval);
   if (!isSpoke && open !== undefined) {
-    reject("in-use", `Approval is only for spokes: revoke the token ${open.id} first`);
+    reject("in-use", `Approval is only for spokes. Revoke the token ${open.id} first`);
   }
   const value = { site, isSpoke };
   if ((before?.isSpoke ?? false) === isSpoke) {
@@ -79,8 +79,9 @@ export function planConversion(
       tables,
       node,
       (networks) =>
-        `A spoke is only on networks that admit it by name or label, and ${node.facts.hostname} has endpoints on ` +
-        `${networks}: delete them, or use \`agent network update\` with --allow-node or --allow-label`,
+        "A spoke can use only networks that allow it by name or label, but " +
+        `${node.facts.hostname} has endpoints on ${networks}. ` +
+        "Delete them, or use `agent network update` with --allow-node or --allow-label",
     )
   );
   const staying = endpoints.filter((one) => !lost.includes(one));
@@ -127,9 +128,8 @@ function requireFreeNames(tables: Tables, endpoint: Endpoint, spoke: Spoke): voi
   if (holder === undefined) return;
   reject(
     "name-taken",
-    `The names of ${describe(tables, endpoint)} would clash with those of ${
-      describe(tables, holder)
-    }: rename one of them first`,
+    `The names of ${describe(tables, endpoint)} would clash with those of ` +
+      `${describe(tables, holder)}. Rename one of them first`,
     { details: { endpoint: holder.id } },
   );
 }
@@ -139,10 +139,8 @@ function requireNoIngress(tables: Tables, endpoint: Endpoint): void {
   if (port === undefined) return;
   rejectInUse(
     [endpoint],
-    `A spoke has no ingress ports, and ${
-      describe(tables, endpoint)
-    } has ${port.hostPort}/${port.protocol}: ` +
-      "delete it, and publish in mode host",
+    `A spoke cannot have ingress ports, but ${describe(tables, endpoint)} publishes ` +
+      `${port.hostPort}/${port.protocol}. Delete it, and publish with mode=host`,
   );
 }
 
@@ -154,8 +152,8 @@ function requireWholeRoutes(tables: Tables, nodes: readonly Node[]): void {
     if (other === undefined) continue;
     reject(
       "in-use",
-      `All routers of a route are in the hubs, or in one spoke, and ${route.prefix} has one on ` +
-        `${hostnameOf(tables, other.nodeId)}: remove it with \`agent route rm\` and --node`,
+      `A route's routers must all be in hubs, or all in one spoke, but ${route.prefix} has one ` +
+        `on ${hostnameOf(tables, other.nodeId)}. Remove it with \`agent route rm\` and --node`,
     );
   }
 }
@@ -173,10 +171,8 @@ function requireSameRules(tables: Tables, endpoint: Endpoint, spoke: Spoke): voi
   const text = formatRule(spellRule(rule, (id) => hostnameOf(tables, id)));
   rejectInUse(
     [endpoint],
-    `The rule ${quote(text)} would no longer cover ${
-      describe(tables, endpoint)
-    }, which rules would know as ` +
-      `${after[0]}: add rules with the new names, and then use --force`,
+    `The rule ${quote(text)} would no longer cover ${describe(tables, endpoint)}, whose name ` +
+      `in rules would become ${after[0]}. Add rules with the new names, then use --force`,
   );
 }
 

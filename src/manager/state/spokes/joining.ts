@@ -20,11 +20,14 @@ type TokenTerms = Pick<Token, "role" | "site" | "isSpoke" | "needsApproval">;
 export function isForSpoke(tables: Tables, terms: TokenTerms): boolean {
   const { role, site, needsApproval = false } = terms;
   if (terms.isSpoke !== true && (site === undefined || !isSpokeSite(tables, site))) {
-    if (needsApproval) rejectValue("/needsApproval", "Approval is only for spokes: add --spoke");
+    if (needsApproval) rejectValue("/needsApproval", "Approval is only for spokes. Add --spoke");
     return false;
   }
   if (role === "manager") {
-    rejectValue("/role", `A spoke ${site === undefined ? "" : `such as ${site} `}has no managers`);
+    rejectValue(
+      "/role",
+      `A spoke ${site === undefined ? "" : `such as ${site} `}cannot have managers`,
+    );
   }
   if (site !== undefined) requireNoHub(tables, site, "/isSpoke");
   return true;
@@ -38,14 +41,17 @@ export function asJoined(
 ): NewNode & Pick<NodePlace, "isSpoke"> {
   const site = siteOf(node);
   if ((token.needsApproval ?? false) !== (approval !== undefined)) {
-    rejectValue("/approval", "A host needs an approval exactly if its token does");
+    rejectValue(
+      "/approval",
+      "A join must include an approval if, and only if, its token requires one",
+    );
   }
   if (token.isSpoke !== true && !isSpokeSite(tables, site)) return node;
   const isEnrolled = token.isSpoke === true && (approval !== undefined || token.site === undefined);
   if (isEnrolled) {
     if (approval?.newSite === false) findSite(tables, site);
     else if (siteNamed(tables, site) !== undefined) {
-      reject("name-taken", `The site ${site} exists already`, { field: "/node/site" });
+      reject("name-taken", `The site ${site} already exists`, { field: "/node/site" });
     }
   } else if (token.isSpoke === true && site !== token.site) {
     rejectValue("/node/site", `The token is for the spoke ${token.site}`);
@@ -75,11 +81,11 @@ export function requireFitForSpoke(
     if (role === "manager") {
       rejectValue(
         field,
-        `A spoke such as ${site} has no managers, so ${hostname} must be a worker`,
+        `The spoke ${site} cannot have managers, so ${hostname} must be a worker`,
       );
     }
     if (relay === true) {
-      rejectValue(field, `A spoke such as ${site} has no relays, so ${hostname} must not be one`);
+      rejectValue(field, `The spoke ${site} cannot have relays, so ${hostname} cannot be a relay`);
     }
   }
   requireAware(nodes, "each of its hosts");

@@ -10,15 +10,15 @@ function assertRefused(talk, cases) {
 Deno.test("a spoke has no managers and no relays, and its hosts stay in it", () => {
   const talk = fleetAfter("token boss role=manager");
   assertRefused(talk, {
-    "role shop1a to=manager": /shop1 has no managers/,
-    "place shop1a relay=yes": /shop1 has no relays/,
+    "role shop1a to=manager": /shop1 cannot have managers/,
+    "place shop1a relay=yes": /shop1 cannot have relays/,
     "place shop1a site=default": /cannot leave it/,
     "token t1 spoke=default": /default is a hub/,
-    "token t2 spoke=shop9 role=manager": /has no managers/,
-    "recover next node=x9 site=shop1 level=11 secrets=a": /shop1 has no managers/,
+    "token t2 spoke=shop9 role=manager": /cannot have managers/,
+    "recover next node=x9 site=shop1 level=11 secrets=a": /shop1 cannot have managers/,
     "site default spoke": /cloud1 must be a worker/,
     "join x7 token=shop1 level=11": /The token is for the spoke shop1/,
-    "join x7 token=boss role=manager site=shop1 level=11": /has no managers/,
+    "join x7 token=boss role=manager site=shop1 level=11": /cannot have managers/,
     "join x7 token=shop1 site=shop1 level=10": /^upgrade-needed.*Upgrade x7/,
   });
   sayAll(talk, "join x8 site=shop1 level=11", "token later site=shop1");
@@ -47,7 +47,7 @@ Deno.test("a spoke has its own names and ports, and no ingress ports", () => {
     "endpoint pos/web@shop1a ports=443:80": /^port-taken/,
     "endpoint pos/web@shop1a ports=80:80/ingress": /has no ingress ports/,
     "site shop1 hub": /^name-taken.*would clash/,
-    "rule pos spoke:a@shop1 spoke:b@shop2": /No packet passes between two spokes/,
+    "rule pos spoke:a@shop1 spoke:b@shop2": /Traffic cannot pass between two spokes/,
   });
   assert.deepEqual(projected(talk, "shop1a").ingress, []);
   assert.equal(projected(talk, "cloud2").ingress.length, 1);
@@ -76,8 +76,8 @@ Deno.test("a site becomes a spoke only when nothing of it would stop working una
   );
   const steps = [
     [/has endpoints on open/, "drop web"],
-    [/has no ingress ports, and door/, "drop door"],
-    [/would no longer cover till .* as spoke:till/, "site shop9 spoke force=yes"],
+    [/cannot have ingress ports, but door/, "drop door"],
+    [/would no longer cover till .* become spoke:till/, "site shop9 spoke force=yes"],
   ];
   for (const [reason, remedy] of steps) {
     assertRefused(talk, { "site shop9 spoke": reason });

@@ -109,7 +109,7 @@ export class LogDatabase {
     if (this.#get(sql)?.count === 0) throw new DataLostError("log.db is missing or empty");
     const version = this.#get("SELECT version FROM format")?.version;
     requireFormat(this.#path, version, FORMAT_VERSION);
-    if (version !== FORMAT_VERSION) throw new DataLostError("log.db does not name its format");
+    if (version !== FORMAT_VERSION) throw new DataLostError("log.db has no format version");
   }
 
   /** Runs one transaction. It is durable when this returns; if this throws, it is rolled back. */

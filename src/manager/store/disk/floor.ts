@@ -65,7 +65,7 @@ export class Floor {
       const [newest] = records;
       if (newest === undefined) {
         throw new DataLostError(
-          `${path} is damaged: how much of the log was acknowledged is not known any more`,
+          `${path} is damaged, so the last acknowledged log position is unknown`,
         );
       }
       return new Floor(file, newest);

@@ -40,7 +40,7 @@ async function followerOf(managers: TestManagers): Promise<TestManager> {
 async function assertReplaced(managers: TestManagers, lost: TestManager): Promise<void> {
   await assert.rejects(lost.start(), (error) => {
     assert.ok(error instanceof DataLostError, String(error));
-    assert.match(error.message, /Remove this manager from the cluster|Remove it from the/);
+    assert.match(error.message, /remove this manager from the cluster|Remove it from the/);
     return true;
   });
   await managers.write("without it");
@@ -168,7 +168,7 @@ Deno.test(
         await eventually(() => small.failures.length > 0, () => "its disk is full");
         const [failure] = small.failures;
         assert.ok(failure instanceof StoreFailedError);
-        assert.match(failure.message, /The disk refused a write \(.*(full|space)/);
+        assert.match(failure.message, /A disk write failed \(.*(full|space)/);
         assert.equal(small.failures.length, 1);
         await assert.rejects(small.store.propose(new Uint8Array(1)), StoreFailedError);
         const others = managers.all.filter((manager) => manager !== small);

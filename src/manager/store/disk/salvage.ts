@@ -38,8 +38,8 @@ export function salvageStore<Result>(options: SalvageOptions<Result>): Salvaged 
     const { commit, serial } = disk.hardState();
     if (serial < disk.floor) {
       throw new DataLostError(
-        `The store in ${directory} has lost writes that were promised with it, so nothing can be recovered ` +
-          "from it. Nothing was changed. Use a different manager's disk, or a backup",
+        `The store in ${directory} has lost acknowledged writes, so it cannot be used for ` +
+          "recovery. Nothing was changed. Use a different manager's disk, or a backup",
       );
     }
     const snapshot = disk.snapshot();

@@ -57,7 +57,7 @@ Deno.test("a disk that has lost promised writes is not salvaged", async () => {
     await later.close();
     assert.equal(salvage().uncommitted, 0);
     Deno.copyFileSync(`${directory}/whole`, `${directory}/log.db`);
-    assert.throws(salvage, /has lost writes that were promised with it/);
+    assert.throws(salvage, /has lost acknowledged writes/);
   });
 });
 

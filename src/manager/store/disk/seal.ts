@@ -47,7 +47,7 @@ export class Sealer {
    */
   constructor(dataKeys: Bytes, random: Random, newerKeys?: () => Bytes | null) {
     if (dataKeys.length === 0 || dataKeys.length % DATA_KEY_BYTES !== 0) {
-      throw new RangeError(`Cannot seal: a data key of ${dataKeys.length} bytes is not of 32`);
+      throw new RangeError(`Cannot seal: the data key has ${dataKeys.length} bytes, expected 32`);
     }
     this.#dataKeys = dataKeys;
     this.#newerKeys = newerKeys;
@@ -78,7 +78,7 @@ export class Sealer {
    */
   open(sealed: Uint8Array, place: Uint8Array): Bytes {
     const bodyAt = SALT_BYTES + COUNTER_BYTES;
-    if (sealed.length < bodyAt + TAG_BYTES) throw new UnsealError("Sealed bytes are cut short");
+    if (sealed.length < bodyAt + TAG_BYTES) throw new UnsealError("The sealed data is truncated");
     const tagAt = sealed.length - TAG_BYTES;
     const counter = sealed.subarray(SALT_BYTES, bodyAt);
     for (const key of this.#keysFor(sealed.slice(0, SALT_BYTES))) {
@@ -92,7 +92,7 @@ export class Sealer {
       }
     }
     throw new UnsealError(
-      "Sealed bytes cannot be opened: they are damaged, moved, or sealed with a different key",
+      "Cannot decrypt the sealed data: it is damaged, was moved, or was sealed with a different key",
     );
   }
 

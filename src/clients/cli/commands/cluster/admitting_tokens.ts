@@ -23,9 +23,8 @@ export function noteOpenTokens(ports: Ports, whom: string, tokens: readonly Toke
   const ids = tokens.map(({ id }) => id);
   note(
     ports,
-    `Whoever has ${whom} could join again with ${ids.length === 1 ? "the token" : "the tokens"} ${
-      listed(ids)
-    }. ` +
+    `Anyone with access to ${whom} could join again with ` +
+      `${ids.length === 1 ? "the token" : "the tokens"} ${listed(ids)}. ` +
       `To prevent that: agent token rm ${ids.join(" ")}`,
   );
 }

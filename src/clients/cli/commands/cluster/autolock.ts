@@ -74,8 +74,8 @@ async function lock(
     throw new CommandError(
       EXIT_CODES.failed,
       from === "off"
-        ? "Autolock is on already: `agent autolock rotate` makes a new key"
-        : "Autolock is off: `agent autolock enable` turns it on",
+        ? "Autolock is already on. To generate a new key, run `agent autolock rotate`"
+        : "Autolock is off. To turn it on, run `agent autolock enable`",
     );
   }
   // This changes nothing. A caller that may not lock is refused here, and gets no key.
@@ -88,12 +88,14 @@ async function lock(
   print(ports, format, { unlockKey: text }, () => `${text}\n`);
   note(
     ports,
-    "Keep this key away from the managers. The cluster does not have it, and cannot show it again.",
+    "Store this key somewhere other than on the managers. " +
+      "The cluster does not keep it and cannot show it again.",
   );
   await agent.setAutolock(lockKey, before.revision);
   note(
     ports,
-    "When all disks are locked, the root CA is replaced, and join tokens are revoked: agent ca status. Images that have not booted yet need a new token.",
+    "Once all disks are locked, the root CA is replaced and join tokens are revoked (see " +
+      "agent ca status). Images that have not booted yet need a new token.",
   );
   return await untilFollowed(ports, agent);
 }
@@ -120,7 +122,5 @@ async function describe({ lockKey, pending }: AutolockView): Promise<string> {
     : `Autolock is on, with the key that ends with ${keyIdOf(lockKey)}.`;
   return pending.length === 0
     ? setting
-    : `${setting} Not yet on ${
-      pending.join(", ")
-    }: the disk there has not changed, so keep any earlier key.`;
+    : `${setting} Still pending on ${pending.join(", ")}, so keep any previous unlock key.`;
 }

@@ -21,7 +21,8 @@ export const backup = command("backup", {
     if (path === "-") {
       throw new CommandError(
         EXIT_CODES.usage,
-        "Standard output is for the recovery key, which must not travel with the backup: name a file",
+        "Cannot write the backup to standard output, because the recovery key is printed there " +
+          "and must be kept separate. Specify a file",
       );
     }
     const agent = await clusterClient(ports, runDir);
@@ -39,9 +40,10 @@ export const backup = command("backup", {
     print(ports, format, { file: path, ...about, recoveryKey: key }, () => `${key}\n`);
     note(
       ports,
-      `The state of cluster ${about.clusterId} as of revision ${about.revision} is in ${path}. Above is the ` +
-        "only key that opens it, shown this once. Keep the file and the key in different places. " +
-        "`agent init --restore` on a fresh host reads both.",
+      `Saved the state of cluster ${about.clusterId} at revision ${about.revision} to ${path}. ` +
+        "The key above is the only way to decrypt it and will not be shown again. " +
+        "Store the file and the key separately. " +
+        "To restore, run `agent init --restore` with both on a fresh host.",
     );
     return EXIT_CODES.ok;
   },

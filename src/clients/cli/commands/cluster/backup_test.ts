@@ -30,7 +30,7 @@ Deno.test("backup writes the file, then prints its key once", CLEAN, async () =>
   assert.equal(code, EXIT_CODES.ok);
   assert.deepEqual(files, [["/root/b", new Uint8Array([1, 2, 3, 255])]]);
   assert.equal(stdout, `${KEY}\n`);
-  assert.match(stderr, /revision 41 is in \/root\/b.*only key.*agent init --restore/s);
+  assert.match(stderr, /revision 41 to \/root\/b.*only way to decrypt.*agent init --restore/s);
   assert.ok(!stderr.includes("secret"));
   const json = await runLine(`${line} --json`, { onFile });
   const { file: _, key: __, ...about } = VIEW;

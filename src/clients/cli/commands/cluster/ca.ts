@@ -60,7 +60,7 @@ const rotate = command("rotate", {
     const { rootNumber } = await agent.rotateRoot({ external });
     note(
       ports,
-      `Root CA ${rootNumber} signs from now on. Make a new backup when the rotation has ended.`,
+      `Root CA ${rootNumber} now signs new certificates. Make a new backup when the rotation has finished.`,
     );
     const tokens = await replaceTokens(ports, agent, before);
     // At once: a person may end the wait, and a token is shown only once.
@@ -99,7 +99,7 @@ const renew = command("renew", {
       [
         ...renewed.map((name) => `${name} has a new key and certificate.\n`),
         ...pending.map((name) =>
-          `${name} is unreachable. Its old key is accepted until it is back and renews.\n`
+          `${name} is unreachable. Its old key stays valid until it reconnects and renews its certificate.\n`
         ),
       ].join(""));
     return EXIT_CODES.ok;
@@ -122,7 +122,7 @@ const giveUp = command("give-up", {
       ports,
       format,
       { givenUp: nodes },
-      () => `No CA rotation waits for ${nodes.join(", ")} now.\n`,
+      () => `The CA rotation is no longer waiting for ${nodes.join(", ")}.\n`,
     );
     return EXIT_CODES.ok;
   },
@@ -146,7 +146,10 @@ function waitForRotation(ports: Ports, agent: AgentClient): Promise<AuthorityVie
 function readExternal(ports: Ports, certificate?: string, key?: string): ExternalRoot | undefined {
   if (certificate === undefined && key === undefined) return undefined;
   if (certificate === undefined || key === undefined) {
-    throw new CommandError(EXIT_CODES.usage, "Give both --external-cert and --external-key");
+    throw new CommandError(
+      EXIT_CODES.usage,
+      "--external-cert and --external-key must be used together",
+    );
   }
   return {
     certificate: readInputFile(ports, "the root CA", certificate),

@@ -25,10 +25,10 @@ export function noteDeparture(
 ): void {
   const next = keepRoot
     ? "That key stays valid until you run `agent ca rotate`."
-    : "So the root CA is being replaced (agent ca status --wait). All join tokens are revoked (agent token create), " +
-      "so images that have not booted yet need a new one. " +
-      "Make a new backup afterwards.";
-  note(ports, `${name} was a manager, and has had the root CA's key. ${next}`);
+    : "The root CA is being replaced as a result (agent ca status --wait). " +
+      "All join tokens are revoked, so images that have not booted yet need a new one (agent " +
+      "token create). Make a new backup afterwards.";
+  note(ports, `${name} was a manager and had access to the root CA's key. ${next}`);
 }
 
 export function formatAuthority(view: AuthorityView): string {
@@ -57,10 +57,10 @@ export function formatProgress({ rotation, rootNumber, nodes, pending }: Authori
   const silent = awaited.filter(({ alive }) => !alive).map(({ hostname }) => hostname);
   return [
     `${moved} of ${nodes} hosts have moved`,
-    ...(rotation === "none" ? ["it has ended, and the old root CA is dropped"] : []),
+    ...(rotation === "none" ? ["the rotation is complete, and the old root CA is dropped"] : []),
     ...(awaited.length > 0 ? [formatWaiting(awaited)] : []),
     ...(silent.length > 0 && silent.length === awaited.length
-      ? [`to end it now: agent ca give-up ${silent.join(" ")}`]
+      ? [`to finish now: agent ca give-up ${silent.join(" ")}`]
       : []),
   ].join("; ");
 }

@@ -29,21 +29,21 @@ export const dashboard = command("dashboard", {
     ),
   },
   run: async (ports, { runDir, port }) => {
-    if (port > 65_535) throw new CommandError(EXIT_CODES.usage, "--port is at most 65535");
+    if (port > 65_535) throw new CommandError(EXIT_CODES.usage, "--port must be at most 65535");
     const source = sourceOf(await clusterClient(ports, runDir));
     // Without an agent, this fails as other commands do.
     await source.observe();
     const { serveDashboard } = await import("../../../dashboard/mod.ts");
     const { link, ended } = await serveDashboard(source, port).catch((cause) => {
       if (!(cause instanceof Deno.errors.AddrInUse)) throw cause;
-      const message = `Port ${port} is in use: choose a different one with --port`;
+      const message = `Port ${port} is in use. Choose a different one with --port`;
       throw new CommandError(EXIT_CODES.failed, message, { cause });
     });
     // No browser is started, because every local user can read the arguments of a program.
     ports.process.stdout.write(`${link}\n`);
-    note(ports, "Open this link in a browser. It works once. Ctrl-C ends the dashboard.");
+    note(ports, "Open this single-use link in a browser. Press Ctrl-C to stop the dashboard.");
     await ended;
-    note(ports, "The dashboard ends: no page was open for 30 minutes.");
+    note(ports, "Stopping the dashboard: no page has been open for 30 minutes.");
     return EXIT_CODES.ok;
   },
 });

@@ -49,10 +49,13 @@ export const login = command("login", {
       if (secret === null) return logins.renew(chooseLogin(logins, cluster), address);
       const name = cluster ?? DEFAULT_LOGIN;
       if (address === undefined) {
-        throw new CommandError(EXIT_CODES.usage, "Name the ADDRESS of a manager");
+        throw new CommandError(EXIT_CODES.usage, "Specify the ADDRESS of a manager");
       }
       if (!isName(name)) {
-        throw new CommandError(EXIT_CODES.usage, "A cluster's name has only a-z, 0-9 and hyphens");
+        throw new CommandError(
+          EXIT_CODES.usage,
+          "A cluster name may contain only a-z, 0-9 and hyphens",
+        );
       }
       return logins.logIn(name, address, secret);
     };
@@ -62,7 +65,7 @@ export const login = command("login", {
       ports,
       format,
       facts,
-      () => `You are ${name}, with the role ${role}, in cluster ${clusterId}.\n`,
+      () => `Logged in to cluster ${clusterId} as ${name} (role: ${role}).\n`,
     );
     note(ports, `The key is in ${directory}.`);
     return EXIT_CODES.ok;
@@ -79,7 +82,7 @@ export const logout = command("logout", {
     logins.logOut(chooseLogin(logins, cluster));
     note(
       ports,
-      "The key is deleted. A copy of it would work until `agent operator rm` on a manager.",
+      "Deleted the key. Any copy of it remains valid until you run `agent operator rm` on a manager.",
     );
     return EXIT_CODES.ok;
   },

@@ -88,8 +88,9 @@ const rm = command("rm", {
       if (before?.ruleCount !== undefined) {
         note(
           ports,
-          `The rules that named ${node} (${before.ruleCount}) no longer do. Those for its own interface are gone, ` +
-            "and so are those that trusted no other host. Take it out of your files of rules, too.",
+          `Removed ${node} from the rules that referred to it (${before.ruleCount}). ` +
+            "Rules for its own interface, and rules that trusted no other host, were deleted. " +
+            "Remove it from your rule files too.",
         );
       }
     });
@@ -163,7 +164,10 @@ const promote = command("promote", {
     const view = await agent.updateNode(node, { role: "manager" });
     print(ports, format, view, (columns) => formatNode(view, columns));
     if (format === "text") {
-      note(ports, "It has a vote as soon as it has caught up; agent status shows that.");
+      note(
+        ports,
+        "The new manager can vote once it has caught up. Check its progress with agent status.",
+      );
     }
     return EXIT_CODES.ok;
   },
@@ -254,7 +258,10 @@ function formatNode(node: NodeView, columns?: number): string {
     ["Node", node.hostname],
     ["Id", node.id],
     ["Role", node.role],
-    ["Alive", node.alive ? "yes" : `no, last seen ${node.lastSeenAt ?? "before the leader began"}`],
+    [
+      "Alive",
+      node.alive ? "yes" : `no, last seen ${node.lastSeenAt ?? "before the leader was elected"}`,
+    ],
     ...(node.reportIntervalMs === undefined
       ? []
       : [["Reports every", plainDuration(node.reportIntervalMs)] as const]),

@@ -38,7 +38,8 @@ const add = command("add", {
     print(ports, format, { ...created, loginCommand }, () => `${loginCommand}\n`);
     note(
       ports,
-      `Run it on the machine of ${name}, once, within a day. The role ${role} lasts until ${expiresAt}.`,
+      `Run this command on ${name}'s machine within a day; it works only once. ` +
+        `The ${role} role expires at ${expiresAt}.`,
     );
     return EXIT_CODES.ok;
   },

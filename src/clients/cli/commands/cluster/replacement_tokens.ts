@@ -31,11 +31,14 @@ export async function replaceTokens(
     if (dead || usesLeft === 0 || lifetimeMs < MIN_LIFETIME_MS) continue;
     const { needsApproval } = token;
     if (needsApproval && after.some((one) => one.id === id && !one.dead)) {
-      note(ports, `The token ${id} has approval, so it stays valid, and so do its images.`);
+      note(
+        ports,
+        `The token ${id} requires approval, so it stays valid, as do images that contain it.`,
+      );
       continue;
     }
     if (needsApproval) {
-      note(ports, `Images with the token ${id} that have not booted yet need a new one.`);
+      note(ports, `Images that contain the token ${id} and have not booted yet need a new token.`);
     }
     // The compiler asks for each field that a token can have.
     const request = {
@@ -57,7 +60,7 @@ export async function replaceTokens(
     } catch (error) {
       // An operator may not make every token. Those that were made are shown only once, so the command goes on.
       if (!(error instanceof RefusedError)) throw error;
-      note(ports, `${describe(id, token)} is revoked, and has no replacement: ${error.message}`);
+      note(ports, `${describe(id, token)} is revoked and could not be replaced: ${error.message}`);
     }
   }
   return made;

@@ -53,7 +53,7 @@ const assignment: Value<Partial<Settings>> = {
     const key = KEYS.find((key) => name === SETTINGS[key][0] || name === key);
     if (key === undefined) {
       throw new SyntaxError(
-        `"${name}" is none of ${KEYS.map((key) => SETTINGS[key][0]).join(", ")}`,
+        `"${name}" is not one of ${KEYS.map((key) => SETTINGS[key][0]).join(", ")}`,
       );
     }
     if (value === undefined) throw new SyntaxError(`write ${name}=${SETTINGS[key][1].metavar}`);

@@ -46,7 +46,7 @@ const ls = command("ls", {
     const sites = await agent.sites();
     print(ports, format, { items: sites, next: null }, () => formatSites(sites));
     if (waiting.length > 0) {
-      note(ports, `Hosts that wait for an approval: ${waiting.length}. See agent site ls --new.`);
+      note(ports, `Hosts waiting for approval: ${waiting.length}. See agent site ls --new.`);
     }
     return EXIT_CODES.ok;
   },
@@ -101,7 +101,12 @@ const approve = command("approve", {
       hostname,
       labels,
     });
-    print(ports, format, view, () => `${view.hostname} is a host of the spoke ${view.site}\n`);
+    print(
+      ports,
+      format,
+      view,
+      () => `${view.hostname} is now a member of the spoke ${view.site}\n`,
+    );
     if (view.fingerprint !== undefined && view.fingerprint !== host) {
       note(
         ports,
@@ -125,7 +130,8 @@ const rename = command("rename", {
     if (view.isSpoke) {
       note(
         ports,
-        `The hubs know its workloads as NAME.${name}.NETWORK now. Change your files of rules, too.`,
+        `From the hubs, this site's workloads are now named NAME.${name}.NETWORK. ` +
+          "Update your rule files to match.",
       );
     }
     return EXIT_CODES.ok;
@@ -151,7 +157,10 @@ const rm = command("rm", {
         : [];
       await agent.deleteSite(name, { force });
       for (const { id } of ofImages) {
-        note(ports, `Images with the token ${id} that have not booted yet need a new one.`);
+        note(
+          ports,
+          `Images that contain the token ${id} and have not booted yet need a new token.`,
+        );
       }
       noteOpenTokens(ports, `the hosts of ${name}`, await tokensAdmitting(agent, nodes));
     });
@@ -193,7 +202,7 @@ export const site = group("site", {
 });
 
 function isSpokeAsked({ spoke, hub }: { readonly spoke: boolean; readonly hub: boolean }): boolean {
-  if (spoke === hub) throw new CommandError(EXIT_CODES.usage, "Give either --spoke or --hub");
+  if (spoke === hub) throw new CommandError(EXIT_CODES.usage, "Specify either --spoke or --hub");
   return spoke;
 }
 

@@ -48,8 +48,8 @@ export function formatWaitingHosts(hosts: readonly WaitingHostView[]): string {
       "from each one and from their image, and restart them.\n"
     : "";
   const hasEqual = hosts.some(({ equalClaims }) => equalClaims.length > 0);
-  return `${table}\n${sharedKeys}${hasEqual ? "* A different host has the same.\n" : ""}` +
-    "A host can claim anything but its fingerprint. Compare that with the one that the box shows.\n";
+  return `${table}\n${sharedKeys}${hasEqual ? "* Another host reports the same value.\n" : ""}` +
+    "Only the fingerprint is verified. Compare it with the one shown on the host.\n";
 }
 
 function kindOf({ isSpoke, confirmation }: SiteSummary): string {

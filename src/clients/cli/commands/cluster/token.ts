@@ -84,7 +84,10 @@ const create = command("create", {
     print(ports, format, { ...created, joinCommand: command }, () => `${command}\n`);
     noteToken(ports, created);
     if (request.replacesNode !== undefined) {
-      note(ports, `Its host replaces ${request.replacesNode}, if that is unreachable at the join.`);
+      note(
+        ports,
+        `The joining host replaces ${request.replacesNode}, provided that node is unreachable at the time.`,
+      );
     }
     await noteSite(ports, agent, created);
     return EXIT_CODES.ok;
@@ -168,8 +171,8 @@ export const token = group("token", {
 /** Says what site its hosts get, where that may surprise. */
 async function noteSite(ports: Ports, agent: AgentClient, token: TokenView): Promise<void> {
   const { site, isSpoke, role, usesLeft, needsApproval, replacesNode } = token;
-  if (needsApproval) note(ports, "Each host waits for an approval: agent site ls --new.");
-  if (site === undefined && isSpoke) return note(ports, "Each host becomes a spoke of its own.");
+  if (needsApproval) note(ports, "Each joining host needs approval. See agent site ls --new.");
+  if (site === undefined && isSpoke) return note(ports, "Each host becomes a separate spoke.");
   if (site === undefined && (role === "manager" || usesLeft === 1 || replacesNode)) return;
   // The token is made, so the command must not fail now.
   const sites = await agent.sites().catch(() => []);
@@ -178,7 +181,8 @@ async function noteSite(ports: Ports, agent: AgentClient, token: TokenView): Pro
     if (!hasSpokes) return;
     return note(
       ports,
-      "Warning: its hosts are in hubs, so they know every spoke. For boxes of shops, add --spoke.",
+      "Warning: hosts that use this token join hubs, so they can see every spoke. " +
+        "For hosts in shops or branches, add --spoke.",
     );
   }
   if (sites.some(({ name }) => name === site)) return;
@@ -198,11 +202,11 @@ async function idOf(ports: Ports, agent: AgentClient, given: string): Promise<st
     if (cause instanceof CommandError && cause.exitCode !== EXIT_CODES.failed) throw cause;
     // A leader of level 2 finds tokens only by their ids, so this one may still be valid.
     const reason = cause instanceof RefusedError && cause.problem.code === "not-found"
-      ? "The leader has not found this token"
+      ? "The leader could not find this token"
       : messageOf(cause);
     throw new CommandError(
       EXIT_CODES.failed,
-      `${reason}. Nothing was revoked: \`agent token ls\` has the ids`,
+      `${reason}. Nothing was revoked. Run \`agent token ls\` to list token IDs`,
     );
   }
 }

@@ -32,7 +32,9 @@ export const advertise = command("advertise", {
       () =>
         `This host has the control address ${now.controlAddress} and the overlay address ${now.vtepAddress}.\n`,
     );
-    if (!now.confirmed) note(ports, "No leader has confirmed this yet: `agent status` says why.");
+    if (!now.confirmed) {
+      note(ports, "The leader has not confirmed this change yet. Run `agent status` to see why.");
+    }
     return EXIT_CODES.ok;
   },
 });

@@ -67,7 +67,7 @@ const network = command("network", {
     if (!files.hasPlugin()) {
       throw new CommandError(
         EXIT_CODES.failed,
-        "The plugin is not installed: run `agent cni install` first",
+        "The plugin is not installed. Run `agent cni install` first",
       );
     }
     return reportFiles(ports, format, "Wrote", files.addNetwork(name, options));

@@ -23,8 +23,8 @@ const FORM = "PORT[-PORT][/udp]";
 
 /** What people may write instead, and why it has no meaning here. */
 const OTHER_FORMS: readonly (readonly [RegExp, string])[] = [
-  [/,/, "give --open once for each port or range"],
-  [/:/, "no address and no second port: the host's own port is opened"],
+  [/,/, "repeat --open for each port or range"],
+  [/:/, "--open takes a port on the host itself, without an address or a target port"],
   [/\/(?!(tcp|udp)$)/i, "only tcp and udp can be opened"],
 ];
 
@@ -38,7 +38,7 @@ export const openPorts: Value<OpenPorts> = {
     if (first >= 1 && first <= last && last <= 65_535) {
       return { protocol: protocol.toLowerCase() === "udp" ? "udp" : "tcp", first, last };
     }
-    const [, why = "ports are 1 to 65535, and a range begins with the lower one"] =
+    const [, why = "ports must be from 1 to 65535, and a range must start with the lower port"] =
       OTHER_FORMS.find(([form]) => form.test(text)) ?? [];
     throw new SyntaxError(`"${text}" is not ${FORM}, such as 5432; ${why}`);
   },
@@ -69,7 +69,7 @@ const attach = command("attach", {
       (all) => {
         if (all.length <= MAX_OPEN_PORT_RANGES) return all;
         throw new SyntaxError(
-          `at most ${MAX_OPEN_PORT_RANGES} can be given; join some into ranges such as 8000-8010`,
+          `at most ${MAX_OPEN_PORT_RANGES} are allowed; combine ports into ranges such as 8000-8010`,
         );
       },
     ),
@@ -110,7 +110,10 @@ const list = command("ls", {
     print(ports, format, { items }, () => formatInterfaces(items));
     if (format === "json") return EXIT_CODES.ok;
     if (items.length === 0) {
-      note(ports, "This host itself is on no network. `agent node ls` lists the cluster's hosts.");
+      note(
+        ports,
+        "This host itself is not attached to any network. To list the cluster's hosts, run `agent node ls`.",
+      );
     }
     for (const { names } of items) if (names !== "ok") note(ports, names);
     return EXIT_CODES.ok;

@@ -10,9 +10,9 @@ Deno.test("--open takes a port or a range, and says what is wrong with all else"
   for (
     const text of ["", "0", "65536", "90-80", "80-", "-80", "http", "8e1", " 80", "80\n", "all"]
   ) {
-    assert.throws(() => openPorts.read(text), /ports are 1 to 65535/, text);
+    assert.throws(() => openPorts.read(text), /ports must be from 1 to 65535/, text);
   }
-  assert.throws(() => openPorts.read("80,443"), /once for each/);
-  assert.throws(() => openPorts.read("127.0.0.1:80"), /no address/);
+  assert.throws(() => openPorts.read("80,443"), /repeat --open/);
+  assert.throws(() => openPorts.read("127.0.0.1:80"), /without an address or a target port/);
   assert.throws(() => openPorts.read("80/sctp"), /only tcp and udp/);
 });

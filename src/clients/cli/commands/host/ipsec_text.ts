@@ -25,7 +25,7 @@ export function formatIpsec(ipsec: HostStatus["ipsec"]): string {
         meaning,
       ]),
     ),
-    unreadable === null ? "" : `IPsec's counters cannot be read: ${unreadable}\n`,
+    unreadable === null ? "" : `Cannot read the IPsec counters: ${unreadable}\n`,
   ];
   return parts.filter((part) => part !== "").map((part) => `\n${part}`).join("");
 }

@@ -29,7 +29,7 @@ export const leave = command("leave", {
       () => true,
       (error) => {
         if (!force || !(error instanceof CommandError)) throw withWayOut(error);
-        note(ports, `Going on without the cluster: ${error.message}`);
+        note(ports, `Continuing without notifying the cluster: ${error.message}`);
         return false;
       },
     );
@@ -45,7 +45,7 @@ async function tellCluster(
   departure: { readonly keepRoot: boolean },
 ): Promise<void> {
   const { nodeId, role, hostname } = await agent.status();
-  note(ports, "Telling the cluster that this node leaves");
+  note(ports, "Notifying the cluster that this node is leaving");
   await agent.removeNode(nodeId, departure);
   if (role === "manager") noteDeparture(ports, hostname, departure);
 }
@@ -57,8 +57,8 @@ function withWayOut(error: unknown): unknown {
   // The error says what to do. `agent node rm` would remove the original node.
   if (code === "node-copied") return error;
   const wayOut = code === "last-manager"
-    ? "To give up the whole cluster: `agent leave --force`"
-    : "To clean up without telling the cluster: `agent leave --force` here, and " +
-      "`agent node rm` on a manager";
+    ? "To abandon the whole cluster, run `agent leave --force`"
+    : "To clean up without notifying the cluster, run `agent leave --force` here and `agent " +
+      "node rm` on a manager";
   return new CommandError(error.exitCode, `${error.message}. ${wayOut}`, { cause: error });
 }

@@ -32,18 +32,21 @@ Deno.test("if the cluster refuses, the host does not change without --force", CL
   const answers = { ...SELF, [REMOVE]: problem(409, "last-manager", "It is the last manager") };
   const refused = await leave("", answers);
   assert.deepEqual([refused.code, refused.left], [EXIT_CODES.failed, false]);
-  assert.match(refused.stderr, /last manager.*give up the whole cluster: `agent leave --force`/);
+  assert.match(
+    refused.stderr,
+    /last manager.*abandon the whole cluster, run `agent leave --force`/,
+  );
 
   const forced = await leave(" --force --json", answers);
   assert.deepEqual([forced.code, forced.left], [EXIT_CODES.ok, true]);
   assert.deepEqual(JSON.parse(forced.stdout), { left: true, clusterTold: false });
-  assert.match(forced.stderr, /without the cluster: It is the last manager/);
+  assert.match(forced.stderr, /without notifying the cluster: It is the last manager/);
 });
 
 Deno.test("without an agent, leave needs --force", CLEAN, async () => {
   const { code, stderr } = await runLine("leave --run-dir /nix");
   assert.equal(code, EXIT_CODES.notRunning);
-  assert.match(stderr, /^agent: No agent runs here[^\n]*`agent leave --force`[^\n]*\n$/);
+  assert.match(stderr, /^agent: The agent is not running[^\n]*`agent leave --force`[^\n]*\n$/);
   const cleaned: string[] = [];
   const forced = await runLine("leave --force --run-dir /nix", {
     lifecycle: { leave: ({ runDir }) => Promise.resolve(void cleaned.push(runDir)) },

@@ -18,5 +18,5 @@ export function formatPaths(paths: readonly NamedPath[] = []): string {
   ]);
   const more = paths.length - shown.length;
   return `\n${formatTable(["FAR PEER", "SITE", "PATH", "ROUND TRIP"], rows)}` +
-    (more === 0 ? "" : `(and ${more} more: --json has all)\n`);
+    (more === 0 ? "" : `(and ${more} more; use --json to see all)\n`);
 }

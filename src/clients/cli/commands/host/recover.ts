@@ -14,7 +14,7 @@ import { readUnlockKey, whenStarted } from "./unlock.ts";
 export function requireNone(option: string, given: Readonly<Record<string, unknown>>): void {
   const wrong = Object.entries(given).find(([, value]) => value !== undefined && value !== false);
   if (wrong === undefined) return;
-  throw new CommandError(EXIT_CODES.usage, `${wrong[0]} means nothing with ${option}`);
+  throw new CommandError(EXIT_CODES.usage, `${wrong[0]} cannot be used with ${option}`);
 }
 
 /** The report for JSON, with times as text. */
@@ -36,7 +36,8 @@ function reportText(report: RecoveryReport, mode: "done" | "look"): string {
   return [
     mode === "look"
       ? `Cluster ${clusterId}: nothing has been changed.`
-      : `Cluster ${clusterId} goes on as incarnation ${incarnation.id}, generation ${incarnation.generation}.`,
+      : `Cluster ${clusterId} continues as incarnation ${incarnation.id}, generation ` +
+        `${incarnation.generation}.`,
     `${keeps}: ${count(kept.nodes, "node")}, ${count(kept.networks, "network")}, ` +
     `${count(kept.endpoints, "endpoint")}, as of revision ${kept.revision}, ` +
     `last written ${new Date(kept.writtenAtMs).toISOString()}.`,
@@ -45,26 +46,23 @@ function reportText(report: RecoveryReport, mode: "done" | "look"): string {
         count(uncommitted, "entry", "entries")
       } of the log.`,
     ]),
-    `${discards}: ${lost}; ${
-      count(discarded.tokens, "join token")
-    }; every write that is not above.`,
+    `${discards}: ${lost}; ${count(discarded.tokens, "join token")}; all later writes.`,
     ...(discarded.operators === undefined ? [] : [
-      `${discards} the operators ${
-        discarded.operators.join(", ")
-      }: \`agent operator add\` lets each in again.`,
+      `${discards} the operators ${discarded.operators.join(", ")}. ` +
+      "Add them again with `agent operator add`.",
     ]),
     ...(discarded.rulesOf === undefined ? [] : [
-      `${discards} what the rules of ${discarded.rulesOf.join(", ")} allow these managers: ` +
-      "run `agent rule apply` when they have joined again.",
+      `${discards} the access that the rules of ${discarded.rulesOf.join(", ")} grant these ` +
+      "managers. Run `agent rule apply` after they rejoin.",
     ]),
     ...(report.hasAutolock
       ? [
         "Autolock stays on. If its key is lost, run `agent autolock rotate` before the agent stops.",
       ]
       : []),
-    ...(rekeyed === 0
-      ? []
-      : [`New keys for ${count(rekeyed, "encrypted network")}, as soon as their hosts report.`]),
+    ...(rekeyed === 0 ? [] : [
+      `Keys will be rotated for ${count(rekeyed, "encrypted network")} once the hosts reconnect.`,
+    ]),
     ...cleartextWarnings(report),
     ...(managers.length === 0 || mode === "look" ? [] : [
       "Before you reconnect a discarded manager that still has its old state, run `agent leave --force` on it and join it again.",
@@ -152,15 +150,16 @@ export async function restoreHere(
   );
   note(
     ports,
-    `The other hosts look for the managers that they knew. If none of those had the address ` +
-      `${membership.controlAddress}, run \`agent follow ${membership.controlAddress}\` on each host. ` +
-      "Hosts also need that if the cluster was restored or recovered since this backup was made.",
+    "The other hosts will try the manager addresses they already know. " +
+      `If ${membership.controlAddress} is not one of them, run \`agent follow ` +
+      `${membership.controlAddress}\` on each host. ` +
+      "Do the same if the cluster has been restored or recovered since this backup was made.",
   );
   return await showRunning(ports, lifecycle, options, membership);
 }
 
 function readKey(ports: Ports): string {
-  note(ports, "The recovery key, then the end of the input (Ctrl-D):");
+  note(ports, "Enter the recovery key, then press Ctrl-D:");
   return readInputFile(ports, "the recovery key", "-").trim();
 }
 

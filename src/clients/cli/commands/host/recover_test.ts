@@ -46,14 +46,15 @@ Deno.test(
     }]);
     assert.equal(
       stdout,
-      `Cluster cccccccccccccccccccccccccc goes on as incarnation iiiiiiiiiiiiiiiiiiiiiiiiii, generation 1.
-Kept: 2 nodes, 1 network, 3 endpoints, as of revision 41, last written 2026-01-31T00:00:00.000Z.
-This may include writes that were never confirmed to a client: the last 2 entries of the log.
-Discarded: 2 managers (host1, host2) with 1 endpoint; 2 join tokens; every write that is not above.
-New keys for 1 encrypted network, as soon as their hosts report.
-Before you reconnect a discarded manager that still has its old state, run \`agent leave --force\` on it and join it again.
-The discarded managers had the root CA's key. When the other hosts are back, run \`agent ca rotate --wait\` and make a new backup.
-`,
+      "Cluster cccccccccccccccccccccccccc continues as incarnation iiiiiiiiiiiiiiiiiiiiiiiiii, " +
+        "generation 1.\nKept: 2 nodes, 1 network, 3 endpoints, as of revision 41, last written " +
+        "2026-01-31T00:00:00.000Z.\nThis may include writes that were never confirmed to a " +
+        "client: the last 2 entries of the log.\nDiscarded: 2 managers (host1, host2) with 1 " +
+        "endpoint; 2 join tokens; all later writes.\nKeys will be rotated for 1 encrypted network " +
+        "once the hosts reconnect.\nBefore you reconnect a discarded manager that still has its " +
+        "old state, run `agent leave --force` on it and join it again.\nThe discarded managers " +
+        "had the root CA's key. " +
+        "When the other hosts are back, run `agent ca rotate --wait` and make a new backup.\n",
     );
     assert.match(stderr, /Reading all.*logs to \/var\/lib/s);
   },
@@ -71,10 +72,9 @@ Deno.test("init --recover --dry-run changes nothing and says so", CLEAN, async (
   assert.deepEqual(told.map(({ mode, stateDir }) => [mode, stateDir]), [["look", "/a"]]);
   assert.equal(
     stdout,
-    `Cluster cccccccccccccccccccccccccc: nothing has been changed.
-Would keep: 2 nodes, 1 network, 3 endpoints, as of revision 41, last written 2026-01-31T00:00:00.000Z.
-Would discard: no other manager; 1 join token; every write that is not above.
-`,
+    "Cluster cccccccccccccccccccccccccc: nothing has been changed.\nWould keep: 2 nodes, 1 " +
+      "network, 3 endpoints, as of revision 41, last written 2026-01-31T00:00:00.000Z.\nWould " +
+      "discard: no other manager; 1 join token; all later writes.\n",
   );
 });
 
@@ -100,8 +100,8 @@ Deno.test("a failed recovery is one line with the agent's reason", CLEAN, async 
 
 for (
   const [line, wrong] of [
-    ["init --recover --pool 10.0.0.0/8", "--pool means nothing with --recover"],
-    ["init --dry-run", "--dry-run means nothing with a new cluster"],
+    ["init --recover --pool 10.0.0.0/8", "--pool cannot be used with --recover"],
+    ["init --dry-run", "--dry-run cannot be used with a new cluster"],
   ] as const
 ) {
   Deno.test(`agent ${line} is refused`, CLEAN, async () => {

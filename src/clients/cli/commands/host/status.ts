@@ -51,7 +51,7 @@ export const plan = command("plan", {
     const view = await new AgentClient(runDir).plan();
     print(ports, format, view, () => view.operations.map((line) => `${line}\n`).join(""));
     if (view.operations.length > 0) return EXIT_CODES.notAsWanted;
-    if (format === "text") note(ports, "Nothing to do: the kernel is as it should be.");
+    if (format === "text") note(ports, "Nothing to do: the kernel is in the desired state.");
     return EXIT_CODES.ok;
   },
 });

@@ -26,7 +26,7 @@ export const unlock = command("unlock", {
       await whenStarted(() => agent.status());
       note(
         ports,
-        "This manager is unlocked. Changes go on when more than half of the managers are.",
+        "This manager is unlocked. The cluster accepts changes once a majority of managers are unlocked.",
       );
     } else note(ports, "This agent is not locked.");
     return EXIT_CODES.ok;

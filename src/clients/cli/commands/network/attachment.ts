@@ -48,7 +48,10 @@ const add = command("add", {
     const made = await new AgentClient(runDir).attach({ ...requestOf(options), ...target });
     print(ports, format, made, () => formatAttachments([made]));
     if (format === "text") {
-      note(ports, `For names, its resolv.conf needs:\n${resolvConf(made.dns).trimEnd()}`);
+      note(
+        ports,
+        `To resolve names, the workload's resolv.conf needs:\n${resolvConf(made.dns).trimEnd()}`,
+      );
     }
     return EXIT_CODES.ok;
   },
@@ -106,10 +109,12 @@ function findAttachment(all: readonly Attachment[], given: string): Attachment {
     one.id === given || one.name === given || one.netns === netns || one.pid === pid
   );
   if (found !== undefined && others.length === 0) return found;
-  const how = found === undefined ? "is no attachment of this host" : "fits several attachments";
+  const how = found === undefined
+    ? "is not an attachment on this host"
+    : "matches several attachments";
   throw new CommandError(
     EXIT_CODES.failed,
-    `"${given}" ${how}: \`agent attachment ls\` has the ids`,
+    `"${given}" ${how}. Run \`agent attachment ls\` to list their IDs`,
   );
 }
 

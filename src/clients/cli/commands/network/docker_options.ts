@@ -78,7 +78,7 @@ export function mergeDriverOptions(
   if (mtuBytes !== (driverOptions.mtuBytes ?? mtuBytes)) {
     throw new CommandError(
       EXIT_CODES.usage,
-      `--mtu conflicts with --opt ${DRIVER_OPTIONS.mtu}: give only one`,
+      `--mtu conflicts with --opt ${DRIVER_OPTIONS.mtu}. Specify only one`,
     );
   }
   return { encrypted: encrypted || driverOptions.encrypted, mtuBytes };

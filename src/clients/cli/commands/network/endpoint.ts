@@ -171,9 +171,8 @@ async function idOf(agent: AgentClient, given: string, { orKept = false } = {}):
   throw new CommandError(
     EXIT_CODES.failed,
     found === undefined
-      ? `There is no endpoint "${given}": \`agent endpoint ls\` lists them`
-      : `"${given}" fits several endpoints: write ${
-        fitting.slice(0, 5).map((one) => one.isKept ? one.ip : longName(one)).join(" or ")
-      }`,
+      ? `There is no endpoint "${given}". Run \`agent endpoint ls\` to list endpoints`
+      : `"${given}" matches several endpoints. Use ` +
+        `${fitting.slice(0, 5).map((one) => one.isKept ? one.ip : longName(one)).join(" or ")}`,
   );
 }

@@ -121,7 +121,9 @@ function requireSame(subject: string, comparisons: readonly Comparison[]): void 
   if (differences.length === 0) return;
   throw new CommandError(
     EXIT_CODES.failed,
-    `${subject} exists, but differs: ${differences.join("; ")}. Nothing was changed`,
+    `${subject} already exists with different settings: ${
+      differences.join("; ")
+    }. Nothing was changed`,
   );
 }
 

@@ -18,7 +18,9 @@ const namespaceName: Value<string> = {
   metavar: "NAMESPACE",
   read: (text) => {
     if (/^(?!agent[-_])\w[\w.-]{0,63}$/.test(text)) return text;
-    throw new SyntaxError(`"${text}" is not a name such as web; agent-… is for the agent itself`);
+    throw new SyntaxError(
+      `"${text}" is not a valid name, such as web; names starting with agent- are reserved`,
+    );
   },
 };
 
@@ -65,7 +67,7 @@ const remove = command("rm", {
     const named = await (await ports.lifecycle()).namedWorkload(namespace);
     await detach(new AgentClient(runDir), named).catch((error: unknown) => {
       if (!isAway(error)) throw error;
-      note(ports, `${error.message}. The endpoint stays until this command is run again.`);
+      note(ports, `${error.message}. Run this command again to remove the endpoint.`);
     });
     named.remove();
     return EXIT_CODES.ok;

@@ -110,14 +110,14 @@ const create = command("create", {
     if (rotationIntervalMs !== undefined && !encrypted) {
       throw new CommandError(
         EXIT_CODES.usage,
-        "--rotation-interval is for encrypted networks: add --encrypted",
+        "--rotation-interval applies only to encrypted networks. Add --encrypted",
       );
     }
     const { kubernetes, podRange, serviceRange, force } = options;
     if ((podRange ?? serviceRange) !== undefined && !kubernetes) {
       throw new CommandError(
         EXIT_CODES.usage,
-        "--pod-range and --service-range are for pod networks: add --kubernetes",
+        "--pod-range and --service-range apply only to pod networks. Add --kubernetes",
       );
     }
     const agent = await clusterClient(ports, options.runDir);
@@ -142,11 +142,12 @@ const create = command("create", {
     print(ports, format, network, () =>
       formatNetwork(network, new Map()));
     for (const warning of labelWarnings(network, labels)) note(ports, warning);
-    if (kubernetes) note(ports, `On each node of Kubernetes, run: agent kubernetes enable ${name}`);
+    if (kubernetes) note(ports, `On each Kubernetes node, run: agent kubernetes enable ${name}`);
     if (encrypted && !internal) {
       note(
         ports,
-        "Packets between its workloads are encrypted. What they exchange with the outside is not: --internal closes that way.",
+        "Traffic between this network's workloads is encrypted. " +
+          "External traffic is not; use --internal to block it.",
       );
     }
     return EXIT_CODES.ok;
@@ -191,7 +192,7 @@ const ls = command("ls", {
         ]),
       ));
     for (const { name, switchover } of format === "text" ? networks : []) {
-      if (switchover) note(ports, `The encryption of ${name}: ${formatSwitchover(switchover)}.`);
+      if (switchover) note(ports, `Encryption status of ${name}: ${formatSwitchover(switchover)}.`);
     }
     return EXIT_CODES.ok;
   },

@@ -38,7 +38,7 @@ export const check = command("check", {
     print(ports, format, finished, () => text);
     const { directions, passed } = finished;
     if (directions === 0 && format === "text") {
-      note(ports, "Nothing to check: fewer than two hosts have an endpoint on it.");
+      note(ports, "Nothing to check: fewer than two hosts have an endpoint on this network.");
     }
     return passed === directions ? EXIT_CODES.ok : EXIT_CODES.notAsWanted;
   },
@@ -102,7 +102,7 @@ export function formatNewestCheck(check: NetworkCheckView | null, names: Names):
   const { faults, finishedAt } = check;
   if (faults.length === 0) {
     const when = finishedAt === null ? "being checked now" : `last checked ${finishedAt}`;
-    return `\nNo fault is known between its hosts (${when}); agent network check tries all of them\n`;
+    return `\nNo known faults between this network's hosts (${when}); run agent network check to test all pairs\n`;
   }
   const lines = faults.map(({ from, to, small, full }) =>
     `- ${names.get(from) ?? from} to ${names.get(to) ?? to}: ${adviceOf(small) ?? adviceOf(full)}\n`
@@ -126,7 +126,9 @@ async function finish(agent: AgentClient, begun: NetworkCheckView): Promise<Netw
   }
   throw new CommandError(
     EXIT_CODES.failed,
-    `The check has not finished in ${PATIENCE_MS / 1000} s: ask for it with GET, or try again`,
+    `The check did not finish within ${
+      PATIENCE_MS / 1000
+    } s. Fetch the result from the API, or try again`,
   );
 }
 

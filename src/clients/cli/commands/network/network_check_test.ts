@@ -100,7 +100,10 @@ Deno.test("inspect shows the newest check, if there is one", CLEAN, async () => 
     [`GET /v1/networks/${ID}/endpoints?limit=1000`]: { items: [], next: null },
   };
   const well = await run("network inspect bank", { ...answers, [LOOK]: WELL });
-  assert.match(well.stdout, /^No fault is known between its hosts \(last checked 2026.*Z\);/m);
+  assert.match(
+    well.stdout,
+    /^No known faults between this network's hosts \(last checked 2026.*Z\);/m,
+  );
   const faults = [{ from: HOST1, to: HOST2, small: FAULT, full: FAULT }];
   const shown = await run("network inspect bank", { ...answers, [LOOK]: { ...WELL, faults } });
   assert.match(
@@ -112,7 +115,7 @@ Deno.test("inspect shows the newest check, if there is one", CLEAN, async () => 
     [LOOK]: problem(404, "not-found", "it was not checked"),
   });
   assert.equal(none.code, EXIT_CODES.ok, none.stderr);
-  assert.doesNotMatch(none.stdout, /Packets|fault/);
+  assert.doesNotMatch(none.stdout, /Packets|\bfault/);
 });
 
 Deno.test("a lost check and a check without hosts are reported", CLEAN, async () => {

@@ -62,7 +62,7 @@ export function untilSwitchoverEnds(
     const view = await agent.network(id).catch((error) =>
       isAway(error) ? null : Promise.reject(error)
     );
-    if (view === null) say("no manager answers now");
+    if (view === null) say("no manager is reachable");
     else if (!view.encrypted && view.switchover) say(formatSwitchover(view.switchover));
     else if (view.encrypted === (wanted === "encrypted")) return view;
     else {

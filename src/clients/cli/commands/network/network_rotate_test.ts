@@ -88,7 +88,7 @@ Deno.test(
       "bank: epoch 2 has begun",
       "bank: no report yet: host2; still sending with epoch 1: host1",
       "bank: epoch 2 not installed: host2; still sending with epoch 1: host1, host2",
-      "bank: still waiting; no manager answers now: No manager leads (unavailable)",
+      "bank: still waiting; no manager is reachable: No manager leads (unavailable)",
       "bank: still sending with epoch 1: host2",
     ]);
     assert.match(stdout, /^2 +\S+ +host1, host2 +- +host1, host2$/m);
@@ -116,8 +116,8 @@ Deno.test(
     assert.equal(code, EXIT_CODES.ok);
     const [, missing, away] = stderr.trim().split("\n");
     assert.equal(missing, "bank: epoch 2 not installed: host1");
-    assert.match(away ?? "", /^bank: away: host2: new keys do not wait .*\(agent node rm\)$/);
-    assert.match(stdout, /^Away +host2: new keys do not wait/m);
+    assert.match(away ?? "", /^bank: away: host2: key rotation skips .*\(agent node rm\)$/);
+    assert.match(stdout, /^Away +host2: key rotation skips/m);
   },
 );
 
@@ -152,6 +152,6 @@ Deno.test(
     }]);
     const plain = await run("network create bank --rotation-interval 1h", {});
     assert.deepEqual([plain.code, plain.seen], [EXIT_CODES.usage, []]);
-    assert.match(plain.stderr, /add --encrypted/);
+    assert.match(plain.stderr, /Add --encrypted/);
   },
 );

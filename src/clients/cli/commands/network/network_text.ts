@@ -12,8 +12,8 @@ import type { Names } from "./endpoint_rows.ts";
 
 /** Explains what hosts that do not report mean for the network's keys. */
 export const AWAY_MEANS =
-  "new keys do not wait for these hosts, which get them when they report again; remove those that are " +
-  "gone for good (agent node rm)";
+  "key rotation skips these hosts, and they get the new keys when they reconnect; remove " +
+  "any that are permanently gone (agent node rm)";
 
 /** A network as text. Hosts are shown by name if `names` has them. */
 export function formatNetwork(network: NetworkView, names: Names): string {
@@ -85,7 +85,7 @@ export function formatNames(ids: readonly string[], names: Names): string {
 }
 
 function formatMtu({ mtuBytes, effectiveMtuBytes: bytes }: NetworkView): string {
-  const carried = "what the hosts' network carries";
+  const carried = "the maximum for the underlay";
   if (bytes === undefined || bytes === mtuBytes) return `${mtuBytes ?? carried}`;
   return mtuBytes === null ? `${bytes}, ${carried}` : `${bytes}, although ${mtuBytes} was chosen`;
 }
@@ -105,9 +105,9 @@ function formatEpochs({ epochs }: EncryptionView, names: Names): string {
 
 function formatInterval({ rotationIntervalMs, rotation }: EncryptionView): string {
   const every = rotationIntervalMs === null
-    ? "as often as the cluster's setting says"
+    ? "at the cluster's default interval"
     : `every ${formatDurationMs(rotationIntervalMs)}`;
-  return rotation === "due" ? `${every}, and now, because a node was removed` : every;
+  return rotation === "due" ? `${every}; due now because a node was removed` : every;
 }
 
 function formatAllowed(

@@ -142,7 +142,7 @@ export const update = command("update", {
     if (options.noMulticast && extensions.multicast !== undefined) {
       throw new CommandError(
         EXIT_CODES.usage,
-        "--no-multicast contradicts --multicast and --multicast-rate: give only one",
+        "--no-multicast cannot be combined with --multicast or --multicast-rate",
       );
     }
     const { encrypted, cancelEncryption, giveUp, wait, force } = options;
@@ -155,7 +155,7 @@ export const update = command("update", {
     if (wait && !encrypted && !cancelEncryption && giveUp.length === 0) {
       throw new CommandError(
         EXIT_CODES.usage,
-        "--wait is for --encrypted and --cancel-encryption. Other changes need no wait",
+        "--wait applies only to --encrypted and --cancel-encryption. Other changes do not need it",
       );
     }
     const agent = await clusterClient(ports, runDir);
@@ -235,13 +235,13 @@ async function allowedNodesPatch(
   if (allowAny) {
     throw new CommandError(
       EXIT_CODES.usage,
-      "--allow-any lets all nodes attach: name no nodes or labels with it",
+      "--allow-any allows all nodes, so it cannot be combined with specific nodes or labels",
     );
   }
   if (before === "any" && removedNodes.length + droppedLabels.length > 0) {
     throw new CommandError(
       EXIT_CODES.failed,
-      `All nodes may attach to ${name}: name those that may, with --allow-node`,
+      `All nodes may currently attach to ${name}. To restrict it, list the allowed nodes with --allow-node`,
     );
   }
   return {

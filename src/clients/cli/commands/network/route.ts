@@ -85,7 +85,7 @@ const add = command("add", {
     if (request.via === undefined && request.node === undefined) {
       throw new CommandError(
         EXIT_CODES.usage,
-        "Say where the prefix is: --via with the name of a workload or a host",
+        "The route needs a next hop. Use --via with the name of a workload or host",
       );
     }
     const agent = await clusterClient(ports, runDir);
@@ -104,7 +104,8 @@ const add = command("add", {
     if (route.keepsSource && route.standbys) {
       note(
         ports,
-        `The route keeps sources. After a takeover, the LAN's route to ${owner.subnet} has to move, too. The agent does not move it.`,
+        "This route preserves source addresses. After a failover, you must also point the LAN's " +
+          `route for ${owner.subnet} at the new router; the agent does not do this.`,
       );
     }
     return EXIT_CODES.ok;
@@ -167,6 +168,7 @@ export const route = group("route", {
 
 function closedUntil({ via }: RouteView, network: string, host: string): string {
   return via === null
-    ? `The route is down until ${host} is on the network. Run there: agent host attach ${network}`
+    ? `The route is down until ${host} is attached to the network. ` +
+      `On that host, run: agent host attach ${network}`
     : `The route is down until ${host} has a workload called ${via} on ${network}.`;
 }

@@ -29,7 +29,8 @@ const MAX_WARNINGS = 10;
 
 const network = {
   ...argument(reference("NETWORK"), "Network name or ID."),
-  missing: "`NETWORK` is missing. Each network has its own rules: `agent network ls` lists them",
+  missing:
+    "`NETWORK` is missing. Rules belong to a network; run `agent network ls` to list networks",
 };
 
 const terms = {
@@ -114,7 +115,7 @@ const rm = command("rm", {
   run: async (ports, { runDir, format, network, ids, ...given }) => {
     const hasTerms = Object.values(given).flat().some((value) => value !== undefined);
     if (hasTerms === ids.length > 0) {
-      throw new CommandError(EXIT_CODES.usage, "Give either the ids of rules, or --from and --to");
+      throw new CommandError(EXIT_CODES.usage, "Specify either rule IDs, or --from and --to");
     }
     const rules = hasTerms ? requestsFrom(given) : [];
     const agent = await clusterClient(ports, runDir);
@@ -123,9 +124,8 @@ const rm = command("rm", {
     if (missing !== undefined) {
       throw new CommandError(
         EXIT_CODES.failed,
-        `${network} has no rule that says exactly this: ${
-          formatRule(missing)
-        }. See \`agent rule ls ${network}\``,
+        `${network} has no rule that exactly matches: ${formatRule(missing)}. ` +
+          `See \`agent rule ls ${network}\``,
       );
     }
     const all = tried?.items.map(({ id }) => id) ?? ids;
@@ -159,7 +159,7 @@ const ls = command("ls", {
     if (counts.uncountedNodes.length > 0) {
       note(
         ports,
-        `The counts lack those of ${listed(counts.uncountedNodes)}: see \`agent doctor\`.`,
+        `Counts from ${listed(counts.uncountedNodes)} are missing. See \`agent doctor\`.`,
       );
     }
     warnOfRules(ports, rules.items.flatMap(({ warnings }) => warnings));
@@ -222,7 +222,7 @@ export const rule = group("rule", {
 function requestsFrom({ from, to, ...rest }: Results<typeof terms>): RuleRequest[] {
   try {
     if (from !== undefined && to !== undefined) return requestsOf({ from, to, ...rest });
-    throw new SyntaxError("A rule needs --from and --to. `any` stands for all");
+    throw new SyntaxError("A rule needs --from and --to. Use `any` to match everything");
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     throw new CommandError(EXIT_CODES.usage, error.message);
@@ -264,7 +264,7 @@ export function warnOfRules(ports: Ports, warnings: readonly string[]): void {
   const all = [...new Set(warnings)];
   for (const warning of all.slice(0, MAX_WARNINGS)) note(ports, warning);
   const more = all.length - MAX_WARNINGS;
-  if (more > 0) note(ports, `--json shows ${more} more of these.`);
+  if (more > 0) note(ports, `Use --json to see ${more} more.`);
 }
 
 function warnIfOpen(ports: Ports, network: string, rules: RulesView): void {
@@ -275,8 +275,8 @@ function warnIfOpen(ports: Ports, network: string, rules: RulesView): void {
     const option = `--${direction ?? "default"}`;
     note(
       ports,
-      `${formatIdleRules(network, direction)} ` +
-        `\`agent network update ${network} ${option} count\` shows what they would refuse, and \`${option} deny\` refuses it.`,
+      `${formatIdleRules(network, direction)} Run \`agent network update ${network} ${option} ` +
+        `count\` to see what would be refused, or use \`${option} deny\` to enforce the rules.`,
     );
   }
 }

@@ -35,7 +35,7 @@ export const ban = command("ban", {
     if (given.clients.some((one) => one.includes(":"))) {
       note(
         ports,
-        "A ban does not see the IPv6 clients of Docker's own ports, or of a network without IPv6.",
+        "Bans do not apply to IPv6 clients of ports published by Docker itself, or of networks without IPv6.",
       );
     }
     return EXIT_CODES.ok;
@@ -57,7 +57,9 @@ export const unban = command("unban", {
     );
     for (const freed of given.clients) {
       const other = left.find((one) => Cidr.parse(one).overlaps(Cidr.parse(freed)));
-      if (other !== undefined) note(ports, `The ban of ${other} stays, and overlaps ${freed}.`);
+      if (other !== undefined) {
+        note(ports, `The ban on ${other}, which overlaps ${freed}, is still in effect.`);
+      }
     }
     return EXIT_CODES.ok;
   },

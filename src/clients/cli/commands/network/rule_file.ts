@@ -55,7 +55,7 @@ export function parseRuleFile(text: string): RuleFile {
   const rules: RuleRequest[] = [];
   const lines: number[] = [];
   const actions: { [Name in typeof ACTION_WORDS[number][1]]?: DefaultAction } = {};
-  if (text.includes("\0")) throw new RuleFileError(null, "It is not text: save it as UTF-8");
+  if (text.includes("\0")) throw new RuleFileError(null, "The file is not text. Save it as UTF-8");
   for (const [at, line] of text.split(/\r\n|[\r\n]/).entries()) {
     try {
       const [verb, ...words] = wordsOf(line);
@@ -74,13 +74,13 @@ export function parseRuleFile(text: string): RuleFile {
   if (Object.keys(actions).length === 0 && rules.length === 0) {
     throw new RuleFileError(
       null,
-      "It is empty. To remove all rules, apply the line `default deny` alone",
+      "The file is empty. To remove all rules, apply a file containing only `default deny`",
     );
   }
   if (rules.length > MAX_RULES.network) {
     throw new RuleFileError(
       null,
-      `It has ${rules.length} rules, and a network at most ${MAX_RULES.network}`,
+      `The file has ${rules.length} rules, but a network can have at most ${MAX_RULES.network}`,
     );
   }
   return { rules, lines, ...actions };
@@ -94,7 +94,9 @@ function wordsOf(line: string): string[] {
   // Files that were joined have the mark of UTF-8 in their midst, and web pages have spaces without width.
   for (const word of line.replaceAll(/[\u200b\ufeff]/g, "").match(token) ?? []) {
     if (word.startsWith("#")) break;
-    if (word.includes("\ufffd")) throw new SyntaxError("It is not UTF-8: save the file as that");
+    if (word.includes("\ufffd")) {
+      throw new SyntaxError("The file is not UTF-8. Save it with that encoding");
+    }
     if (/["'\u2018-\u201f]/.test(word)) words.push(unquoted(word));
     else if (words.length > 0 && (isJoined || word.startsWith(","))) words.push(words.pop() + word);
     else words.push(word);
@@ -113,7 +115,7 @@ function unquoted(word: string): string {
   throw new SyntaxError(
     /^[[{]/.test(word)
       ? `${word} looks like JSON. A rule looks like this: ${EXAMPLE}`
-      : `The quotes of ${word} are wrong: put straight double quotes around a whole value`,
+      : `Invalid quoting in ${word}. Put straight double quotes around the whole value`,
   );
 }
 
@@ -127,7 +129,7 @@ function actionOf(
   }
   const action = defaultAction.read(words.join().toLowerCase());
   if (before === undefined || before === action) return action;
-  throw new SyntaxError(`An earlier line says \`${word} ${before}\``);
+  throw new SyntaxError(`An earlier line already sets \`${word} ${before}\``);
 }
 
 function rulesOf(words: readonly string[]): RuleRequest[] {
@@ -143,14 +145,14 @@ function rulesOf(words: readonly string[]): RuleRequest[] {
           (meant === undefined ? `A rule looks like this: ${EXAMPLE}` : `Did you mean ${meant}?`),
       );
     }
-    if (value === undefined) throw new SyntaxError(`\`${key}\` lacks its value`);
+    if (value === undefined) throw new SyntaxError(`\`${key}\` needs a value`);
     values.push(value);
   }
   const all = <T>(key: string, value: Value<T>) => (given.get(key) ?? []).map(value.read);
   const one = <T>(key: string, value: Value<T>) => {
     const [first, ...more] = all(key, value);
     if (more.length > 0) {
-      throw new SyntaxError(`\`${key}\` is given more than once: make two rules`);
+      throw new SyntaxError(`\`${key}\` is given more than once. Use two separate rules`);
     }
     return first;
   };
@@ -179,23 +181,27 @@ function requireOneReading(keys: readonly string[]): void {
     ends.push(...key.match(/(from|to)$/g) ?? []);
     if (key === "port" && ends.at(-1) === "from") {
       throw new SyntaxError(
-        `\`port\` after \`from\` reads as the client's, and a rule has only the server's: ${EXAMPLE}`,
+        `\`port\` cannot follow \`from\`, because rules match only the destination port. Example: ${EXAMPLE}`,
       );
     }
     if (key.startsWith("node") && ends.length === 1) {
-      throw new SyntaxError(`\`${key}\` limits both ends of a rule: write it after both`);
+      throw new SyntaxError(
+        `\`${key}\` applies to both ends of a rule. Put it after \`from\` and \`to\``,
+      );
     }
   }
 }
 
 function unknownVerb(verb: string): SyntaxError {
   if (/^(deny|drop|reject|block)$/i.test(verb)) {
-    return new SyntaxError("Rules only allow. `default deny` refuses all that they do not");
+    return new SyntaxError(
+      "Rules can only allow traffic. Use `default deny` to refuse everything else",
+    );
   }
   if (/^(<{7}|={7}|>{7})/.test(verb)) {
-    return new SyntaxError("A conflict of a merge is not resolved");
+    return new SyntaxError("Unresolved merge conflict");
   }
   return new SyntaxError(
-    `A line begins with \`allow\`, \`default\` or #, and not with ${quote(verb)}`,
+    `A line must start with \`allow\`, \`default\` or #, not ${quote(verb)}`,
   );
 }

@@ -49,7 +49,7 @@ export const rulePorts: Value<readonly GivenPorts[]> = {
       ports.some((one) => one.protocol === protocol);
     if (has("udp") && has(undefined)) {
       throw new SyntaxError(
-        `${quote(text)} can be read in two ways: write /tcp or /udp after each port`,
+        `${quote(text)} is ambiguous. Add /tcp or /udp after each port`,
       );
     }
     return ports;
@@ -62,7 +62,7 @@ export const ruleNodes: Value<readonly string[]> = {
   read: (text) => {
     const nodes = text.split(",").map((one) => one.trim());
     if (!nodes.includes("")) return nodes;
-    throw new SyntaxError(`${quote(text)} lacks the name of a host`);
+    throw new SyntaxError(`${quote(text)} is missing a hostname`);
   },
 };
 
@@ -80,13 +80,13 @@ export function requestsOf(terms: GivenTerms): RuleRequest[] {
   if (ports.length === 0) return [{ ...rule, protocol: protocol ?? "any" }];
   if (protocol === "icmp" || protocol === "any") {
     throw new SyntaxError(
-      `The protocol ${protocol} has no ports. For TCP and UDP, write the port as in 53/tcp,53/udp`,
+      `The protocol ${protocol} has no ports. To match both TCP and UDP, write 53/tcp,53/udp, for example`,
     );
   }
   const other = ports.find((one) => (one.protocol ?? protocol) !== (protocol ?? one.protocol));
   if (other !== undefined) {
     throw new SyntaxError(
-      `The port ${other.first}/${other.protocol} is not of the protocol ${protocol}`,
+      `The port ${other.first}/${other.protocol} does not match the protocol ${protocol}`,
     );
   }
   return [...Map.groupBy(ports, (one) => one.protocol ?? protocol ?? "tcp")].map((
@@ -99,7 +99,8 @@ function labelsOf(pairs: GivenTerms["nodeLabels"]): Labels {
   const [twice] = pairs.find(([key, value]) => labels.get(key) !== value) ?? [];
   if (twice === undefined) return Object.fromEntries(labels);
   throw new SyntaxError(
-    `A host needs all labels of a rule, and has one value for ${quote(twice)}: make two rules`,
+    "A host must match all of a rule's labels, but can have only one value for " +
+      `${quote(twice)}. Use two separate rules`,
   );
 }
 
@@ -111,7 +112,9 @@ function parsePorts(text: string): GivenPorts {
   }
   const [first, last] = [Number(from), Number(to)];
   if (Math.min(first, last) < 1 || Math.max(first, last) > 65535) {
-    throw new SyntaxError(`${quote(text)} is not within 1 to 65535. For all ports, name none`);
+    throw new SyntaxError(
+      `${quote(text)} is not in the range 1 to 65535. To match all ports, omit the port`,
+    );
   }
   if (last < first) throw new SyntaxError(`The range ${text} ends before it begins`);
   return { first, last, protocol: protocol === "tcp" || protocol === "udp" ? protocol : undefined };

@@ -47,7 +47,9 @@ export function formatListing(view: RulesView, counts: RuleCountsView): string {
   }
   const headingOf = ({ direction }: Pick<RefusedView, "direction">) =>
     view[direction ?? "defaultAction"] === "count"
-      ? `These have passed, and \`--${direction ?? "default"} deny\` would refuse them:`
+      ? `These connections were allowed, but \`--${
+        direction ?? "default"
+      } deny\` would refuse them:`
       : "Refused:";
   const tableOf = (kinds: readonly RefusedView[]) =>
     formatTable(
@@ -61,7 +63,7 @@ export function formatListing(view: RulesView, counts: RuleCountsView): string {
       ]),
     );
   const more = unlisted > 0
-    ? `Tries of other kinds, or of workloads that are gone: ${unlisted}\n`
+    ? `Other attempts, including those by removed workloads: ${unlisted}\n`
     : "";
   const tables = [...Map.groupBy(refused, headingOf)].map(([heading, kinds]) =>
     `${heading}\n${tableOf(kinds)}`
@@ -73,13 +75,13 @@ export function formatListing(view: RulesView, counts: RuleCountsView): string {
 export function formatCountedSince(hosts: NonNullable<RuleCountsView["countedSince"]>): string {
   const shown = hosts.slice(0, MAX_HOSTS).map(({ node, since }) =>
     `${node} since ${
-      since === null ? "its boot at most" : `${since.slice(0, 16).replace("T", " ")} UTC`
+      since === null ? "boot or later" : `${since.slice(0, 16).replace("T", " ")} UTC`
     }`
   );
   const more = hosts.length > MAX_HOSTS
-    ? `. --json has ${hosts.length - MAX_HOSTS} more hosts`
+    ? `. Use --json to see ${hosts.length - MAX_HOSTS} more hosts`
     : "";
-  return `Counted by ${shown.join(", ")}${more}. A boot empties a host's counts.`;
+  return `Counted by ${shown.join(", ")}${more}. A reboot resets a host's counts.`;
 }
 
 /** The lines of the file that come and go, as a diff has them. */

@@ -45,7 +45,7 @@ export const drain = command("drain", {
   },
   run: async (ports, { runDir, format, replica, timeoutMs, undo, resets }) => {
     if (undo && resets) {
-      throw new CommandError(EXIT_CODES.usage, "--reset contradicts --undo: give only one");
+      throw new CommandError(EXIT_CODES.usage, "--reset cannot be combined with --undo");
     }
     const agent = await clusterClient(ports, runDir);
     const known = await readReplicas(agent);
@@ -56,7 +56,7 @@ export const drain = command("drain", {
         ports,
         format,
         { isDrained: false, hosts: [] },
-        () => `${replica} gets connections again.\n`,
+        () => `${replica} is receiving connections again.\n`,
       );
       return EXIT_CODES.ok;
     }
@@ -72,7 +72,7 @@ export const drain = command("drain", {
       if (endpoints.some((one) => one.id === id)) {
         throw new CommandError(
           EXIT_CODES.failed,
-          `The drain of ${replica} was undone, or the replica has started again`,
+          `The drain of ${replica} was undone, or the replica restarted`,
         );
       }
       return "";
@@ -88,7 +88,7 @@ export const drain = command("drain", {
       });
     let left = await waitUntil(performance.now() + timeoutMs);
     if (left !== "" && resets) {
-      note(ports, `Resetting what is left: ${left}.`);
+      note(ports, `Resetting the remaining connections: ${left}.`);
       for (const id of ids) await agent.setDrain(id, { isDrained: true, resets }).catch(usersAfter);
       left = await waitUntil(performance.now() + RESET_MS);
     }
@@ -96,19 +96,20 @@ export const drain = command("drain", {
     if (left !== "") {
       throw new CommandError(
         EXIT_CODES.failed,
-        `${replica} is still in use after ${
-          formatDurationMs(timeoutMs)
-        }: ${left}. It stays drained: repeat the command to wait longer, or add --undo. ` +
+        `${replica} is still in use after ${formatDurationMs(timeoutMs)}: ${left}. ` +
+          "It stays drained. Repeat the command to wait longer, or add --undo. " +
           (resets
-            ? "A reset spares direct connections to the replica's address, and those of hosts before 0.6.0"
-            : "--reset ends the connections"),
+            ? "A reset does not affect direct connections to the replica's address, or connections " +
+              "from hosts older than 0.6.0"
+            : "Use --reset to close the connections"),
       );
     }
     if (silentNodes.length > 0) {
       const hosts = listed(silentNodes.map((one) => names.get(one) ?? one).sort());
       note(
         ports,
-        `Not asked, because unreachable: ${hosts}. A host that runs without its agent still uses the replica.`,
+        `Skipped unreachable hosts: ${hosts}. ` +
+          "A host that is still up while its agent is stopped keeps using the replica.",
       );
     }
     print(
@@ -143,7 +144,7 @@ async function setDrains(
 /** A replica that has ended has no users. The deadline also holds while no manager answers. */
 function usersAfter(error: unknown): string {
   if (error instanceof RefusedError && error.problem.code === "not-found") return "";
-  if (isAway(error)) return "no manager answers";
+  if (isAway(error)) return "no manager is reachable";
   throw error;
 }
 
@@ -155,7 +156,7 @@ function isLastBackend({ replicas }: ServiceView, id: Id): boolean {
 function formatUsers(hosts: DrainView["hosts"], names: Names): string {
   return hosts.map(({ nodeId, use }) => {
     const host = names.get(nodeId) ?? nodeId;
-    if (use === null) return `${host} does not confirm the drain`;
+    if (use === null) return `${host} has not confirmed the drain`;
     if (use.isChosen) return `${host} still sends it new connections`;
     return `${host} has ${use.connections} open connection${use.connections === 1 ? "" : "s"}`;
   }).sort().join(", ");

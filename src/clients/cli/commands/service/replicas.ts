@@ -62,7 +62,7 @@ export function findReplica(
   const places = [first, ...others].map(({ ip, nodeId }) => `${ip} on ${names.get(nodeId)}`);
   throw new CommandError(
     EXIT_CODES.failed,
-    `Several replicas are called ${wanted}. Name one by its address: ${places.join(", ")}`,
+    `Several replicas are named ${wanted}. Specify one by its address: ${places.join(", ")}`,
   );
 }
 
@@ -96,7 +96,7 @@ async function readCluster(agent: AgentClient): Promise<KnownReplicas> {
     isBalanced: balanced.has(one.id),
   }));
   const lack = (wanted: string): string =>
-    `No service has a replica ${wanted}: see \`agent service ls\``;
+    `No service has a replica ${wanted}. See \`agent service ls\``;
   return { services, names, endpoints, lack };
 }
 
@@ -116,6 +116,7 @@ async function readOwn(agent: AgentClient): Promise<KnownReplicas> {
     }))
   );
   const lack = (wanted: string): string =>
-    `${hostname} has no workload ${wanted}, and a worker drains only its own: run the command on the replica's host, or on a manager`;
+    `${hostname} has no workload ${wanted}, and a worker can drain only its own workloads. ` +
+    "Run the command on the replica's host, or on a manager";
   return { services: [], names: new Map([[nodeId, hostname]]), endpoints, lack };
 }

@@ -104,12 +104,15 @@ const add = command("add", {
     { runDir, format, network, check, host, intervalMs, timeoutMs, ...request },
   ) => {
     if (check === undefined && (host ?? intervalMs ?? timeoutMs) !== undefined) {
-      throw new CommandError(EXIT_CODES.usage, "Say what to check, as in --check http:/healthz");
+      throw new CommandError(
+        EXIT_CODES.usage,
+        "Specify a health check, such as --check http:/healthz",
+      );
     }
     if (request.ports.length === 0) {
       throw new CommandError(
         EXIT_CODES.usage,
-        "Say where the replicas listen, as in --port 80 or --port 53/udp",
+        "Specify the port that the replicas listen on, such as --port 80 or --port 53/udp",
       );
     }
     const agent = await clusterClient(ports, runDir);
@@ -126,7 +129,8 @@ const add = command("add", {
     ) {
       note(
         ports,
-        `Clients of ${made.name} are refused at all other ports. The name tasks.${made.name} has them all.`,
+        `Connections to ${made.name} on any other port are refused. ` +
+          `Use tasks.${made.name} to reach the replicas on any port.`,
       );
     }
     return EXIT_CODES.ok;

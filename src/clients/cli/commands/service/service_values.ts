@@ -12,11 +12,12 @@ function readPort(text: string): ServicePort {
   const [, port, last, target, lastTarget, protocol] = PORT.exec(text.toLowerCase()) ?? [];
   if (port === undefined) {
     throw new SyntaxError(
-      "write a port as 80 or 53/udp, one with the replicas' port as 80:8080, a range as 10000-10100/udp, or all",
+      "expected a port (80 or 53/udp), a port with a target port (80:8080), a range " +
+        "(10000-10100/udp), or all",
     );
   }
   if ((last ?? lastTarget) && target && (port !== target || last !== lastTarget)) {
-    throw new SyntaxError("the replicas of a range listen on the same ports");
+    throw new SyntaxError("a port range cannot have a different target port");
   }
   return {
     protocol: protocol === "udp" ? "udp" : "tcp",
@@ -41,7 +42,8 @@ export const ingressPort: Value<ServiceView["published"][number]> = {
     const [, ipv6, hostPort, port] = /^(\[::\]:)?(\d+):([^:-]+)$/.exec(text) ?? [];
     if (hostPort === undefined || port === undefined) {
       throw new SyntaxError(
-        "write the hosts' port and the service's, as 8080:80 or 5353:53/udp, or as [::]:8080:80 for IPv6 clients",
+        "expected a host port and a service port, such as 8080:80, 5353:53/udp, or [::]:8080:80 " +
+          "for IPv6 clients",
       );
     }
     return {
@@ -58,7 +60,7 @@ export const serviceCheck: Value<NonNullable<ServiceRequest["check"]>> = {
     const match = /^tcp(?::(\d+))?$/.exec(text) ?? /^https?:(\d+)?(\/(?!\/).*)$/.exec(text);
     if (match === null) {
       throw new SyntaxError(
-        "write tcp, tcp:PORT, http:/PATH or http:PORT/PATH, or the same with https",
+        "expected tcp, tcp:PORT, http:/PATH or http:PORT/PATH (https also works)",
       );
     }
     const [, port, path] = match;

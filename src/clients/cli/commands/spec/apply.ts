@@ -106,8 +106,8 @@ export const apply = command("apply", {
       throw new CommandError(
         EXIT_CODES.usage,
         isCompose
-          ? "--prune is not for a file of Compose: use `agent network rm`"
-          : `${ofCompose} is only for a file of Compose`,
+          ? "--prune cannot be used with a Compose file. Use `agent network rm`"
+          : `${ofCompose} requires a Compose file`,
       );
     }
     const agent = await clusterClient(ports, runDir);
@@ -138,7 +138,8 @@ export const apply = command("apply", {
       await warnOfSwitchover(ports, agent, await agent.network(name));
       note(
         ports,
-        `That takes some seconds after the change. To wait: agent network update ${name} --encrypted --wait`,
+        "Encryption takes a few seconds to complete. " +
+          `To wait for it, run: agent network update ${name} --encrypted --wait`,
       );
     }
     for (const [done, { difference, run }] of due.entries()) {
@@ -146,7 +147,8 @@ export const apply = command("apply", {
         await run().catch((error) => {
           note(
             ports,
-            `Stopped at ${difference.name}, after ${done} of ${due.length} networks. Each is wholly old or new: repeat the command.`,
+            `Stopped at ${difference.name}, after ${done} of ${due.length} networks. ` +
+              "No network is partially updated. Repeat the command to continue.",
           );
           throw error;
         });
@@ -159,7 +161,7 @@ export const apply = command("apply", {
     for (const site of dueSites) {
       if (!isDryRun) {
         await putSite(job.agent, site).catch((error) => {
-          note(ports, `Stopped at the site ${site.name}. All networks are applied.`);
+          note(ports, `Stopped at the site ${site.name}. All networks were applied.`);
           throw error;
         });
       }
@@ -181,7 +183,7 @@ export const apply = command("apply", {
       () => formatSummary(items, { isDryRun }) + (compose && advice ? compose.format(advice) : ""),
     );
     for (const { name, kept } of items.filter(({ kept }) => kept.length > 0 && compose === null)) {
-      note(ports, `${name} keeps what the file leaves out: ${kept.join(", ")}.`);
+      note(ports, `${name} keeps these settings, which the file omits: ${kept.join(", ")}.`);
     }
     warnOfRules(ports, items.flatMap(({ warnings }) => warnings));
     const encrypted = check ? job.file.networks.filter((one) => one.encrypted) : [];
@@ -267,12 +269,13 @@ async function planDeletions({ agent, path, file: { set, networks } }: Job): Pro
     new CommandError(EXIT_CODES.failed, `${placeOf(path, null)}: ${message}`);
   if (set === undefined) {
     throw refusal(
-      "--prune deletes only what a named set has made. Add a line such as `set: shops`",
+      "--prune deletes only networks that belong to a named set. Add a line such as `set: shops`",
     );
   }
   if (networks.length === 0) {
     throw refusal(
-      "It has no network, so --prune would delete the whole set. Use `agent network rm` for that",
+      "The file defines no networks, so --prune would delete the whole set. " +
+        "Use `agent network rm` for that",
     );
   }
   const wanted = new Set(networks.map(({ name }) => name));
@@ -282,7 +285,7 @@ async function planDeletions({ agent, path, file: { set, networks } }: Job): Pro
     const { length } = (await agent.endpoints(id)).filter(({ isSpare }) => !isSpare);
     if (length > 0) {
       throw refusal(
-        `--prune would delete ${name}, which has endpoints (${length}): see \`agent endpoint ls ${name}\``,
+        `--prune would delete ${name}, which has endpoints (${length}). See \`agent endpoint ls ${name}\``,
       );
     }
     steps.push({

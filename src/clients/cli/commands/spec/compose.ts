@@ -76,7 +76,8 @@ export async function readComposeFile(
   ) {
     throw new CommandError(
       EXIT_CODES.failed,
-      `${path} names the project ${written}, and ${own} names ${project}: choose one with --project`,
+      `${path} sets the project name to ${written}, but ${own} sets it to ${project}. ` +
+        "Choose one with --project",
     );
   }
   const source = { project, directory: basename(dirname(resolve(path))) };
@@ -97,11 +98,11 @@ export async function readComposeFile(
     const options = [...project ? ["-p", project] : [], ...files.flatMap((file) => ["-f", file])];
     const ran = await ports.process.run([...program, ...options, "config"]);
     if (ran?.ok) return parsed(ran.stdout, /^docker-compose version 1\./.test(version.stdout));
-    throw new CommandError(EXIT_CODES.failed, `Compose refuses ${path}: ${ran?.stderr.trim()}`);
+    throw new CommandError(EXIT_CODES.failed, `Compose rejected ${path}: ${ran?.stderr.trim()}`);
   }
   if (override !== undefined) {
     requireSkippable(override, beside(override) ?? "");
-    note(ports, `${override} is left out, because Compose is not installed.`);
+    note(ports, `Ignoring ${override} because Compose is not installed.`);
   }
   return parsed(null);
 }

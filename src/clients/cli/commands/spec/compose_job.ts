@@ -77,9 +77,10 @@ export class ComposeJob {
         ) ?? [];
         if (byHand.length > 0) {
           this.#kept.push(
-            `${name} keeps what the file does not publish: ${
-              byHand.map(formatServiceIngress).join(", ")
-            }. agent service add changes that.`,
+            `${name} keeps these published ports, which are not in the file: ` +
+              `${
+                byHand.map(formatServiceIngress).join(", ")
+              }. Use agent service add to change them.`,
           );
         }
         services.set(name, {
@@ -114,7 +115,7 @@ export class ComposeJob {
       } catch (cause) {
         throw new CommandError(
           EXIT_CODES.failed,
-          `The networks are applied, but ${override.path} cannot be written: ${messageOf(cause)}`,
+          `The networks were applied, but ${override.path} cannot be written: ${messageOf(cause)}`,
           { cause },
         );
       }
@@ -125,7 +126,7 @@ export class ComposeJob {
       edits: [
         ...isStale
           ? [
-            `${override?.path}: it no longer fits the file. Repeat the command with --write-override`,
+            `${override?.path}: no longer matches the Compose file. Repeat the command with --write-override`,
           ]
           : [],
         ...new Set(
@@ -146,8 +147,9 @@ export class ComposeJob {
     const options = override === undefined ? [] : this.#file.override?.options ?? [];
     const start = ["docker compose", ...options.map(shellWord), "up -d --force-recreate"].join(" ");
     const next = override !== undefined
-      ? `\nCopy ${override} to each host with the file, and run there: ${start}\n`
-      : `--write-override puts them into a file of their own. A project that runs then needs: ${start}\n`;
+      ? `\nCopy ${override} to each host along with the Compose file, then run: ${start}\n`
+      : "Use --write-override to save these edits in an override file. " +
+        `If the project is already running, then run: ${start}\n`;
     return list("Before `docker compose up`, the file needs these edits:", edits) +
       (override !== undefined || edits.length > 0 ? next : "") + list("Please note:", ignored);
   }
@@ -194,10 +196,11 @@ export class ComposeJob {
         ...(["internal", "encrypted"] as const).filter((word) => found?.[word] && !spec[word]).map((
           word,
         ) =>
-          `networks.${key} stays ${word}, although the file does not say so. Only a new network can differ: give it a new name.`
+          `networks.${key} stays ${word}, although the file does not say so. ` +
+          "To change this, create a new network by using a different name."
         ),
         ...found?.subnet6 && !spec.ipv6
-          ? [`networks.${key} keeps its IPv6, although the file does not ask for it.`]
+          ? [`networks.${key} keeps IPv6 enabled, although the file does not ask for it.`]
           : [],
       ]),
     };
@@ -210,10 +213,8 @@ export class ComposeJob {
       const flags = this.#file.compose.protectionsOf(key).map(({ protection }) =>
         ` --${protection}`
       ).join("");
-      const note =
-        `networks.${key} is external, and the cluster has no ${name}. To span hosts, run: agent network create ${
-          clusterNameOf(name)
-        }${flags}`;
+      const note = `networks.${key} is external, but the cluster has no network ${name}. ` +
+        `To span hosts, run: agent network create ${clusterNameOf(name)}${flags}`;
       return { edits: [], notes: [note] };
     }
     const [{ edits, notes }, driver] = [
@@ -230,8 +231,9 @@ export class ComposeJob {
     }
     const value = { name, driver, ipam: { driver, config: [{ subnet: found.subnet }] } };
     const text =
-      `networks.${key}: { name: ${name}, driver: ${driver}, ipam: { driver: ${driver}, config: [{ subnet: ${found.subnet} }] } }. ` +
-      "Compose makes that network, so a host without its project lacks it";
+      `networks.${key}: { name: ${name}, driver: ${driver}, ipam: { driver: ${driver}, config: ` +
+      `[{ subnet: ${found.subnet} }] } }. ` +
+      "Compose creates that network, so it exists only on hosts that run its project";
     return {
       notes,
       edits: [{ text, patch: { path: ["networks", key], value, tag: "!override" } }, ...edits],
@@ -266,7 +268,7 @@ export class ComposeJob {
           ];
           const [lack, step] = published.length > 0
             ? [
-              `The ports of ${name} are only on its own host, and replicas cannot share them`,
+              `The ports of ${name} are published only on its own host, and replicas cannot share them`,
               "remove them from the file and run",
             ]
             : [
@@ -283,10 +285,12 @@ export class ComposeJob {
 }
 
 function whyUnwritable(override: ComposeInput["override"]): string | null {
-  if (override === null) return "writes beside the Compose file, so name that file in place of -";
+  if (override === null) {
+    return "writes next to the Compose file, so it needs a file path instead of -";
+  }
   if (override.hasOldCompose) {
-    return "needs Compose 2.24.4, and this machine has Compose 1. Leave it out, and make the edits by hand";
+    return "needs Compose 2.24.4, but this machine has Compose 1. Omit the option and make the edits by hand";
   }
   if (override.content === null || readOverrideHead(override.content) !== null) return null;
-  return `would replace ${override.path}, which it has not written: rename that file`;
+  return `would replace ${override.path}, which it did not create. Rename that file`;
 }

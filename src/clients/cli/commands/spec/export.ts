@@ -46,7 +46,7 @@ export const exportNetworks = command("export", {
         { id },
       ) => id);
     if (set !== undefined && chosen.length === 0) {
-      throw new CommandError(EXIT_CODES.failed, `The set ${set} has no network`);
+      throw new CommandError(EXIT_CODES.failed, `The set ${set} has no networks`);
     }
     const specs = new Map<string, NetworkSpec>();
     for (const network of chosen) {

@@ -99,7 +99,8 @@ class Reading {
     return placed(`${at}/ports`, () => {
       if (ports.length === 0) {
         throw new SyntaxError(
-          'An empty "ports" would allow all. Name a port, or remove the rule. For all ports, leave the field out',
+          'An empty "ports" list would allow all ports. ' +
+            "Specify a port, or remove the rule. To allow all ports, omit the field",
         );
       }
       if (!ports.every(isWord) || ports.every((one) => /^\d+(-\d+)?$/.test(`${one}`))) {
@@ -138,7 +139,10 @@ class Reading {
       const field = Object.hasOwn(fields, name) ? fields[name] ?? name : name;
       if (field !== name) {
         if (field in given) {
-          throw new Misspelled(`${at}/${name}`, `${quote(name)} is ${quote(field)}: give only one`);
+          throw new Misspelled(
+            `${at}/${name}`,
+            `${quote(name)} is an alias for ${quote(field)}. Specify only one`,
+          );
         }
         this.#written.set(`${at}/${field}`, name);
       }
