@@ -7,6 +7,7 @@ import {
   RefusalLog,
   socketAddress,
 } from "../base/mod.ts";
+import { StoreLevel } from "../host/files/mod.ts";
 import { IdentityStore, type NodeRecord, type OwnLeader } from "../host/mod.ts";
 import type { LockableFiles } from "../lib/autolock/mod.ts";
 import type { Trust } from "../lib/ca/mod.ts";
@@ -162,6 +163,7 @@ export class Manager implements OwnLeader {
     };
     const store = await openMigrated(storeOptions, () => openStore(storeOptions));
     followAutolock(store, machine, options);
+    store.watch(new StoreLevel(directory).follow(() => machine.state.level));
     const parts = {
       record,
       known,

@@ -1,14 +1,21 @@
 import { messageOf } from "../../base/mod.ts";
-import { companionFiles, DEFAULT_PREFIX, type Say } from "../../clients/cli/mod.ts";
+import {
+  companionFiles,
+  DEFAULT_DIRECTORIES,
+  DEFAULT_PREFIX,
+  type Say,
+} from "../../clients/cli/mod.ts";
 import { isThere } from "../../host/files/mod.ts";
 import {
   InstalledService,
+  installInto,
   isSameFile,
+  newerVersionAt,
   ownCommand,
   ProgramFiles,
   systemd,
-  UNIT_PATH,
 } from "../../host/service/mod.ts";
+import { OWN_LEVEL } from "../../protocol/mod.ts";
 import { AGENT_VERSION } from "../version.ts";
 
 /** Directories that people tidy, or that a reboot empties or does not mount. */
@@ -18,18 +25,12 @@ const FLEETING = /^\/(root|home|tmp|var\/tmp|run|dev\/shm|mnt|media)\//;
  * Copies this program to `prefix/bin`, with its manual page and completions. Refreshes the unit that runs it.
  *
  * @returns the paths of the files, the program first
- * @throws when a different program is there
+ * @throws when a different program is there, or a newer one whose state this one cannot read
  */
 export async function installProgram(prefix: string, say: Say): Promise<readonly string[]> {
-  const installation = ownInstallation(prefix);
-  const paths = installation.write(ownProgram());
-  const service = InstalledService.find(systemd);
-  if (service === null) return paths;
-  if (!isSameFile(service.program, installation.program)) {
-    say(`agent.service is unchanged, because it runs a different file: ${service.program}`);
-    return paths;
-  }
-  return await service.refresh(service.program) ? [...paths, UNIT_PATH] : paths;
+  const files = ownInstallation(prefix);
+  const own = { source: ownProgram(), version: AGENT_VERSION, level: OWN_LEVEL };
+  return await installInto(files, { ...own, directories: DEFAULT_DIRECTORIES, say });
 }
 
 /** Undoes {@linkcode installProgram}. Returns the paths of the files. @throws while the service needs them */
@@ -47,7 +48,9 @@ export function lastingCommand(say: Say): readonly string[] {
   const [path] = command;
   if (!FLEETING.test(path)) return command;
   try {
-    const installed = ownInstallation(DEFAULT_PREFIX).write(ownProgram()).slice(0, 1);
+    const installation = ownInstallation(DEFAULT_PREFIX);
+    if (newerVersionAt(installation.program, AGENT_VERSION) !== null) return [installation.program];
+    const installed = installation.write(ownProgram()).slice(0, 1);
     say(`Installed this program as ${installed}`);
     return installed;
   } catch (error) {

@@ -44,6 +44,8 @@ export {
   TRIALS_FILE,
   UNSAVED_ATTACHMENTS_FILE,
   WAITING_FILE,
+  WITHDRAWALS_FILE,
 } from "./paths.ts";
 export { RunDirectory } from "./run_files.ts";
 export { serveOnSocket } from "./socket.ts";
+export { StoreLevel } from "./store_level.ts";

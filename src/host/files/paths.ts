@@ -51,6 +51,9 @@ export const GUARD_FILE: string = `${FALLBACK_DIRECTORY}/guard`;
 /** The file in the run directory in which that script counts the agent's failures. */
 export const FAILURES_FILE = "failures";
 
+/** The file in the state directory that lists withdrawn releases. Like the release keys, it stays until `agent leave`. */
+export const WITHDRAWALS_FILE = "withdrawn-releases.json";
+
 /** Entries of the state directory that belong to a membership. `forgetMembership` deletes them. */
 export const MEMBERSHIP_ENTRIES = [
   "node.json",
@@ -81,8 +84,18 @@ export const MEMBERSHIP_ENTRIES = [
   ),
 ] as const;
 
+/** The file in a manager's store with its format level. */
+export const STORE_LEVEL_FILE = "level";
+
 /** The files in a manager's store. */
-const STORE_FILES = ["data.key", "floor", "log.db", "log.db-wal", "log.db-shm"] as const;
+const STORE_FILES = [
+  "data.key",
+  "floor",
+  "log.db",
+  "log.db-wal",
+  "log.db-shm",
+  STORE_LEVEL_FILE,
+] as const;
 
 /** The file in the state directory that holds a joining host's key. It survives an interrupted join. */
 export const WAITING_FILE = "waiting.json";

@@ -6,7 +6,8 @@
  */
 export { AgentStart } from "./agent_start.ts";
 export { ownCommand } from "./background.ts";
-export { isSameFile, ProgramFiles } from "./program_files.ts";
+export { isSameFile, ProgramFiles, versionOfProgram } from "./program_files.ts";
+export { installInto, newerVersionAt } from "./install.ts";
 export { InstalledService } from "./installed_service.ts";
 export { PendingService } from "./pending_service.ts";
 export { RunningAgent } from "./running_agent.ts";

@@ -4,7 +4,7 @@ import { fsyncDirectory, writeFileDurably } from "../../lib/sys/mod.ts";
 import { isThere, readIfThere, removeIfThere } from "../files/mod.ts";
 
 /** The first lines of the self-extracting file of every version. */
-const STUB_HEAD = /^#!\/bin\/sh\n# agent \S+ \(\S+\) for \S+ Linux, in one file/;
+const STUB_HEAD = /^#!\/bin\/sh\n# agent (\S+) \(\S+\) for \S+ Linux, in one file/;
 
 /** The files of `agent install` below a prefix such as `/usr/local`. */
 export class ProgramFiles {
@@ -23,10 +23,7 @@ export class ProgramFiles {
   /** Whether the program there is some version of this one. `agent` is a common name. */
   hasAgent(): boolean {
     if (!isThere(this.program)) return false;
-    using file = Deno.openSync(this.program);
-    const head = new Uint8Array(256);
-    file.readSync(head);
-    return STUB_HEAD.test(new TextDecoder().decode(head)) ||
+    return versionOfProgram(this.program) !== null ||
       [...this.#companions].some(([path, text]) => readIfThere(path) === text);
   }
 
@@ -59,6 +56,18 @@ export class ProgramFiles {
     Deno.renameSync(link, this.program);
     fsyncDirectory(dirname(this.program));
     for (const path of this.#companions.keys()) removeIfThere(path);
+  }
+}
+
+/** The version of a self-extracting program, without running it; null: there is none at this path, or it cannot be read. */
+export function versionOfProgram(path: string): string | null {
+  try {
+    using file = Deno.openSync(path);
+    const head = new Uint8Array(256);
+    file.readSync(head);
+    return STUB_HEAD.exec(new TextDecoder().decode(head))?.[1] ?? null;
+  } catch {
+    return null;
   }
 }
 

@@ -15,7 +15,8 @@ export const install = command("install", {
   brief: "Install the program, its man page and shell completions.",
   description:
     "To upgrade, run this command from the new binary, then run `systemctl restart agent`. " +
-    "The command also rewrites the systemd unit.",
+    "The command also rewrites the systemd unit. It warns before a downgrade, and refuses one " +
+    "if the older version cannot read this host's state.",
   examples: ["agent install"],
   parameters: {
     prefix,

@@ -1,0 +1,77 @@
+/** Installs a program, perhaps over a newer one, as configuration management does after a rollout. */
+import { compareVersions } from "../../base/mod.ts";
+import type { Directories } from "../../model/mod.ts";
+import { JsonFile, pathsOf, StateFiles, StoreLevel } from "../files/mod.ts";
+import { InstalledService } from "./installed_service.ts";
+import { isSameFile, type ProgramFiles, versionOfProgram } from "./program_files.ts";
+import { systemd, UNIT_PATH } from "./systemd.ts";
+
+/** The format of `node.json` that this program reads. */
+const NODE_FORMAT = 1;
+
+/** What {@linkcode installInto} needs. */
+export interface InstallOptions {
+  /** Path of the program to install. */
+  readonly source: string;
+  /** Its version. */
+  readonly version: string;
+  /** The highest format level that it reads. */
+  readonly level: number;
+  /** The agent's directories, unless its unit names others. */
+  readonly directories: Directories;
+  /** Prints a warning. */
+  readonly say: (line: string) => void;
+}
+
+/** Writes the files, and refreshes the unit that runs them. Resolves with their paths. @throws as {@linkcode checkDowngrade} */
+export async function installInto(
+  files: ProgramFiles,
+  options: InstallOptions,
+): Promise<readonly string[]> {
+  const { source, directories, say } = options;
+  const service = InstalledService.find(systemd);
+  const warning = checkDowngrade(files.program, options, service?.directories ?? directories);
+  if (warning !== null) say(warning);
+  const paths = files.write(source);
+  if (service === null) return paths;
+  if (!isSameFile(service.program, files.program)) {
+    say(`agent.service is unchanged, because it runs a different file: ${service.program}`);
+    return paths;
+  }
+  return await service.refresh(service.program) ? [...paths, UNIT_PATH] : paths;
+}
+
+/** The version of the program at `path`, if it is newer than `version`; otherwise null. */
+export function newerVersionAt(path: string, version: string): string | null {
+  const installed = versionOfProgram(path);
+  return installed !== null && compareVersions(installed, version) > 0 ? installed : null;
+}
+
+/** The warning before a program replaces the one at `path`; null: it is no downgrade. @throws if it could not read this host's state */
+export function checkDowngrade(
+  path: string,
+  { version, level }: Pick<InstallOptions, "version" | "level">,
+  directories: Directories,
+): string | null {
+  const installed = newerVersionAt(path, version);
+  if (installed === null) return null;
+  const obstacle = stateObstacle(directories, level);
+  if (obstacle !== null) {
+    throw new Error(
+      `Version ${version} cannot read this host's state: ${obstacle}. Nothing was changed, and ${path} is still ${installed}`,
+    );
+  }
+  return `Warning: downgrading ${path} from ${installed} to ${version}. A rollout may upgrade it again`;
+}
+
+function stateObstacle(directories: Directories, level: number): string | null {
+  const record = new JsonFile<{ v: number }>(new StateFiles(directories.stateDir), "node.json");
+  const format = record.tryRead(({ v }) => v);
+  // This host is no member, or a user without privileges is installing a private copy.
+  if (format === null) return null;
+  if (format > NODE_FORMAT) return "node.json has a newer format";
+  const stored = new StoreLevel(pathsOf(directories).store).read();
+  return stored > level
+    ? `the manager's store has format level ${stored}, and this program reads up to ${level}`
+    : null;
+}
