@@ -351,7 +351,7 @@ export async function startHost(
     farPaths,
     status: async () => {
       // A command that has pinned keys asks for the status.
-      upgrades.readKeys();
+      upgrades.refresh();
       const { summary, peers } = await ipsec.count(agent.projection());
       return {
         ...agent.status(),

@@ -33,5 +33,5 @@ export { countedNetworks, formatRefused, refusalNotices } from "./rule_notices.t
 export { tcpNotices } from "./site_notices.ts";
 export { upgradeNotices } from "./upgrade_notices.ts";
 export { listed } from "./wording.ts";
-export { isRolloutBusy, progressOf, ROLLOUT_STATES } from "./rollout_notices.ts";
+export { isMostlySilent, isRolloutBusy, progressOf, ROLLOUT_STATES } from "./rollout_notices.ts";
 export { formatSwitchover } from "./network_notices.ts";

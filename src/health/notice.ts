@@ -10,6 +10,7 @@ import type {
   RuleCountsView,
   ServiceView,
   SiteSummary,
+  WithdrawalView,
 } from "../protocol/schema/mod.ts";
 
 /** Answers of the API at one moment. A part is absent when it was not asked for, or could not be read. */
@@ -36,6 +37,10 @@ export interface Observation {
   readonly hostsWithoutKey?: readonly string[] | undefined;
   /** The newest rollout, if there was one. */
   readonly rollout?: RolloutView | undefined;
+  /** The earlier rollouts that still serve late hosts. */
+  readonly earlierRollouts?: readonly RolloutView[] | undefined;
+  /** The withdrawn releases. */
+  readonly withdrawals?: readonly WithdrawalView[] | undefined;
   /** All networks. */
   readonly networks?: readonly NetworkView[] | undefined;
   /** The routes of all networks. */

@@ -13,7 +13,7 @@ export function noticesOf(observation: Observation): readonly Notice[] {
     ...hostNotices(observation),
     ...missingKeyNotices(observation.hostsWithoutKey ?? []),
     ...clusterNotices({ ...observation, nowMs }),
-    ...rolloutNotices(observation.rollout),
+    ...rolloutNotices(observation),
   ];
   // A host and the leader know many of the same things, and so do both ends of a pair.
   const once = [...new Map(found.map((one) => [`${one.title}\n${one.text}`, one])).values()];

@@ -1,6 +1,6 @@
 import type { RolloutHost } from "../model/mod.ts";
-import type { RolloutView } from "../protocol/schema/mod.ts";
-import type { Notice } from "./notice.ts";
+import type { RolloutView, WithdrawalView } from "../protocol/schema/mod.ts";
+import type { Notice, Observation } from "./notice.ts";
 import { listed, sentence } from "./wording.ts";
 
 /** Each state of a host, as it follows a number. */
@@ -21,24 +21,57 @@ export function isRolloutBusy({ state, hosts }: RolloutView): boolean {
     hosts.some(({ state }) => ["waiting", "downloading", "trial"].includes(state));
 }
 
+/** Whether most of the hosts that this rollout upgraded no longer answer. */
+export function isMostlySilent({ hosts }: RolloutView): boolean {
+  const upgraded = hosts.filter(({ state, wave }) => state === "upgraded" && wave !== null);
+  return 2 * upgraded.filter(({ isSilent }) => isSilent).length > upgraded.length;
+}
+
 /** One sentence: `The rollout of 0.7.0 is in wave 2: 1 upgraded, 4 in a trial, 295 waiting.` */
 export function progressOf(rollout: RolloutView): string {
   const { version, state, wave, hosts } = rollout;
   const byState: ReadonlyMap<string, readonly unknown[]> = Map.groupBy(hosts, ({ state }) => state);
+  const silent = hosts.filter(({ isSilent }) => isSilent).length;
   const counts = Object.entries(ROLLOUT_STATES).filter(([one]) => byState.has(one))
-    .map(([one, words]) => `${byState.get(one)?.length} ${words}`);
-  const rest = byState.has("held") || byState.has("unreachable")
+    .map(([one, words]) =>
+      `${byState.get(one)?.length} ${words}${
+        one === "upgraded" && silent > 0 ? ` (${silent} silent)` : ""
+      }`
+    );
+  const rest = byState.has("held") || byState.has("unreachable") || isMostlySilent(rollout)
     ? "waiting for hosts to come back"
     : "done";
   const now = state !== "running" ? state : isRolloutBusy(rollout) ? `in wave ${wave}` : rest;
   return `The rollout of ${version} is ${now}: ${counts.join(", ") || "no hosts"}.`;
 }
 
-/** What a rollout needs of a person. */
-export function* rolloutNotices(rollout: RolloutView | undefined): Iterable<Notice> {
+const COMMON = { subject: "versions", tone: "warn", command: "agent upgrade status" } as const;
+
+/** What the rollouts and withdrawals need of a person. */
+export function* rolloutNotices(
+  { rollout, earlierRollouts = [], withdrawals = [] }: Observation,
+): Iterable<Notice> {
+  for (const one of withdrawals) yield* noticesOfWithdrawal(one);
+  for (const one of [rollout, ...earlierRollouts]) yield* noticesOfRollout(one);
+}
+
+function* noticesOfWithdrawal({ version, hosts }: WithdrawalView): Iterable<Notice> {
+  if (hosts.length === 0) return;
+  const stuck = hosts.find(({ state }) => state === "unable");
+  yield {
+    ...COMMON,
+    title: `Withdrawn version ${version} is still on ${
+      listed(hosts.map(({ hostname }) => hostname))
+    }`,
+    text: stuck === undefined
+      ? "Workers return to their previous program once they reach the leader."
+      : `On ${stuck.hostname}: ${sentence(stuck.detail)} Roll out a newer release.`,
+  };
+}
+
+function* noticesOfRollout(rollout: RolloutView | undefined): Iterable<Notice> {
   if (rollout === undefined || rollout.state === "cancelled") return;
   const { version, state, hosts } = rollout;
-  const common = { subject: "versions", tone: "warn", command: "agent upgrade status" } as const;
   for (
     const [kind, what] of [["failed", "went back from"], ["held", "must wait for"], [
       "unable",
@@ -49,12 +82,12 @@ export function* rolloutNotices(rollout: RolloutView | undefined): Iterable<Noti
     const [first] = some;
     if (first === undefined) continue;
     const title = `${listed(some.map(({ hostname }) => hostname))} ${what} version ${version}`;
-    yield { ...common, title, text: `On ${first.hostname}: ${sentence(first.detail)}` };
+    yield { ...COMMON, title, text: `On ${first.hostname}: ${sentence(first.detail)}` };
   }
   if (state !== "running") {
     const text = "No further host is upgraded. Resume it, cancel it, or start a different release.";
-    yield { ...common, title: `The rollout of ${version} is ${state}`, text };
+    yield { ...COMMON, title: `The rollout of ${version} is ${state}`, text };
   } else if (isRolloutBusy(rollout)) {
-    yield { ...common, title: `The rollout of ${version} is under way`, text: progressOf(rollout) };
+    yield { ...COMMON, title: `The rollout of ${version} is under way`, text: progressOf(rollout) };
   }
 }

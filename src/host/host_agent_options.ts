@@ -43,7 +43,7 @@ export interface HostAgentOptions {
   readonly upgrades?: {
     /** Maximum format level of what it sends. */
     readonly maxLevel: number;
-    report(): ReportedUpgrade | undefined;
+    report(level: number): ReportedUpgrade | undefined;
     obey(order: UpgradeOrder | undefined): void;
   };
   /** Called before it stores a projection that its encryption pins overrule. */

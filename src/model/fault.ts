@@ -170,6 +170,8 @@ export interface FaultArguments {
   "leader-busy": "share";
   /** The host does not take what a rollout offers, or cannot fetch it. */
   "upgrade-refused": "reason";
+  /** The installed program is older than the running agent. */
+  "program-downgraded": "installed" | "running";
   /** Nothing listens at the address of `agent run --metrics`. */
   "no-metrics": "reason";
   /** A part of the agent could not look for its faults. */

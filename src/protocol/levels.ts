@@ -110,6 +110,8 @@ export const Level = {
    * - An expired certificate can be replaced by one for the same key.
    * - A host never sends cleartext on a network that it has encrypted, even after a restore. An ingress port can name its network.
    * - A switchover can be cancelled, and the network then remembers its last epoch.
+   * - A release can be withdrawn. A rollout can have a window, and can keep earlier rollouts. A passed turn can be revised.
+   * - A host reports its UTC offset, its withdrawals and its last fallback.
    */
   unattended: 13,
 } as const;

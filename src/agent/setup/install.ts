@@ -49,7 +49,8 @@ export function lastingCommand(say: Say): readonly string[] {
   if (!FLEETING.test(path)) return command;
   try {
     const installation = ownInstallation(DEFAULT_PREFIX);
-    if (newerVersionAt(installation.program, AGENT_VERSION) !== null) return [installation.program];
+    const newer = newerVersionAt(installation.program, AGENT_VERSION);
+    if (newer !== null) say(`Warning: replacing version ${newer} at ${installation.program}`);
     const installed = installation.write(ownProgram()).slice(0, 1);
     say(`Installed this program as ${installed}`);
     return installed;

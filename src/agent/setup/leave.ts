@@ -10,6 +10,7 @@ import {
   removeIfThere,
   removeUnlessMounted,
   StateFiles,
+  WITHDRAWALS_FILE,
 } from "../../host/files/mod.ts";
 import { removePodNetwork } from "../../host/kubernetes/mod.ts";
 import { holdsMembership } from "../../host/mod.ts";
@@ -61,6 +62,7 @@ export async function leaveHost(directories: Directories, say: Say): Promise<voi
     forgetMembership(directories);
     forgetJoin(directories);
     removeIfThere(new ReleaseKeys(directories.stateDir).path);
+    files.remove(WITHDRAWALS_FILE);
     Deno.removeSync(pathsOf(directories).lock);
   } finally {
     lock.release();

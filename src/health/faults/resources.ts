@@ -46,6 +46,15 @@ export const RESOURCE_FAULTS = {
       text: sentence(reason),
     }),
   },
+  "program-downgraded": {
+    notice: ({ host, installed, running }) => ({
+      subject: "versions",
+      tone: "warn",
+      title: `${host} will go back to version ${installed} at its next restart`,
+      text: `Its agent runs ${running}, but an older program was installed since. ` +
+        `Install ${running} again, and check which file your configuration management installs.`,
+    }),
+  },
   "upgrade-refused": {
     notice: ({ host, reason }) => ({
       subject: "versions",

@@ -182,7 +182,7 @@ export class HostCondition {
         : level() >= Level.services && { unready: unreadyOf(verdicts) }),
       ...(stopped.length > 0 && { stopped }),
       credentials: renewal.credentials,
-      ...(level() >= Level.fleets && { upgrade: this.#options.upgrades?.report() }),
+      ...(level() >= Level.fleets && { upgrade: this.#options.upgrades?.report(level()) }),
     };
   }
 

@@ -300,9 +300,9 @@ function replyOf(value: unknown): ReportReply {
 function upgradeOf(value: unknown): UpgradeOrder | undefined {
   if (!isObject(value)) return undefined;
   const order = value as unknown as UpgradeOrder;
-  const { rolloutId, offer, mirror = [] } = order;
+  const { rolloutId, offer, mirror = [], retained = [] } = order;
   const numbers = [
-    ...mirror.map(({ sizeBytes }) => sizeBytes),
+    ...[...mirror, ...retained].map(({ sizeBytes }) => sizeBytes),
     ...offer ? [offer.sizeBytes, offer.trialMs] : [],
   ];
   const isValid = (rolloutId === null || (typeof rolloutId === "string" && isId(rolloutId))) &&

@@ -1,7 +1,7 @@
 import { ProgramStore, ReleaseKeys, touchOwnRuntime } from "../../lib/releases/mod.ts";
 import { bootId, systemClock } from "../../lib/sys/mod.ts";
 import { StateFiles } from "../files/mod.ts";
-import { systemd, UNIT_PATH } from "../service/mod.ts";
+import { systemd, UNIT_PATH, versionOfProgram } from "../service/mod.ts";
 import { Fallback, type FallbackOptions } from "./fallback/fallback.ts";
 import { startInstalled, startOnTrial } from "./fallback/startup.ts";
 import {
@@ -19,7 +19,7 @@ export function upgradesIn(
   stateDir: string,
   options: Omit<
     UpgradesOptions & ThisMachineOptions & BaselineOptions,
-    "files" | "keys" | "store" | "machine"
+    "files" | "keys" | "store" | "machine" | "installedVersion"
   >,
 ): Upgrades {
   const store = new ProgramStore(stateDir);
@@ -30,6 +30,7 @@ export function upgradesIn(
     keys: new ReleaseKeys(stateDir),
     findProbes: (terms, log) => findProbes(options, terms, log),
     machine: new ThisMachine({ ...options, store }),
+    installedVersion: () => versionOfProgram(Deno.env.get("AGENT_EXECUTABLE") ?? ""),
   });
 }
 

@@ -1,5 +1,6 @@
 import {
   Backoff,
+  compareVersions,
   type Id,
   type Logger,
   messageOf,
@@ -13,6 +14,7 @@ import {
   ReleaseError,
   type ReleaseKeys,
 } from "../../lib/releases/mod.ts";
+import { utcOffsetMinutes } from "../../lib/sys/mod.ts";
 import type {
   KnownFault,
   ReleaseProgram,
@@ -21,10 +23,11 @@ import type {
   UpgradeOrder,
   UpgradeProgress,
 } from "../../model/mod.ts";
-import { faultIf } from "../../protocol/mod.ts";
+import { faultIf, Level } from "../../protocol/mod.ts";
 import type { NodeFiles } from "../mod.ts";
 import { download, type DownloadPorts } from "./download.ts";
 import type { TrialProbe } from "./probes/probe.ts";
+import type { FallbackPort } from "./fallback/fallback.ts";
 import {
   candidateIn,
   INTERRUPTED,
@@ -32,15 +35,22 @@ import {
   type trialOfProcess,
   type TrialTerms,
 } from "./trial.ts";
+import { Withdrawals } from "./withdrawals.ts";
 
 /** How soon after its start the old program must hear the leader, for a silent trial to count against the new one. */
 const PROMPT_MS = 20_000;
+/** Minimum time between two checks of the installed program that nobody has asked for. */
+const RECHECK_MS = 60_000;
 /** Minimum and maximum length of a trial, whatever the leader says. */
 const TRIAL_MS = { least: 10_000, most: 86_400_000 };
 /** Maximum number of failed tries in a row with which a download still counts as one. */
 const MAX_STALLS = 5;
 /** Maximum number of programs that a manager keeps for a rollout. */
 const MAX_MIRRORED = 4;
+/** Maximum number of programs that it keeps for the other rollouts. */
+const MAX_RETAINED = 16;
+/** Maximum number of withdrawn versions in a report. */
+const MAX_REPORTED_WITHDRAWALS = 16;
 
 /** The processes and the installed program of a host. */
 export interface UpgradeMachine {
@@ -65,7 +75,10 @@ export interface UpgradesOptions extends DownloadPorts {
   readonly machine: UpgradeMachine;
   /** Finds out what works on this host before a trial. Absent: the trial has no probes. */
   readonly findProbes?: (terms: TrialTerms, log: TrialLog) => Promise<readonly TrialProbe[]>;
+  readonly fallback: FallbackPort;
   readonly logger: Logger;
+  /** The version of the file that the next start runs; null: unknown. */
+  readonly installedVersion: () => string | null;
   readonly isManager: () => boolean;
   /** The leader should get a report. */
   readonly onChange: () => void;
@@ -75,6 +88,7 @@ export interface UpgradesOptions extends DownloadPorts {
 export class Upgrades {
   readonly #options: UpgradesOptions;
   readonly #log: TrialLog;
+  readonly #withdrawals: Withdrawals;
   readonly #task: RepeatingTask;
   readonly #startedMs: number;
   /** A wrong file must not use up a metered line. */
@@ -84,6 +98,10 @@ export class Upgrades {
   #stalls = 0;
   #keys: KeyList | null = null;
   #obstacle: string | null = null;
+  #installed: { readonly version: string | null; readonly readMs: number } = {
+    version: null,
+    readMs: 0,
+  };
   #order: UpgradeOrder = { rolloutId: null };
   #progress: UpgradeProgress | null = null;
   #mirrored: Id | null = null;
@@ -99,8 +117,12 @@ export class Upgrades {
     this.#task = new RepeatingTask(options.clock, () => this.#work());
     this.#startedMs = options.clock.monotonicMs();
     const { trial } = options.machine;
+    this.#withdrawals = new Withdrawals({
+      ...options,
+      endTrial: trial && (() => options.machine.withdraw()),
+    });
     if (trial !== null) this.#progress = { rolloutId: trial.rolloutId, phase: "trial", detail: "" };
-    this.readKeys();
+    this.refresh();
   }
 
   /** On trial, a program keeps to the format level of the one that it may have to give way to. */
@@ -108,8 +130,9 @@ export class Upgrades {
     return this.#options.machine.trial?.level ?? Infinity;
   }
 
-  /** Root may have changed the keys. */
-  readKeys(): void {
+  /** Root may have changed the keys or the installed program. */
+  refresh(): void {
+    this.#readInstalled();
     try {
       const keys = this.#options.keys.read();
       // The look for obstacles writes to the disk, so a good result is kept.
@@ -122,8 +145,8 @@ export class Upgrades {
     }
   }
 
-  /** The part of the next report. */
-  report(): ReportedUpgrade | undefined {
+  /** The part of the next report, at this format level. */
+  report(level: number): ReportedUpgrade | undefined {
     if ((this.#keys ?? this.#obstacle ?? this.#mirrored ?? this.#progress) === null) {
       return undefined;
     }
@@ -134,12 +157,16 @@ export class Upgrades {
       obstacle: this.#obstacle,
       mirrored: this.#mirrored,
       progress: this.#progress,
+      ...(level >= Level.unattended && this.#unattendedReport()),
     };
   }
 
   /** The leader has answered such a report. */
   obey(order: UpgradeOrder = { rolloutId: null }): void {
-    const { machine } = this.#options;
+    const { machine, clock } = this.#options;
+    if (clock.monotonicMs() - this.#installed.readMs > RECHECK_MS) this.#readInstalled();
+    // This waits for no download or backoff, and comes before a key statement that may retire its signer.
+    this.#withdrawals.follow(order.withdrawals);
     if (machine.trial !== null) {
       if (order.rolloutId !== machine.trial.rolloutId) machine.withdraw();
     } else if (order.rolloutId !== this.#order.rolloutId) {
@@ -152,23 +179,47 @@ export class Upgrades {
 
   /** A failed trial is the leader's to tell. */
   faults(): readonly KnownFault[] {
-    return faultIf("upgrade-refused", this.#refusal);
+    const faults = faultIf("upgrade-refused", this.#withdrawals.refusal ?? this.#refusal);
+    const [installed, running] = [this.#installed.version, this.#options.version];
+    if (installed !== null && compareVersions(installed, running) < 0) {
+      faults.push({ code: "program-downgraded", subject: null, arguments: { installed, running } });
+    }
+    return faults;
   }
 
   /** A download ends after its present part. */
   close(): void {
     this.#task.close();
+    this.#withdrawals.close();
+  }
+
+  #readInstalled(): void {
+    const { installedVersion, clock } = this.#options;
+    this.#installed = { version: installedVersion(), readMs: clock.monotonicMs() };
+  }
+
+  #unattendedReport(): Partial<ReportedUpgrade> {
+    const { clock, fallback } = this.#options;
+    const { number, versions, obstacle } = this.#withdrawals;
+    const last = fallback.lastFallback();
+    return {
+      utcOffsetMinutes: utcOffsetMinutes(clock.nowMs()),
+      withdrawalNumber: number,
+      withdrawn: versions.slice(-MAX_REPORTED_WITHDRAWALS),
+      ...(obstacle !== null && { returnObstacle: shortened(obstacle) }),
+      ...(last !== null && { fallback: { version: last.version, reason: shortened(last.reason) } }),
+    };
   }
 
   async #work(): Promise<void> {
     const { clock, keys, machine, isManager, logger } = this.#options;
     const { rolloutId, mirror, keys: statement, offer } = this.#order;
-    if (clock.monotonicMs() < this.#retryAtMs) return;
+    if (clock.monotonicMs() < this.#retryAtMs || this.#withdrawals.isReturning) return;
     try {
       if (machine.trial === null) this.#settle();
       if (statement !== undefined) {
         keys.follow(statement);
-        this.readKeys();
+        this.refresh();
         logger.info("A signed statement has replaced the release keys", {
           number: this.#keys?.number ?? 0,
         });
@@ -180,7 +231,7 @@ export class Upgrades {
         await this.#mirror(rolloutId, mirror.slice(0, MAX_MIRRORED));
       } else if (rolloutId !== null && offer !== undefined && machine.trial === null) {
         await this.#follow(rolloutId, offer);
-      }
+      } else if (isManager()) await this.#fetchRetained();
       this.#refusal = null;
     } catch (error) {
       const reason = shortened(messageOf(error));
@@ -221,12 +272,25 @@ export class Upgrades {
   async #mirror(rolloutId: Id, programs: readonly ReleaseProgram[]): Promise<void> {
     const { store, onChange } = this.#options;
     // The newest others may be uploads for the next rollout.
-    store.prune(programs.map(({ sha256 }) => sha256), programs.length);
+    store.prune([...programs, ...this.#retained()].map(({ sha256 }) => sha256), programs.length);
     for (const program of programs) {
       if (!await download(this.#options, program, () => this.#isOrdered(rolloutId))) return;
     }
     this.#mirrored = rolloutId;
     onChange();
+  }
+
+  #retained(): readonly ReleaseProgram[] {
+    return this.#order.retained?.slice(0, MAX_RETAINED) ?? [];
+  }
+
+  /** Gives way to this manager's own rollout. */
+  async #fetchRetained(): Promise<void> {
+    const { rolloutId } = this.#order;
+    const isIdle = (): boolean => this.#isOrdered(rolloutId) && this.#order.offer === undefined;
+    for (const program of this.#retained()) {
+      if (!await download(this.#options, program, isIdle)) return;
+    }
   }
 
   async #follow(
@@ -240,6 +304,9 @@ export class Upgrades {
     }
     const candidate = candidateIn(release, keys, version);
     const { sha256 } = candidate;
+    if (this.#withdrawals.versions.includes(candidate.version)) {
+      throw new ReleaseError(`Version ${candidate.version} was withdrawn`);
+    }
     if (this.#obstacle !== null) throw new ReleaseError(this.#obstacle);
     this.#log.requireTries(sha256);
     const wasThere = store.sizeOf(sha256) !== null;
@@ -276,8 +343,9 @@ export class Upgrades {
     this.#options.onChange();
   }
 
-  #isOrdered(rolloutId: Id): boolean {
-    return this.#order.rolloutId === rolloutId && !this.#task.isClosed;
+  #isOrdered(rolloutId: Id | null): boolean {
+    return this.#order.rolloutId === rolloutId && !this.#task.isClosed &&
+      !this.#withdrawals.isReturning;
   }
 
   #tell(rolloutId: Id, phase: UpgradeProgress["phase"], detail: string): void {

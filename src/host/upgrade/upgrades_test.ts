@@ -35,6 +35,7 @@ function setScene() {
           schedule: (_, work) => (queueMicrotask(work), () => {}),
         },
         logger: { info() {}, warn() {} },
+        installedVersion: () => null,
         isManager: () => false,
         onChange() {},
         get(path) {

@@ -16,3 +16,5 @@ export { ReleaseError } from "./release_error.ts";
 export { type KeyList, parseKeyList, parseStatement, ReleaseKeys } from "./release_keys.ts";
 export { touchOwnRuntime } from "./runtimes.ts";
 export { signerOf } from "./ssh_signature.ts";
+export { fitsWindow, requireWindow } from "./window.ts";
+export { parseWithdrawal } from "./withdrawal.ts";

@@ -8,9 +8,14 @@ export interface Release {
   readonly programs: ReadonlyMap<string, { readonly name: string; readonly sha256: string }>;
 }
 
+/** The pattern of a release's version. */
+export const VERSION: string = String.raw`\d{1,9}\.\d{1,9}\.\d{1,9}(?:-[\w.]{1,24})?`;
+
 /** A line of `sha256sum`, also in binary mode and with a directory. */
-const PROGRAM_LINE =
-  /^\uFEFF?([0-9a-fA-F]{64}) [ *](?:.*\/)?(agent-(\d{1,9}\.\d{1,9}\.\d{1,9}(?:-[\w.]{1,24})?)-linux-(\w{1,32}))$/gm;
+const PROGRAM_LINE = new RegExp(
+  String.raw`^\uFEFF?([0-9a-fA-F]{64}) [ *](?:.*/)?(agent-(${VERSION})-linux-(\w{1,32}))$`,
+  "gm",
+);
 
 /** Common near misses, each with its description. */
 const OTHER_FORMATS: readonly (readonly [RegExp, string])[] = [

@@ -3,6 +3,8 @@ import { libc } from "./libc.ts";
 
 /** Maximum delay of a timer of the runtime: a longer one would fire at once. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
+/** Offset of `tm_gmtoff` in `struct tm` on 64-bit Linux. */
+const TM_GMTOFF = 40;
 
 /**
  * The machine's time. Delays are measured on the kernel's monotonic clock, which stops while the machine
@@ -26,6 +28,13 @@ export const systemClock: Clock = coalesceTimers({
     return () => clearTimeout(timer);
   },
 });
+
+/** How far the machine's local time is ahead of UTC. Unlike `Date`, localtime(3) notices a new time zone without a restart. */
+export function utcOffsetMinutes(atMs: number): number {
+  const time = libc.localtime(BigInt64Array.of(BigInt(Math.floor(atMs / 1000))));
+  if (time === null) return 0;
+  return Math.round(Number(new Deno.UnsafePointerView(time).getBigInt64(TM_GMTOFF)) / 60);
+}
 
 /**
  * Calls `callback` after the runtime has served its sockets. The runtime polls them when it is idle, and seldom

@@ -30,6 +30,7 @@ const library = Deno.dlopen("libc.so.6", {
   },
   ioctl: { parameters: ["i32", "usize"], result: "i32" },
   listen: { parameters: ["i32", "i32"], result: "i32" },
+  localtime: { parameters: ["buffer"], result: "pointer" },
   mallocTrimOffThread: {
     name: "malloc_trim",
     parameters: ["usize"],

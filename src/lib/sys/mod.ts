@@ -22,7 +22,7 @@
  *
  * @module
  */
-export { systemClock } from "./clock.ts";
+export { systemClock, utcOffsetMinutes } from "./clock.ts";
 export { becomeCommand, becomeProgram, type CommandOptions } from "./processes/command.ts";
 export { ignoreHangups, onStopSignal } from "./processes/signals.ts";
 export { type AnyErrnoName, SyscallError } from "./errors.ts";

@@ -40,6 +40,7 @@ import {
   settleTurn,
   startRollout,
   updateRollout,
+  withdrawRelease,
 } from "./rollout/rollouts.ts";
 import { addRoute, deleteRoute } from "./routes/routes.ts";
 import { changeRules } from "./rules/rules.ts";
@@ -73,6 +74,7 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "rollout.admit": admitHost,
   "rollout.settle": settleTurn,
   "release-keys.add": addKeyStatement,
+  "release.withdraw": withdrawRelease,
   "node.retire-key": retireKey,
   "ca.rotate": rotateRoot,
   "ca.finish": finishRotation,

@@ -226,6 +226,7 @@ export const SWITCHOVER: Feature = { level: Level.fleets, what: "Encryption of a
 const STORED_SITE = [{ level: Level.fleets, what: "This change of a site", isIn: () => true }];
 
 const ROLLOUT = [{ level: Level.fleets, what: "A rollout", isIn: () => true }];
+const EARLIER_ROLLOUT: Feature = { level: Level.unattended, what: "An earlier rollout" };
 const TRANSIT = [{ level: Level.sites, what: "A transit key", isIn: () => true }];
 
 /**
@@ -274,11 +275,19 @@ const COMMAND_FEATURES: {
         (isSpoke === true && site === undefined) || needsApproval !== undefined,
     },
   ],
-  "rollout.start": ROLLOUT,
-  "rollout.update": ROLLOUT,
+  "rollout.start": [
+    ...ROLLOUT,
+    { level: Level.unattended, what: "A window", isIn: ({ window }) => window !== undefined },
+    { ...EARLIER_ROLLOUT, isIn: ({ keeps }) => keeps !== undefined },
+  ],
+  "rollout.update": [...ROLLOUT, {
+    ...EARLIER_ROLLOUT,
+    isIn: ({ version }) => version !== undefined,
+  }],
   "rollout.admit": ROLLOUT,
   "rollout.settle": ROLLOUT,
   "release-keys.add": ROLLOUT,
+  "release.withdraw": [{ level: Level.unattended, what: "A withdrawal", isIn: () => true }],
   "site.create": STORED_SITE,
   "site.update": [{ ...SPOKE, isIn: () => true }],
   "site.rename": STORED_SITE,

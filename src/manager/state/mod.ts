@@ -66,7 +66,7 @@ export { meetsConditions } from "./nodes/conditions.ts";
 export { mergeNetworkUpdate, mergeNodeUpdate } from "./patches.ts";
 export { clusterPrefixOf } from "./networks/ipv6.ts";
 export { refusalOfToken } from "./nodes/tokens.ts";
-export type { RolloutFacts } from "./rollout/rollout_table.ts";
+export type { RolloutFacts, RolloutRun } from "./rollout/rollout_table.ts";
 export type { SwitchoverHosts } from "./networks/switchover.ts";
 export type { AddressUsage } from "./networks/address_usage.ts";
 export type { SizedNetwork } from "./nodes/underlay.ts";

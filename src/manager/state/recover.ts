@@ -50,8 +50,8 @@ export const recoverCluster: Decide<"cluster.recover"> = (tables, body) => {
         .filter(({ needsApproval, operatorId }) => !needsApproval || operatorId !== undefined);
       for (const token of tokens) tables.deleteToken(token);
       tables.operators.clear();
-      // The lost writes may have stopped it.
-      tables.rollouts.current &&= { ...tables.rollouts.current, state: "cancelled" };
+      // The lost writes may have stopped a rollout, or withdrawn its release.
+      tables.rollouts.cancel(() => true);
       for (const [place, networkId] of encrypted.entries()) {
         beginAnew(tables, networkId, secrets[place] ?? "");
       }

@@ -27,6 +27,12 @@ export interface KeyStatement extends SignedText {
   readonly signer: string;
 }
 
+/** A signed statement that withdraws a release. Withdrawals are numbered separately from key statements. */
+export interface Withdrawal extends KeyStatement {
+  /** The withdrawn version. */
+  readonly version: string;
+}
+
 /** What a person chooses for a rollout. */
 export interface RolloutTerms {
   /** Only hosts with all these labels take part. */
@@ -37,6 +43,8 @@ export interface RolloutTerms {
   readonly maxWave: number;
   /** Number of failed trials that do not stop the rollout. */
   readonly maxFailures: number;
+  /** The hours in which hosts may restart, in their local time, such as `02:00-05:00`. Absent: at any time. */
+  readonly window?: string | undefined;
 }
 
 /** A rollout as it begins. */
@@ -53,7 +61,7 @@ export interface NewRollout extends RolloutTerms {
   readonly programs: readonly ReleaseProgram[];
 }
 
-/** The upgrade of hosts to one release. A cluster keeps its newest one, so that hosts that were off catch up. */
+/** The upgrade of hosts to one release. The cluster keeps it, so that late hosts catch up. */
 export interface Rollout extends NewRollout {
   /** `stopped`: too many trials have failed. `paused` lets trials end; `stopped` and `cancelled` take them back. */
   readonly state: "running" | "paused" | "stopped" | "cancelled";
@@ -79,13 +87,16 @@ export interface RolloutTurn {
 
 /** The commands of rollouts. */
 export interface RolloutCommands {
-  /** Replaces the rollout before. */
-  readonly "rollout.start": NewRollout;
-  /** Pauses, resumes or cancels it. */
-  readonly "rollout.update": { readonly state: Exclude<Rollout["state"], "stopped"> };
+  /** Replaces all rollouts but those in `keeps`. */
+  readonly "rollout.start": NewRollout & { readonly keeps?: readonly Id[] };
+  /** Pauses, resumes or cancels the rollouts of a version; by default, the newest rollout. */
+  readonly "rollout.update": {
+    readonly state: Exclude<Rollout["state"], "stopped">;
+    readonly version?: string | undefined;
+  };
   /** Gives a host its turn. */
   readonly "rollout.admit": { readonly rolloutId: Id; readonly nodeId: Id; readonly wave: number };
-  /** Ends a turn. `dropped`: the host can no longer try, and may get a new turn later. */
+  /** Ends a turn, or revises a passed one. `dropped`: the host can no longer try, and may get a new turn later. */
   readonly "rollout.settle": {
     readonly rolloutId: Id;
     readonly nodeId: Id;
@@ -94,6 +105,8 @@ export interface RolloutCommands {
   };
   /** Keeps a statement for the hosts. */
   readonly "release-keys.add": KeyStatement;
+  /** Stores a withdrawal for the hosts, and cancels the rollouts of its version. */
+  readonly "release.withdraw": Withdrawal;
 }
 
 /** How far a host is with the release of a rollout. */
@@ -120,6 +133,24 @@ export interface ReportedUpgrade {
   readonly mirrored: Id | null;
   /** Null: it has had no offer. */
   readonly progress: UpgradeProgress | null;
+  /** How far its local time is ahead of UTC. This field and the following ones need format level 13. */
+  readonly utcOffsetMinutes?: number | undefined;
+  /** Number of the last withdrawal that it accepted; 0: none. */
+  readonly withdrawalNumber?: number | undefined;
+  /** The versions of the last withdrawals that it accepted. */
+  readonly withdrawn?: readonly string[] | undefined;
+  /** Why it still runs a withdrawn version. */
+  readonly returnObstacle?: string | undefined;
+  /** The last release that it gave up after a passed trial. */
+  readonly fallback?: ReportedFallback | undefined;
+}
+
+/** A release from which a host fell back. */
+export interface ReportedFallback {
+  /** The version that failed. */
+  readonly version: string;
+  /** For people. */
+  readonly reason: string;
 }
 
 /** A release for one host. The host trusts only its signature. */
@@ -132,10 +163,14 @@ export interface UpgradeOffer extends Pick<Rollout, "release" | "trialMs"> {
 
 /** What the leader tells a host about upgrades, with the answer to each report. */
 export interface UpgradeOrder {
-  /** The rollout that runs or is paused, or null. A trial of any other rollout ends. */
+  /** The host's rollout, if it runs or is paused. A trial of any other rollout ends. */
   readonly rolloutId: Id | null;
   /** For a manager: the programs that it keeps for the hosts. */
   readonly mirror?: readonly ReleaseProgram[] | undefined;
+  /** For a manager: the programs of the other rollouts. It fetches them when it has nothing else to do. */
+  readonly retained?: readonly ReleaseProgram[] | undefined;
+  /** The withdrawals that the host would accept, lowest number first. */
+  readonly withdrawals?: readonly SignedText[] | undefined;
   /** The next statement that the host would take. */
   readonly keys?: SignedText | undefined;
   /** Absent: the host fetches nothing, and begins no trial. */
@@ -164,4 +199,12 @@ export interface RolloutHost {
   readonly wave: number | null;
   /** For people; it may be empty. */
   readonly detail: string;
+  /** Whether it passed its trial, and is unreachable now. Absent before 0.7.0. */
+  readonly isSilent?: boolean | undefined;
+}
+
+/** A host that still runs a withdrawn release. */
+export interface WithdrawalHost extends Pick<RolloutHost, "nodeId" | "hostname" | "detail"> {
+  /** `unable`: it cannot return to its previous program, and needs a newer release. */
+  readonly state: "returning" | "unable" | "unreachable";
 }

@@ -45,4 +45,5 @@ export type {
   RolloutView,
   UpgradeView,
   UploadView,
+  WithdrawalView,
 } from "./releases/rollout.ts";

@@ -20,8 +20,8 @@ export class LightUpgrades {
     this.#restart(version, null);
   }
 
-  report() {
-    return this.#running.report();
+  report(level) {
+    return this.#running.report(level);
   }
 
   obey(order) {
@@ -35,6 +35,8 @@ export class LightUpgrades {
       ...ports,
       version,
       keys: new ReleaseKeys(KEYS_DIRECTORY),
+      fallback: { lastFallback: () => null },
+      installedVersion: () => null,
       isManager: () => false,
       store: {
         prune() {},

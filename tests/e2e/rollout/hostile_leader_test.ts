@@ -5,13 +5,16 @@ import { newId } from "../../../src/base/mod.ts";
 import { hashOf, listOf, Signer } from "../../../src/lib/releases/testing/signer.ts";
 import { systemRandom } from "../../../src/lib/sys/mod.ts";
 import { STATE_DIR, withCluster } from "../../lab/cluster/cluster.ts";
-import { installOn, programOf, trust } from "../../lab/cluster/releases.ts";
+import {
+  dictate,
+  HOSTILE,
+  installOn,
+  programOf,
+  trust,
+  withdrawalOf,
+} from "../../lab/cluster/releases.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 
-/** Makes a real leader put the content of a file into each answer to a report. */
-const HOSTILE =
-  `{const{stringify}=JSON;JSON.stringify=(value,...rest)=>stringify(value?.seenBefore===undefined?value:
-  {...value,upgrade:JSON.parse(Deno.readTextFileSync("/run/order"))},...rest)}`;
 const PROGRAM = "#!/bin/sh\ntouch /run/ran; exit 1\n";
 
 Deno.test("a hostile leader makes a host run no program that its key has not signed", (t) =>
@@ -21,14 +24,13 @@ Deno.test("a hostile leader makes a host run no program that its key has not sig
     await installOn(leader, programOf(AGENT_VERSION, { prelude: HOSTILE }));
     await installOn(box);
     const list = listOf(PROGRAM, "9.0.0");
-    const order = async (release, { served = PROGRAM, sizeBytes = served.length, keys } = {}) => {
+    const order = async (
+      release,
+      { served = PROGRAM, sizeBytes = served.length, ...statements } = {},
+    ) => {
       Deno.writeTextFileSync(leader.lab.path(`${STATE_DIR}/programs/${hashOf(PROGRAM)}`), served);
       const offer = { release, sizeBytes, trialMs: 1, mayTry: true };
-      Deno.writeTextFileSync(
-        leader.lab.path("/run/next"),
-        JSON.stringify({ rolloutId: newId(systemRandom), keys, offer }),
-      );
-      await leader.sh("mv /run/next /run/order");
+      await dictate(leader, { rolloutId: newId(systemRandom), ...statements, offer });
     };
     const refuses = (what, reason, ...args) =>
       t.step(what, async () => {
@@ -63,6 +65,21 @@ Deno.test("a hostile leader makes a host run no program that its key has not sig
     await box.sh(`mount -t tmpfs -o size=50m none ${STATE_DIR}/programs`);
     await refuses("one without room", /of room/, owner.sign(list));
     await box.sh(`umount ${STATE_DIR}/programs`);
+    const withdrawn = owner.sign(listOf(PROGRAM, "8.0.0"));
+    const genuine = owner.sign(withdrawalOf(2, "8.0.0"));
+    await refuses("a withdrawn one", /8.0.0 was withdrawn/, withdrawn, { withdrawals: [genuine] });
+    const stored = () => box.sh(`cat ${STATE_DIR}/withdrawn-releases.json`);
+    const [before, text] = [await stored(), withdrawalOf(3, "9.0.0")];
+    for (
+      const [what, reason, ...withdrawals] of [
+        ["a withdrawal by a foreign key", /Withdrawal refused.*release key/, thief.sign(text)],
+        ["an altered withdrawal", /Withdrawal refused.*changed after/, { ...genuine, text }],
+        ["replayed withdrawals", /not above/, genuine, owner.sign(withdrawalOf(1, "9.0.0"))],
+      ]
+    ) {
+      await refuses(what, reason, withdrawn, { withdrawals });
+      assert.equal(await stored(), before);
+    }
     await t.step("the same program runs with the owner's signature", async () => {
       await order(owner.sign(list));
       await waitFor("the program to run", () => box.sh("ls /run/ran"));

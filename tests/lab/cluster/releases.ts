@@ -22,6 +22,20 @@ export const DEFECTS = {
     prototype.connect=function(...all){all.flat()[0].port=9;return connect.apply(this,all)}}`,
 };
 
+/** Makes a real leader put the content of `/run/order`, unless that is null, into each answer to a report. */
+export const HOSTILE =
+  `{const{stringify}=JSON;JSON.stringify=(value,...rest)=>stringify(value?.seenBefore===undefined?value:
+  {...value,upgrade:JSON.parse(Deno.readTextFileSync("/run/order"))??value.upgrade},...rest)}`;
+
+/** Sets the order of such a leader. */
+export function dictate(leader, order) {
+  Deno.writeTextFileSync(leader.lab.path("/run/next"), JSON.stringify(order));
+  return leader.sh("mv /run/next /run/order");
+}
+
+/** The text of a withdrawal. */
+export const withdrawalOf = (number, version) => `agent-release-withdrawal ${number}\n${version}\n`;
+
 /** The self-extracting file. With `isNextLevel`, it knows one more format level. */
 export function programOf(version, { prelude = "", isNextLevel = false } = {}) {
   const file = Buffer.from(Deno.readFileSync(AGENT));

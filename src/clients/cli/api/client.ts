@@ -488,6 +488,11 @@ export class AgentClient extends ApiCaller {
     return this.send("POST", "/v1/upgrade/keys", body);
   }
 
+  /** `POST /v1/upgrade/withdrawals` */
+  withdrawRelease(body: SignedText): Promise<UpgradeView> {
+    return this.send("POST", "/v1/upgrade/withdrawals", body);
+  }
+
   /** `POST /v1/programs/{sha256}` */
   uploadProgram(sha256: string, body: ProgramPart): Promise<UploadView> {
     return this.send("POST", `/v1/programs/${sha256}`, body);

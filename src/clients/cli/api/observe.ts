@@ -57,13 +57,24 @@ async function observeCluster(agent: AgentClient): Promise<Omit<Observation, "no
 
 async function observeFleet(
   agent: AgentClient,
-): Promise<Pick<Observation, "sites" | "waitingHosts" | "rollout" | "hostsWithoutKey">> {
-  const [sites, waiting, { rollout, hostsWithoutKey }] = await Promise.all([
+): Promise<
+  Pick<
+    Observation,
+    "sites" | "waitingHosts" | "rollout" | "earlierRollouts" | "withdrawals" | "hostsWithoutKey"
+  >
+> {
+  const [sites, waiting, { rollout, earlier, withdrawals, hostsWithoutKey }] = await Promise.all([
     agent.sites(),
     agent.waitingHosts(),
     agent.upgrade(),
   ]);
-  return { sites, waitingHosts: waiting.length, hostsWithoutKey, ...(rollout && { rollout }) };
+  return {
+    sites,
+    waitingHosts: waiting.length,
+    hostsWithoutKey,
+    ...(rollout && { rollout, earlierRollouts: earlier }),
+    ...(withdrawals?.length && { withdrawals }),
+  };
 }
 
 async function observeManagers(

@@ -138,6 +138,7 @@ Deno.test("all documented commands exist", () => {
     "upgrade start",
     "upgrade status",
     "upgrade trust",
+    "upgrade withdraw",
   ]);
 });
 

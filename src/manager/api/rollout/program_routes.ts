@@ -29,10 +29,11 @@ const uploadProgram = clusterRoute({
   query: noQuery,
   reply: uploadView,
   handle: async ({ context, param: sha256, body: { sizeBytes, offset, data } }) => {
-    const { current } = context.control.leader().peek().state.rollouts;
+    const { runs } = context.control.leader().peek().state.rollouts;
     const store = storeFor(context, sha256);
     if (offset === 0) {
-      store.prune([sha256, ...current?.programs.map((one) => one.sha256) ?? []], MAX_UPLOADS);
+      const needed = runs.flatMap(({ rollout }) => rollout.programs.map((one) => one.sha256));
+      store.prune([sha256, ...needed], MAX_UPLOADS);
     }
     await store.write({ sha256, sizeBytes }, offset, Uint8Array.fromBase64(data)).catch(
       refuseRelease,

@@ -1,4 +1,10 @@
-import { parseRelease, parseStatement, signerOf } from "../../../lib/releases/mod.ts";
+import {
+  parseRelease,
+  parseStatement,
+  parseWithdrawal,
+  requireWindow,
+  signerOf,
+} from "../../../lib/releases/mod.ts";
 import type { NewRollout, Rollout, SignedText } from "../../../model/mod.ts";
 import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
 import { DEFAULT_ROLLOUT, Level } from "../../../protocol/mod.ts";
@@ -8,12 +14,13 @@ import {
   type RolloutRequest,
   rolloutRequest,
   signedText,
-  type UpgradeView,
   upgradeView,
 } from "../../../protocol/schema/releases/rollout.ts";
 import { type ClusterContext, clusterRoute, submit } from "../cluster_context.ts";
 import type { Control, View } from "../control.ts";
+import { keptRollouts } from "./kept_rollouts.ts";
 import { refuseRelease } from "./program_routes.ts";
+import { viewOf } from "./upgrade_view.ts";
 
 const common = {
   path: "/v1/upgrade",
@@ -27,7 +34,7 @@ const getUpgrade = clusterRoute({
   ...common,
   method: "GET",
   operationId: "getUpgrade",
-  summary: "Get the latest rollout, with each host's state and release keys",
+  summary: "Get the rollouts and withdrawals, with each host's state and release keys",
   problems: [],
   body: nothing,
   handle: async ({ context }) => ({ body: viewOf(await context.control.leader().read()) }),
@@ -37,8 +44,7 @@ const startRollout = clusterRoute({
   ...common,
   method: "POST",
   operationId: "startRollout",
-  summary:
-    "Roll out a signed release whose binaries have been uploaded, replacing the previous rollout",
+  summary: "Roll out a signed release whose binaries have been uploaded",
   problems: ["not-found", "upgrade-needed"],
   body: rolloutRequest,
   handle: async (call) => {
@@ -51,10 +57,18 @@ const startRollout = clusterRoute({
         "A rollout needs 0.6.0 on all managers: see agent node ls",
       );
     }
+    requireStartable(view, rollout);
+    const kept = keptBeside(view, rollout);
     if (body.dryRun) {
-      return { body: viewOf(view, { ...rollout, state: "paused", wave: 1, failures: 0 }) };
+      return {
+        body: viewOf(view, [{ ...rollout, state: "paused", wave: 1, failures: 0 }, ...kept]),
+      };
     }
-    await submit(call, { kind: "rollout.start", body: rollout });
+    const keeps = kept.map(({ id }) => id);
+    await submit(call, {
+      kind: "rollout.start",
+      body: { ...rollout, ...(keeps.length > 0 && { keeps }) },
+    });
     return { body: viewOf(control.leader().peek()) };
   },
 });
@@ -105,12 +119,48 @@ const replaceReleaseKeys = clusterRoute({
   },
 });
 
+const withdrawRelease = clusterRoute({
+  ...common,
+  method: "POST",
+  path: "/v1/upgrade/withdrawals",
+  operationId: "withdrawRelease",
+  summary: "Pass on a signed statement that withdraws a release, and cancel its rollouts",
+  problems: ["name-taken", "upgrade-needed"],
+  body: signedText,
+  handle: async (call) => {
+    const { context: { control }, body } = call;
+    const view = await control.leader().read();
+    const { signer, number, version } = readSigned(body, parseWithdrawal);
+    const isKnown = view.state.rollouts.withdrawals.some((one) =>
+      one.signer === signer && one.text === body.text
+    );
+    // After a restore, hosts may have a withdrawal that the cluster has lost.
+    const isAccepted = view.state.nodes.keys().map((id) => view.upgrade(id)).some((report) =>
+      report?.keys.includes(signer) &&
+      ((report.withdrawalNumber ?? 0) < number || report.withdrawn?.includes(version))
+    );
+    // The hosts of a bad release may all be down, but they did trust its key.
+    const hasSignedRelease = view.state.rollouts.runs.some(({ rollout }) =>
+      rollout.version === version && rollout.signer === signer
+    );
+    if (!isKnown && !isAccepted && !hasSignedRelease) {
+      throw new ApiProblem(
+        "invalid-value",
+        `No host would accept this withdrawal: none has the release key ${signer} and a withdrawal number below ${number}`,
+      );
+    }
+    await submit(call, { kind: "release.withdraw", body: { ...body, number, signer, version } });
+    return { body: viewOf(control.leader().peek()) };
+  },
+});
+
 /** `/v1/upgrade`. */
 export const rolloutRoutes: readonly Route<ClusterContext>[] = [
   getUpgrade,
   startRollout,
   updateRollout,
   replaceReleaseKeys,
+  withdrawRelease,
 ];
 
 /** This check only spares people a mistake. Each host checks for itself. */
@@ -129,6 +179,7 @@ function rolloutOf(control: Control, request: RolloutRequest): NewRollout {
   const {
     release,
     labels = {},
+    window,
     trialMs = DEFAULT_ROLLOUT.trialMs,
     maxWave = DEFAULT_ROLLOUT.maxWave,
     maxFailures = DEFAULT_ROLLOUT.maxFailures,
@@ -158,28 +209,34 @@ function rolloutOf(control: Control, request: RolloutRequest): NewRollout {
     trialMs,
     maxWave,
     maxFailures,
+    ...(window !== undefined && { window }),
   };
 }
 
-function viewOf(view: View, rollout: Rollout | null = view.state.rollouts.current): UpgradeView {
-  const pinned = view.state.nodes.values().flatMap(({ id, facts: { hostname } }) =>
-    view.upgrade(id)?.keys.map((fingerprint) => ({ fingerprint, hostname })) ?? []
-  );
-  const keys = [...Map.groupBy(pinned, ({ fingerprint }) => fingerprint)]
-    .map(([fingerprint, all]) => ({ fingerprint, hostnames: all.map(({ hostname }) => hostname) }));
-  const hostsWithoutKey = keys.length === 0 ? undefined : view.state.nodes.values()
-    .filter(({ id }) => view.upgrade(id) === null).map(({ facts }) => facts.hostname).toArray();
-  if (rollout === null) return { rollout, keys, hostsWithoutKey };
-  const { release: _, ...shown } = rollout;
-  const copyingManagers = view.state.managers()
-    .filter(({ id }) =>
-      rollout.state === "running" && view.liveness(id).alive &&
-      view.upgrade(id)?.mirrored !== rollout.id
-    )
-    .map(({ facts }) => facts.hostname);
-  return {
-    rollout: { ...shown, copyingManagers, hosts: view.rolloutHosts(rollout) },
-    keys,
-    hostsWithoutKey,
-  };
+/** A dry run makes these checks too, so that a refusal comes before the upload. */
+function requireStartable({ state }: View, { version, window, trialMs }: NewRollout): void {
+  if (state.rollouts.isWithdrawn(version)) {
+    throw new ApiProblem(
+      "invalid-value",
+      `Version ${version} was withdrawn: release the fix with a higher version`,
+    );
+  }
+  if (window === undefined) return;
+  if (state.level < Level.unattended) {
+    throw new ApiProblem(
+      "upgrade-needed",
+      "A window needs 0.7.0 on all managers: see agent node ls",
+    );
+  }
+  try {
+    requireWindow(window, trialMs);
+  } catch (error) {
+    refuseRelease(error);
+  }
+}
+
+function keptBeside(view: View, next: NewRollout): readonly Rollout[] {
+  const { level, rollouts: { current, runs } } = view.state;
+  if (current === null || level < Level.unattended) return [];
+  return keptRollouts(next, runs.map(({ rollout }) => rollout), view.rolloutHosts(current));
 }

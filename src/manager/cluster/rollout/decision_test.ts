@@ -18,7 +18,7 @@ const ROLLOUT = {
 const WORKERS = ["w6", "w7", "w8", "w9"];
 
 /** The managers m1 and up, and the workers. w8 and w9 are the routers of one route. */
-function stateOf({ managers = 3, turns = {}, wave = 2, rollout = "running" }) {
+function stateOf({ managers = 3, turns = {}, wave = 2, rollout = "running", window }) {
   const talk = new StateConversation();
   const level = `level=${OWN_LEVEL}`;
   sayAll(talk, `init m1 ${level}`, "token token", "token boss role=manager", "network lan");
@@ -33,7 +33,7 @@ function stateOf({ managers = 3, turns = {}, wave = 2, rollout = "running" }) {
   );
   if (rollout === "planned") return talk.state;
   const apply = (kind, body) => assert(talk.apply({ kind, body }).outcome.ok);
-  apply("rollout.start", ROLLOUT);
+  apply("rollout.start", { ...ROLLOUT, ...(window && { window }) });
   for (const [name, result] of Object.entries(turns)) {
     const turn = { rolloutId: ROLLOUT.id, nodeId: idOf(name) };
     apply("rollout.admit", { ...turn, wave });
@@ -50,11 +50,16 @@ function decisionFor(name, phase, given) {
   const node = state.nodeByName(name);
   const reports = Object.entries({ ...given.phases, [name]: phase }).map(([name, phase]) => {
     const progress = phase === "idle" ? undefined : { rolloutId: ROLLOUT.id, phase, detail: "why" };
-    return [idOf(name), { architecture: "x86_64", keys, progress }];
+    return [idOf(name), { architecture: "x86_64", keys, progress, ...given.report }];
   });
-  const decision = decide(ROLLOUT, { ...node, facts: { ...node.facts, agentVersion: version } }, {
+  const decision = decide({ ...ROLLOUT, window: given.window }, {
+    ...node,
+    facts: { ...node.facts, agentVersion: version },
+  }, {
     state,
     nowMs: state.now.steadyMs + laterMs,
+    timeMs: Date.parse("2027-01-02T03:00Z"),
+    windowWaits: new Map(),
     reports: new Map(reports),
     downloading: new Set(downloading.map(idOf)),
     isAdmitting: given.isAdmitting ?? false,
@@ -65,6 +70,9 @@ function decisionFor(name, phase, given) {
 }
 
 const open = (...names) => ({ turns: Object.fromEntries(names.map((name) => [name, "open"])) });
+const passed = (...names) => ({ turns: Object.fromEntries(names.map((name) => [name, "passed"])) });
+const fellBack = { report: { fallback: { version: "9.0.0", reason: "crashes" } } };
+const inZone = (utcOffsetMinutes) => ({ window: "02:00-05:00", report: { utcOffsetMinutes } });
 const canaryPassed = { turns: { w7: "passed" }, wave: 1 };
 const others = (length) => Array.from({ length }, (_, number) => `other${number}`);
 const laterMs = 3_600_000;
@@ -123,7 +131,27 @@ const TABLE = {
     ["w6", "refused", open("w6"), "trial: settle dropped"],
     ["w6", "idle", { version: "9.0.0" }, "upgraded: none"],
     ["w6", "fetched", { turns: { w6: "failed" } }, "failed: none"],
-    ["w6", "fetched", { turns: { w6: "passed" } }, "unable: none"],
+  ],
+  "a host that fell back has failed, and one that was reinstalled goes again": [
+    ["w6", "idle", { ...passed("w6"), ...fellBack }, "failed: settle failed crashes"],
+    ["w6", "idle", fellBack, "failed: none"],
+    ["w6", "idle", { report: { withdrawn: ["9.0.0"] } }, "unable: none"],
+    ["w6", "idle", passed("w6"), "waiting: download true"],
+    ["w6", "failed", passed("w6"), "failed: settle failed why"],
+    ["w6", "fetched", passed("w6"), "waiting: settle dropped"],
+  ],
+  "waves wait while most upgraded hosts are silent": [
+    ["w6", "fetched", { ...canaryPassed, down: ["w7"] }, "held: none"],
+    ["w6", "fetched", { ...passed("w7", "w8"), down: ["w7"] }, "waiting: admit 2"],
+    ["w6", "fetched", { ...passed("w7", "w8", "w9"), down: ["w7", "w8"] }, "held: none"],
+  ],
+  "a host downloads at any time, and restarts only in its own window": [
+    ["w6", "fetched", inZone(60), "waiting: admit 1"],
+    ["w6", "fetched", inZone(undefined), "waiting: admit 1"],
+    ["w6", "fetched", inZone(330), "waiting: none"],
+    ["w6", "fetched", inZone(-90), "waiting: none"],
+    ["w6", "fetched", { ...inZone(330), ...open("w6") }, "waiting: none"],
+    ["w6", "idle", inZone(330), "waiting: download true"],
   ],
 };
 

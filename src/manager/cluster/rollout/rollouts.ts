@@ -1,17 +1,20 @@
 import { type Id, type Logger, messageOf } from "../../../base/mod.ts";
 import type {
+  KeyStatement,
   NewRollout,
   Node,
   NodeReport,
   ReportedUpgrade,
   Rollout,
   RolloutHost,
+  SignedText,
   UpgradeOffer,
   UpgradeOrder,
 } from "../../../model/mod.ts";
+import type { RolloutFacts } from "../../state/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
-import { decide, type RolloutContext } from "./decision.ts";
-import { isChosen } from "./waves.ts";
+import { decide, type RolloutContext, rolloutFor, type WindowWait } from "./decision.ts";
+import { isChosen, isLive } from "./waves.ts";
 
 /** What {@linkcode Rollouts} needs. */
 export interface RolloutsOptions extends Pick<RolloutContext, "isReachable" | "mayLose"> {
@@ -25,6 +28,7 @@ export class Rollouts {
   /** Null: the host has no release key. */
   readonly #said = new Map<Id, ReportedUpgrade | null>();
   readonly #downloading = new Set<Id>();
+  readonly #windowWaits = new Map<Id, WindowWait>();
   /** Each admission sees the one before. */
   #admissions: Promise<unknown> = Promise.resolve();
   #pendingAdmissions = 0;
@@ -43,24 +47,28 @@ export class Rollouts {
     if (report.hostFaults === undefined) return undefined;
     const { upgrade: said, facts: { agentVersion } } = report;
     this.#said.set(node.id, said ?? null);
-    const { current, statements } = this.#log.state.rollouts;
     const reported = { ...node, facts: { ...node.facts, agentVersion } };
-    const offer = current === null
+    const rollout = rolloutFor(reported, this.#context());
+    const offer = rollout === null
       ? undefined
-      : await this.#step(current, reported).catch((error) => {
+      : await this.#step(rollout, reported).catch((error) => {
         this.#options.logger.debug("The rollout waits", { reason: messageOf(error) });
         return undefined;
       });
-    const keys = said &&
-      statements.findLast(({ number, signer }) =>
-        number > said.keyNumber && said.keys.includes(signer)
-      );
-    const isLive = current?.state === "running" || current?.state === "paused";
-    if (keys === undefined && !isLive) return undefined;
+    const { rollouts } = this.#log.state;
+    const live = rollouts.runs.map((run) => run.rollout).filter(isLive);
+    const own = live.find(({ id }) => id === rollout?.id);
+    const statements = said && statementsFor(said, rollouts);
+    if (live.length === 0 && !statements?.keys && !statements?.withdrawals) return undefined;
     return {
-      rolloutId: isLive ? current.id : null,
-      mirror: isLive && node.role === "manager" ? current.programs : undefined,
-      keys: keys && { text: keys.text, signature: keys.signature },
+      rolloutId: own?.id ?? null,
+      ...(node.role === "manager" && {
+        mirror: own?.programs,
+        retained: rollouts.runs.flatMap(({ rollout }) =>
+          rollout === own || rollout.state === "cancelled" ? [] : rollout.programs
+        ),
+      }),
+      ...statements,
       offer,
     };
   }
@@ -70,25 +78,39 @@ export class Rollouts {
     return this.#said.get(nodeId);
   }
 
-  /** The hosts of a rollout, which need not have begun. */
+  /** The hosts of a rollout, which need not have begun. An earlier rollout omits those that another one is upgrading. */
   hostsOf(rollout: NewRollout): RolloutHost[] {
     const context = this.#context();
-    return context.state.nodes.values().filter((node) => isChosen(rollout, node)).map((node) => {
-      const { state, wave, detail } = decide(rollout, node, context);
-      const { hostname, agentVersion } = node.facts;
-      return { nodeId: node.id, hostname, agentVersion, state, wave, detail };
-    }).toArray();
+    const { nodes, rollouts } = context.state;
+    const newer = rollouts.runs.slice(
+      0,
+      Math.max(0, rollouts.runs.findIndex((run) => run.rollout.id === rollout.id)),
+    )
+      .map((run) => run.rollout).filter(isLive);
+    const isTakenOver = (node: Node): boolean =>
+      newer.some((other) => isChosen(other, node)) && rolloutFor(node, context)?.id !== rollout.id;
+    return nodes.values().filter((node) => isChosen(rollout, node) && !isTakenOver(node)).map(
+      (node) => {
+        const { state, wave, detail, isSilent } = decide(rollout, node, context);
+        const { hostname, agentVersion } = node.facts;
+        return { nodeId: node.id, hostname, agentVersion, state, wave, detail, isSilent };
+      },
+    ).toArray();
   }
 
   forget(nodeId: Id): void {
     this.#said.delete(nodeId);
+    this.#windowWaits.delete(nodeId);
     this.#downloading.delete(nodeId);
   }
 
   #context(): RolloutContext {
+    const { steadyMs, timeMs } = this.#log.now();
     return {
       state: this.#log.state,
-      nowMs: this.#log.now().steadyMs,
+      nowMs: steadyMs,
+      timeMs,
+      windowWaits: this.#windowWaits,
       reports: this.#said,
       downloading: this.#downloading,
       isAdmitting: this.#pendingAdmissions > 0,
@@ -99,7 +121,12 @@ export class Rollouts {
 
   /** Carries out the decision for a node. */
   async #step(rollout: Rollout, node: Node): Promise<UpgradeOffer | undefined> {
-    const { action } = decide(rollout, node, this.#context());
+    const context = this.#context();
+    const { action, awaitsWindow } = decide(rollout, node, context);
+    if (!awaitsWindow) this.#windowWaits.delete(node.id);
+    else if (this.#windowWaits.get(node.id)?.rolloutId !== rollout.id) {
+      this.#windowWaits.set(node.id, { rolloutId: rollout.id, sinceMs: context.nowMs });
+    }
     const hadSlot = this.#downloading.delete(node.id);
     switch (action.kind) {
       case "none":
@@ -149,9 +176,21 @@ export class Rollouts {
         kind: "rollout.admit",
         body: { rolloutId: rollout.id, nodeId: node.id, wave: action.wave },
       });
-      return this.#log.state.rollouts.turns.has(node.id);
+      return this.#log.state.rollouts.run(rollout.id)?.turns.has(node.id) ?? false;
     }).finally(() => this.#pendingAdmissions--);
     this.#admissions = admitted.catch(() => {});
     return admitted;
   }
+}
+
+/** The signed statements that a host would accept now. A host without a withdrawal number knows no withdrawals. */
+function statementsFor(
+  { keys, keyNumber, withdrawalNumber = Infinity }: ReportedUpgrade,
+  { statements, withdrawals }: RolloutFacts,
+): Pick<UpgradeOrder, "keys" | "withdrawals"> {
+  const after = (last: number, all: readonly KeyStatement[]): SignedText[] =>
+    all.filter(({ number, signer }) => number > last && keys.includes(signer))
+      .map(({ text, signature }) => ({ text, signature }));
+  const due = after(withdrawalNumber, withdrawals.toSorted((a, b) => a.number - b.number));
+  return { keys: after(keyNumber, statements).at(-1), ...(due.length > 0 && { withdrawals: due }) };
 }

@@ -16,6 +16,14 @@ const START = {
   maxWave: 8,
   maxFailures: 0,
 };
+const NEXT = {
+  ...START,
+  id: "xxxxxxxxxxxxxxxxxxxxxxxxxe",
+  version: "9.0.1",
+  programs: [{ ...START.programs[0], sha256: "1".repeat(64) }],
+  keeps: [ID],
+};
+const WITHDRAWAL = { text: "w", signature: "s", number: 1, signer: "key", version: "9.0.1" };
 const BOXES = Array.from({ length: 25 }, (_, at) => `box${at}`);
 
 function setScene(...lines) {
@@ -35,7 +43,7 @@ function setScene(...lines) {
     const { state } = talk;
     rollouts = new Rollouts({
       state,
-      now: () => ({ steadyMs: talk.timeMs }),
+      now: () => ({ steadyMs: talk.timeMs, timeMs: talk.timeMs }),
       commit: (_, { kind, body }) => apply(kind, body),
     }, {
       logger: { debug: (_, { reason }) => assert.fail(reason) },
@@ -61,7 +69,15 @@ function setScene(...lines) {
     );
     return names.filter((_, at) => orders[at]?.offer);
   };
-  return { talk, apply, off, elect, report };
+  const orderFor = (name, upgrade = {}, agentVersion = "0.7.0") =>
+    rollouts.take(talk.state.nodeByName(name), {
+      hostFaults: [],
+      facts: { agentVersion },
+      upgrade: { architecture: "x86_64", keys: ["key"], ...upgrade },
+    });
+  const rowOf = (name) =>
+    rollouts.hostsOf(talk.state.rollouts.current).find(({ hostname }) => hostname === name);
+  return { talk, apply, off, elect, report, orderFor, rowOf };
 }
 
 Deno.test("waves grow to their limit, each after the one before has passed, also across leaders", async () => {
@@ -114,4 +130,75 @@ Deno.test("two routers of a route never go together, and neither goes while the 
   assert.deepEqual(await report(["box2"], "fetched"), []);
   off.clear();
   assert.deepEqual(await report(["box2"], "fetched"), ["box2"]);
+});
+
+Deno.test("a late host gets the fleet's release while a ring tries the next one, also across leaders", async () => {
+  const { report, apply, elect, orderFor, talk } = setScene();
+  await report(await report(["box0"], "fetched"), "passed");
+  apply("rollout.start", { ...NEXT, labels: { ring: "first" } });
+  assert.deepEqual(await report(["box1"], "fetched"), ["box1"]);
+  elect();
+  const onTrial = { progress: { rolloutId: ID, phase: "trial" } };
+  assert.equal((await orderFor("box1", onTrial, "9.0.0")).rolloutId, ID);
+  await report(["box1"], "passed");
+  assert.equal(talk.state.rollouts.run(ID).ofWave(2)[0].result, "passed");
+  const { mirror, retained } = await orderFor("cloud1", {}, "9.0.0");
+  assert.deepEqual([mirror, retained], [NEXT.programs, START.programs]);
+  apply("rollout.update", { state: "paused" });
+  assert.deepEqual(await report(["box2"], "fetched"), []);
+  apply("rollout.update", { state: "cancelled" });
+  assert.deepEqual(await report(["box2"], "fetched"), ["box2"]);
+  apply("rollout.update", { state: "cancelled", version: "9.0.0" });
+  assert.deepEqual(await report(["box3"], "fetched"), []);
+});
+
+Deno.test("a trial of an earlier rollout finishes before the host takes the newest one", async () => {
+  const { report, apply, orderFor } = setScene();
+  await report(["box0"], "fetched");
+  apply("rollout.start", NEXT);
+  const onTrial = { progress: { rolloutId: ID, phase: "trial" } };
+  assert.equal((await orderFor("box0", onTrial, "9.0.0")).rolloutId, ID);
+  await report(["box0"], "passed");
+  assert.equal((await orderFor("box0", {}, "9.0.0")).rolloutId, NEXT.id);
+});
+
+Deno.test("a withdrawal ends its rollout for good, and reaches the hosts that would accept it", async () => {
+  const { apply, elect, orderFor, talk } = setScene();
+  apply("rollout.start", NEXT);
+  apply("release.withdraw", WITHDRAWAL);
+  apply("release.withdraw", WITHDRAWAL);
+  elect();
+  const { rolloutId, withdrawals } = await orderFor("box0", { withdrawalNumber: 0 });
+  assert.deepEqual([rolloutId, withdrawals], [ID, [{ text: "w", signature: "s" }]]);
+  for (const other of [{}, { withdrawalNumber: 1 }, { withdrawalNumber: 0, keys: ["other"] }]) {
+    assert.equal((await orderFor("box0", other)).withdrawals, undefined);
+  }
+  const outcomeOf = (kind, body) => JSON.stringify(talk.apply({ kind, body }).outcome);
+  assert.match(outcomeOf("rollout.start", NEXT), /was withdrawn/);
+  assert.match(outcomeOf("rollout.update", { state: "running" }), /not-found/);
+  assert.match(outcomeOf("release.withdraw", { ...WITHDRAWAL, text: "other" }), /higher number/);
+});
+
+Deno.test("a fallback stops the rollout, even if the host's first report lacks it", async () => {
+  const { report, orderFor, rowOf, talk, apply } = setScene();
+  await report(await report(["box0"], "fetched"), "passed");
+  await orderFor("box0", { progress: null }, "0.6.0");
+  await report(["box0"], "failed");
+  assert.deepEqual([talk.state.rollouts.current.state, rowOf("box0").state], ["stopped", "failed"]);
+  apply("rollout.update", { state: "running" });
+  assert.deepEqual(await report(["box0", "box1"], "fetched"), ["box1"]);
+});
+
+Deno.test("the status names a host that is only on outside its window", async () => {
+  const { apply, orderFor, rowOf, talk } = setScene();
+  apply("rollout.start", { ...START, window: "02:00-05:00" });
+  const at = (hour) => ({ utcOffsetMinutes: 60 * hour - Math.floor(talk.timeMs / 60_000) % 1440 });
+  const states = [];
+  for (let day = 0; day < 3; day++, talk.say("wait 86400")) {
+    await orderFor("box1", at(3));
+    for (const name of ["box0", "box1"]) await orderFor(name, at(12));
+    states.push(`${rowOf("box0").state} ${rowOf("box1").state}`);
+  }
+  assert.deepEqual(states, ["waiting waiting", "waiting waiting", "unable waiting"]);
+  assert.match(rowOf("box0").detail, /keeps missing the window/);
 });

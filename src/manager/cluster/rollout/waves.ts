@@ -1,5 +1,5 @@
 /** Which host of a rollout may go on; pure. */
-import { compareVersions } from "../../../base/mod.ts";
+import { compareVersions, type Id } from "../../../base/mod.ts";
 import type {
   NewRollout,
   Node,
@@ -8,7 +8,7 @@ import type {
   RolloutTurn,
 } from "../../../model/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
-import type { RolloutFacts } from "../../state/mod.ts";
+import type { RolloutRun } from "../../state/mod.ts";
 
 /** Each wave is this many times as large as the one before. The first has one host. */
 const GROWTH = 4;
@@ -16,6 +16,9 @@ const GROWTH = 4;
 const MAX_OVERDUE = 2;
 /** How long a turn holds up its wave, beside four times the length of a trial. */
 const SLACK_MS = 120_000;
+
+/** Minimum number of upgraded hosts, from the latest waves, whose silence is checked. It bounds the work for a report. */
+const SILENCE_SAMPLE = 64;
 
 /** Whether a turn should have had its result by now. */
 export function isOverdue(
@@ -26,25 +29,39 @@ export function isOverdue(
   return result === "open" && nowMs - sinceMs > 4 * trialMs + SLACK_MS;
 }
 
-/** Whether so many turns are overdue that no further host may begin its trial. */
-export function isHeld(rollout: Rollout, { open }: RolloutFacts, nowMs: number): boolean {
+/** Why no further host may begin its trial until silent hosts come back; null: the waves go on. */
+export function holdOf(
+  run: RolloutRun,
+  nowMs: number,
+  isReachable: (nodeId: Id) => boolean,
+): string | null {
+  const { rollout, open } = run;
   const overdue = [...open.values()].filter((turn) => isOverdue(rollout, turn, nowMs));
-  return overdue.length > MAX_OVERDUE + rollout.maxFailures;
+  if (overdue.length > MAX_OVERDUE + rollout.maxFailures) {
+    return "Too many hosts have gone silent in their trials";
+  }
+  const passed: RolloutTurn[] = [];
+  for (let wave = rollout.wave; wave > 0 && passed.length < SILENCE_SAMPLE; wave--) {
+    passed.push(...run.ofWave(wave).filter(({ result }) => result === "passed"));
+  }
+  return 2 * passed.filter(({ id }) => !isReachable(id)).length > passed.length
+    ? "Most upgraded hosts have gone silent. If the release is not the cause, start the rollout again"
+    : null;
 }
 
-/** The wave in which one more host may begin its trial now. `held`: none, until hosts that are overdue come back. */
-export function openWave(
-  rollout: Rollout,
-  facts: RolloutFacts,
-  nowMs: number,
-): number | "full" | "held" {
-  const { wave, maxWave } = rollout;
+/** The wave in which one more host may begin its trial now. */
+export function openWave(run: RolloutRun, nowMs: number): number | "full" {
+  const { rollout, rollout: { wave, maxWave } } = run;
   const isLate = (turn: RolloutTurn): boolean => isOverdue(rollout, turn, nowMs);
-  if (isHeld(rollout, facts, nowMs)) return "held";
   // A different host takes the place of one that has failed or is overdue.
-  const turns = facts.ofWave(wave).filter((turn) => turn.result !== "failed" && !isLate(turn));
+  const turns = run.ofWave(wave).filter((turn) => turn.result !== "failed" && !isLate(turn));
   if (turns.length < Math.min(GROWTH ** (wave - 1), maxWave)) return wave;
   return turns.every(({ result }) => result === "passed") ? wave + 1 : "full";
+}
+
+/** Whether a rollout's trials may continue. */
+export function isLive({ state }: Rollout): boolean {
+  return state === "running" || state === "paused";
 }
 
 /** Whether a node has the labels of a rollout. */
@@ -79,7 +96,10 @@ export function obstacleOf(
   if (said === null || said.keys.length === 0) {
     return "It has no release key: run agent upgrade trust there";
   }
-  if (!said.keys.includes(rollout.signer)) return `${rollout.signer} is none of its release keys`;
+  if (said.withdrawn?.includes(rollout.version)) return `Version ${rollout.version} was withdrawn`;
+  if (!said.keys.includes(rollout.signer)) {
+    return `${rollout.signer} is none of its release keys: sign the release with a current key, and start it again`;
+  }
   return rollout.programs.some(({ architecture }) => architecture === said.architecture)
     ? null
     : `The release has no program for ${said.architecture}`;

@@ -16,7 +16,7 @@ import {
 import { fieldsOf } from "../spec/fields.ts";
 import { siteNamed } from "../sites/site_table.ts";
 import type { Tables } from "../tables.ts";
-import { showRollout } from "./show_rollouts.ts";
+import { showNewestRollout, showRollout } from "./show_rollouts.ts";
 import { showRules } from "./show_rules.ts";
 import { showDrain, showService } from "./show_services.ts";
 
@@ -70,8 +70,11 @@ export const EVENT_RULES: {
   },
   "site.delete": { action: "removed", show: showSite },
   "contacts.set": null,
-  "rollout.start": { action: "started", show: showRollout },
-  "rollout.update": { action: "changed", show: (tables) => showRollout(tables, {}) },
+  "rollout.start": {
+    action: "started",
+    show: (tables, { id }) => showRollout(tables, { rolloutId: id }),
+  },
+  "rollout.update": { action: "changed", show: showNewestRollout },
   "rollout.admit": { action: "changed", show: showRollout },
   "rollout.settle": { action: "changed", show: showRollout },
   "release-keys.add": {
@@ -80,6 +83,14 @@ export const EVENT_RULES: {
       const { number, signer } = tables.rollouts.statements.at(-1) ?? {};
       return showCluster(tables, { releaseKeys: number, signer });
     },
+  },
+  "release.withdraw": {
+    action: "changed",
+    show: (tables, { version, signer }) =>
+      showCluster(
+        tables,
+        tables.rollouts.isWithdrawn(version) ? { withdrawnRelease: version, signer } : {},
+      ),
   },
   "node.publish-key": null,
   "node.retire-key": null,

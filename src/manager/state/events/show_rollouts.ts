@@ -2,15 +2,27 @@ import type { Id } from "../../../base/mod.ts";
 import type { Tables } from "../tables.ts";
 import type { Shown } from "./event_rules.ts";
 
-/** With `id`, the rollout before is not shown. With `nodeId`, the failure of that host is. */
+/** With `nodeId`, the failure of that host is shown, too. */
 export function showRollout(
-  { rollouts: { current, turns }, nodes }: Tables,
-  { id, nodeId = "" }: { readonly id?: Id; readonly nodeId?: Id },
+  { rollouts, nodes }: Tables,
+  { rolloutId = "", nodeId = "" }: { readonly rolloutId: Id | undefined; readonly nodeId?: Id },
 ): Shown | undefined {
-  if (current === null || (id ?? current.id) !== current.id) return undefined;
-  const { version, signer, trialMs, state, wave } = current;
-  const turn = turns.get(nodeId);
+  const run = rollouts.run(rolloutId);
+  if (run === undefined) return undefined;
+  const { id, version, signer, trialMs, window, state, wave } = run.rollout;
+  const turn = run.turns.get(nodeId);
   const failedOn = turn?.result === "failed" ? nodes.get(nodeId)?.facts.hostname : null;
-  const fields = { signer, trialMs, state, wave, failedOn, reason: turn?.reason };
-  return { kind: "rollout", id: current.id, name: version, fields };
+  const fields = { signer, trialMs, window, state, wave, failedOn, reason: turn?.reason };
+  return { kind: "rollout", id, name: version, fields };
+}
+
+/** The newest rollout, of one version if that is given. */
+export function showNewestRollout(
+  tables: Tables,
+  { version }: { readonly version?: string | undefined },
+): Shown | undefined {
+  const run = tables.rollouts.runs.find(({ rollout }) =>
+    version === undefined || rollout.version === version
+  );
+  return showRollout(tables, { rolloutId: run?.rollout.id });
 }

@@ -1,4 +1,10 @@
-import type { KeyStatement, Rollout, RolloutCommands, RolloutTurn } from "../../../model/mod.ts";
+import type {
+  KeyStatement,
+  Rollout,
+  RolloutCommands,
+  RolloutTurn,
+  Withdrawal,
+} from "../../../model/mod.ts";
 import { array, type Check, integer, object, oneOf, pattern, text } from "../check.ts";
 import { id, labels, revision as count, time } from "../validate.ts";
 
@@ -9,6 +15,7 @@ const program = object(
   { architecture: word, sha256: pattern(/^[0-9a-f]{64}$/, "a hash"), sizeBytes: count },
   {},
 );
+const window = text(11, 11);
 const begun = {
   id,
   release: object(signed, {}),
@@ -26,23 +33,33 @@ export const keyStatement: Check<KeyStatement> = object(
   {},
 );
 
+export const withdrawal: Check<Withdrawal> = object(
+  { ...signed, number: count, signer: word, version: word },
+  {},
+);
+
 export const savedRollout: Check<Rollout> = object({
   ...begun,
   state: oneOf("running", "paused", "stopped", "cancelled"),
   wave: count,
   failures: count,
-}, {});
+}, { window });
 
 export const savedTurn: Check<RolloutTurn> = object(
   { id, wave: count, sinceMs: time, result: oneOf("open", "passed", "failed") },
   { reason },
 );
 
+export const savedRun: Check<{ rollout: Rollout; turns: readonly RolloutTurn[] }> = object(
+  { rollout: savedRollout, turns: array(savedTurn, 0, Infinity) },
+  {},
+);
+
 export const rolloutBodies: {
   readonly [Kind in keyof RolloutCommands]: Check<RolloutCommands[Kind]>;
 } = {
-  "rollout.start": object(begun, {}),
-  "rollout.update": object({ state: oneOf("running", "paused", "cancelled") }, {}),
+  "rollout.start": object(begun, { window, keeps: array(id, 1, 16) }),
+  "rollout.update": object({ state: oneOf("running", "paused", "cancelled") }, { version: word }),
   "rollout.admit": object({ rolloutId: id, nodeId: id, wave: count }, {}),
   "rollout.settle": object({
     rolloutId: id,
@@ -50,4 +67,5 @@ export const rolloutBodies: {
     result: oneOf("passed", "failed", "dropped"),
   }, { reason }),
   "release-keys.add": keyStatement,
+  "release.withdraw": withdrawal,
 };

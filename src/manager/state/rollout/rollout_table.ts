@@ -1,36 +1,88 @@
 import type { Id } from "../../../base/mod.ts";
-import type { KeyStatement, Rollout, RolloutTurn } from "../../../model/mod.ts";
+import type { KeyStatement, Rollout, RolloutTurn, Withdrawal } from "../../../model/mod.ts";
+
+/** A rollout with the turns of its hosts. */
+export interface RolloutRun {
+  /** Its terms and its state. */
+  readonly rollout: Rollout;
+  /** By node. */
+  readonly turns: ReadonlyMap<Id, RolloutTurn>;
+  /** The turns without a result, by node. */
+  readonly open: ReadonlyMap<Id, RolloutTurn>;
+  /** The turns of one wave. */
+  ofWave(wave: number): readonly RolloutTurn[];
+}
 
 /** What the state has about upgrades. */
 export interface RolloutFacts {
   /** The newest rollout, or null. */
   readonly current: Rollout | null;
-  /** By node. */
-  readonly turns: ReadonlyMap<Id, RolloutTurn>;
-  /** The turns without a result, by node. */
-  readonly open: ReadonlyMap<Id, RolloutTurn>;
+  /** The newest rollout, then the earlier ones that still serve late hosts. */
+  readonly runs: readonly RolloutRun[];
   /** Oldest first. */
   readonly statements: readonly KeyStatement[];
-  /** The turns of one wave. */
-  ofWave(wave: number): readonly RolloutTurn[];
+  /** Oldest first. */
+  readonly withdrawals: readonly Withdrawal[];
+  /** Undefined: that rollout has not started, or was replaced. */
+  run(rolloutId: Id): RolloutRun | undefined;
+  /** Whether a stored withdrawal names this version. */
+  isWithdrawn(version: string): boolean;
 }
 
 export class RolloutTable implements RolloutFacts {
-  current: Rollout | null = null;
+  runs: StoredRun[] = [];
+  readonly statements: KeyStatement[] = [];
+  readonly withdrawals: Withdrawal[] = [];
+  /** While a snapshot is read: the turns of the newest rollout, which come before the rollout itself. */
+  readonly restoredTurns: RolloutTurn[] = [];
+
+  get current(): Rollout | null {
+    return this.runs[0]?.rollout ?? null;
+  }
+
+  run(rolloutId: Id): StoredRun | undefined {
+    return this.runs.find(({ rollout }) => rollout.id === rolloutId);
+  }
+
+  isWithdrawn(version: string): boolean {
+    return this.withdrawals.some((one) => one.version === version);
+  }
+
+  begin(rollout: Rollout, keeps: readonly Id[] = []): void {
+    this.runs = [
+      new StoredRun(rollout),
+      ...this.runs.filter(({ rollout: { id } }) => keeps.includes(id)),
+    ];
+  }
+
+  restoreNewest(rollout: Rollout): void {
+    this.runs.unshift(new StoredRun(rollout, this.restoredTurns.splice(0)));
+  }
+
+  cancel(isMeant: (rollout: Rollout) => boolean): void {
+    for (const run of this.runs) {
+      if (isMeant(run.rollout)) run.rollout = { ...run.rollout, state: "cancelled" };
+    }
+  }
+
+  deleteTurn(nodeId: Id): void {
+    for (const run of this.runs) run.deleteTurn(nodeId);
+  }
+}
+
+export class StoredRun implements RolloutRun {
+  rollout: Rollout;
   readonly turns: Map<Id, RolloutTurn> = new Map();
   readonly open: Map<Id, RolloutTurn> = new Map();
-  readonly statements: KeyStatement[] = [];
   readonly #waves = new Map<number, Set<Id>>();
+
+  constructor(rollout: Rollout, turns: readonly RolloutTurn[] = []) {
+    this.rollout = rollout;
+    for (const turn of turns) this.putTurn(turn);
+  }
 
   ofWave(wave: number): readonly RolloutTurn[] {
     return [...this.#waves.get(wave) ?? []].flatMap((id) => this.turns.get(id) ?? []);
-  }
-
-  begin(rollout: Rollout): void {
-    this.current = rollout;
-    this.turns.clear();
-    this.open.clear();
-    this.#waves.clear();
   }
 
   putTurn(turn: RolloutTurn): void {

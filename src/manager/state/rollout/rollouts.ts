@@ -1,45 +1,91 @@
 /** The commands of a rollout. The leader chooses the hosts, because only it knows which of them answer. */
+import { Level } from "../../../protocol/mod.ts";
 import type { Decide, Decision } from "../decision.ts";
 import { reject } from "../rejected.ts";
 
 /** Maximum number of statements that the state keeps. A host that has missed older ones needs its key from root. */
 const MAX_STATEMENTS = 64;
 
-export const startRollout: Decide<"rollout.start"> = ({ rollouts }, body) =>
-  change(() => rollouts.begin({ ...body, state: "running", wave: 1, failures: 0 }));
-
-export const updateRollout: Decide<"rollout.update"> = ({ rollouts }, { state }) => {
-  const { current } = rollouts;
-  if (current?.state === state) return { value: {} };
-  if (current === null || current.state === "cancelled") {
-    reject("not-found", "There is no rollout: agent upgrade start begins one");
+export const startRollout: Decide<"rollout.start"> = ({ rollouts }, { keeps, ...body }) => {
+  if (rollouts.isWithdrawn(body.version)) {
+    reject("invalid-value", `Version ${body.version} was withdrawn`);
   }
-  if (current.state === "stopped" && state === "paused") return { value: {} };
-  const failures = current.state === "stopped" && state === "running" ? 0 : current.failures;
-  return change(() => rollouts.current = { ...current, state, failures });
+  return change(() => rollouts.begin({ ...body, state: "running", wave: 1, failures: 0 }, keeps));
 };
 
-export const admitHost: Decide<"rollout.admit"> = (tables, { rolloutId, nodeId, wave }) => {
-  const { rollouts, rollouts: { current }, nodes, steadyMs } = tables;
-  const isDue = current?.id === rolloutId && current.state === "running";
-  if (!isDue || !nodes.has(nodeId) || rollouts.turns.has(nodeId)) return { value: {} };
+export const updateRollout: Decide<"rollout.update"> = ({ rollouts }, { state, version }) => {
+  const runs = rollouts.runs
+    .filter(({ rollout }, at) => version === undefined ? at === 0 : rollout.version === version)
+    .filter(({ rollout }) => rollout.state !== "cancelled" || state === "cancelled");
+  if (runs.length === 0) {
+    reject(
+      "not-found",
+      version === undefined
+        ? "There is no rollout: agent upgrade start begins one"
+        : `There is no rollout of version ${version}: see agent upgrade status`,
+    );
+  }
+  const changed = runs.filter(({ rollout }) =>
+    rollout.state !== state && !(rollout.state === "stopped" && state === "paused")
+  );
+  if (changed.length === 0) return { value: {} };
   return change(() => {
-    rollouts.current = { ...current, wave };
-    rollouts.putTurn({ id: nodeId, wave, sinceMs: steadyMs, result: "open" });
+    for (const run of changed) {
+      const { rollout } = run;
+      const failures = rollout.state === "stopped" && state === "running" ? 0 : rollout.failures;
+      run.rollout = { ...rollout, state, failures };
+    }
   });
 };
 
-export const settleTurn: Decide<"rollout.settle"> = ({ rollouts }, body) => {
-  const { rolloutId, nodeId, result, ...reason } = body;
-  const [current, turn] = [rollouts.current, rollouts.turns.get(nodeId)];
-  if (current?.id !== rolloutId || turn?.result !== "open") return { value: {} };
+export const admitHost: Decide<"rollout.admit"> = (tables, { rolloutId, nodeId, wave }) => {
+  const { rollouts, nodes, steadyMs } = tables;
+  const run = rollouts.run(rolloutId);
+  if (run?.rollout.state !== "running" || !nodes.has(nodeId) || run.turns.has(nodeId)) {
+    return { value: {} };
+  }
   return change(() => {
-    if (result === "dropped") return rollouts.deleteTurn(nodeId);
-    rollouts.putTurn({ ...turn, result, ...reason });
+    // From now on, the host's silence or fallback says nothing about other releases.
+    for (const other of rollouts.runs) {
+      if (other.turns.get(nodeId)?.result !== "failed") other.deleteTurn(nodeId);
+    }
+    run.rollout = { ...run.rollout, wave };
+    run.putTurn({ id: nodeId, wave, sinceMs: steadyMs, result: "open" });
+  });
+};
+
+export const settleTurn: Decide<"rollout.settle"> = ({ rollouts, level }, body) => {
+  const { rolloutId, nodeId, result, ...reason } = body;
+  const run = rollouts.run(rolloutId);
+  const turn = run?.turns.get(nodeId);
+  if (run === undefined || turn === undefined) return { value: {} };
+  const isRevised = level >= Level.unattended && turn.result === "passed" && result !== "passed";
+  if (turn.result !== "open" && !isRevised) return { value: {} };
+  return change(() => {
+    if (result === "dropped") return run.deleteTurn(nodeId);
+    run.putTurn({ ...turn, result, ...reason });
     if (result === "passed") return;
-    const failures = current.failures + 1;
-    const stops = failures > current.maxFailures && current.state !== "cancelled";
-    rollouts.current = { ...current, failures, state: stops ? "stopped" : current.state };
+    const { rollout } = run;
+    const failures = rollout.failures + 1;
+    const stops = failures > rollout.maxFailures && rollout.state !== "cancelled";
+    run.rollout = { ...rollout, failures, state: stops ? "stopped" : rollout.state };
+  });
+};
+
+export const withdrawRelease: Decide<"release.withdraw"> = ({ rollouts }, body) => {
+  const { withdrawals } = rollouts;
+  const ofSigner = withdrawals.filter(({ signer }) => signer === body.signer);
+  if (ofSigner.some(({ text }) => text === body.text)) return { value: {} };
+  const last = ofSigner.at(-1);
+  if (last !== undefined && last.number >= body.number) {
+    reject(
+      "name-taken",
+      `This key has already signed withdrawal ${last.number}: use a higher number`,
+    );
+  }
+  return change(() => {
+    if (withdrawals.push(body) > MAX_STATEMENTS) withdrawals.shift();
+    rollouts.cancel(({ version }) => version === body.version);
   });
 };
 

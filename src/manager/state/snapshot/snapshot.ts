@@ -10,7 +10,8 @@ import { lastContact } from "../nodes/contacts.ts";
 import { formerAddress } from "../nodes/former_addresses.ts";
 import { Rejected, UnknownField } from "../rejected.ts";
 import { AnsweredRequests } from "../requests.ts";
-import { keyStatement, savedTurn } from "../rollout/checks.ts";
+import { keyStatement, savedRun, savedTurn, withdrawal } from "../rollout/checks.ts";
+import { StoredRun } from "../rollout/rollout_table.ts";
 import { savedRoute } from "../routes/checks.ts";
 import { savedRules } from "../rules/checks.ts";
 import { savedService, verdict } from "../services/checks.ts";
@@ -58,7 +59,11 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
   const drained = [...tables.services.drained];
   const verdicts = [...tables.services.verdicts.values()];
   const sites = [...tables.storedSites.values()];
-  const { current: rollout, turns, statements } = tables.rollouts;
+  const { runs, statements, withdrawals } = tables.rollouts;
+  const [newestRun, ...earlierRuns] = runs.map(({ rollout, turns }) => ({
+    rollout,
+    turns: [...turns.values()],
+  }));
   const contacts = [...tables.lastContacts.values()];
   const snapshot: Head & Omit<Lists, (typeof LATER_LISTS)[number]> = {
     v: tables.level,
@@ -78,7 +83,9 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     ...(revoked.length > 0 && { revoked }),
     ...(sites.length > 0 && { sites }),
     ...(contacts.length > 0 && { contacts }),
-    ...(rollout !== null && { rollout, turns: [...turns.values()] }),
+    ...newestRun,
+    ...(earlierRuns.length > 0 && { earlierRuns }),
+    ...(withdrawals.length > 0 && { withdrawals: [...withdrawals] }),
     ...(statements.length > 0 && { keyStatements: [...statements] }),
     formerAddresses: tables.former.all(),
     tokens: [...tables.tokens.values()],
@@ -184,6 +191,8 @@ const LATER_LISTS = [
   "sites",
   "contacts",
   "turns",
+  "earlierRuns",
+  "withdrawals",
   "keyStatements",
 ] as const;
 
@@ -200,7 +209,12 @@ const LISTS = {
   revoked: list(revokedPlace, ({ tables }, one) => tables.revoked.add(one)),
   sites: list(savedSite, ({ tables }, one) => tables.storedSites.set(one.name, one)),
   contacts: list(lastContact, ({ tables }, one) => tables.lastContacts.set(one.id, one)),
-  turns: list(savedTurn, ({ tables }, one) => tables.rollouts.putTurn(one)),
+  turns: list(savedTurn, ({ tables }, one) => tables.rollouts.restoredTurns.push(one)),
+  earlierRuns: list(
+    savedRun,
+    ({ tables }, one) => tables.rollouts.runs.push(new StoredRun(one.rollout, one.turns)),
+  ),
+  withdrawals: list(withdrawal, ({ tables }, one) => tables.rollouts.withdrawals.push(one)),
   keyStatements: list(keyStatement, ({ tables }, one) => tables.rollouts.statements.push(one)),
   formerAddresses: list(formerAddress, ({ tables }, one) => tables.former.add(one)),
   tokens: list(token, ({ tables }, one) => tables.putToken(newIn(tables.tokens, one))),
@@ -241,7 +255,7 @@ function restoreHead(tables: Tables, from: Head): void {
   tables.steadyMs = from.steadyMs;
   tables.revision = from.revision;
   tables.autolock = from.autolock;
-  tables.rollouts.current = from.rollout ?? null;
+  if (from.rollout !== undefined) tables.rollouts.restoreNewest(from.rollout);
   tables.setCluster(from.cluster);
   if (from.transit !== undefined) restoreTransit(tables, from.transit);
   restoreNumbers(tables, from);

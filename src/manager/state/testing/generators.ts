@@ -69,11 +69,12 @@ export const GENERATORS = {
   "site.rename": ({ site }) => [["site.create"], `site ${site} name=shop|name=home`],
   "site.delete": ({ site }) => [["site.create"], `site ${site} delete=force|delete=yes`],
 
-  "rollout.start": ({ pick, fresh }) => [{
+  "rollout.start": ({ pick, fresh, rolloutId }) => [{
     id: idOf(fresh),
     release: { text: SIGNED.text, signature: SIGNED.signature },
     signer: SIGNED.signer,
-    version: "9.0.0",
+    version: pick("9.0.0", "9.0.0", "9.0.1"),
+    ...pick({}, {}, { keeps: [rolloutId], window: "02:00-05:00" }),
     programs: [{ architecture: "x86_64", sha256: "0".repeat(64), sizeBytes: 1 }],
     labels: {},
     trialMs: 10_000,
@@ -92,6 +93,9 @@ export const GENERATORS = {
     { rolloutId, nodeId: idOf(host), result: pick("passed", "failed", "dropped") },
   ],
   "release-keys.add": ({ pick }) => [{ ...SIGNED, number: pick(1, 2), text: pick("one", "other") }],
+  "release.withdraw": (
+    { pick },
+  ) => [{ ...SIGNED, number: pick(1, 2), text: pick("one", "other"), version: "9.0.1" }],
 
   "ca.rotate": ({ state, fresh }) => [{
     rootNumber: state.rootHistory.rootNumber + 1,

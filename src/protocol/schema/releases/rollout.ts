@@ -31,11 +31,19 @@ export const reportedUpgrade = modelShape("ReportedUpgrade", {
     phase: z.enum(["downloading", "fetched", "trial", "failed", "refused"]),
     detail: lineOfText(0, 1024),
   }).nullable(),
+  utcOffsetMinutes: z.int().min(-1500).max(1500).optional(),
+  withdrawalNumber: wholeNumber.optional(),
+  withdrawn: listOf(word, 0, 16).optional(),
+  returnObstacle: lineOfText(0, 1024).optional(),
+  fallback: modelShape("ReportedFallback", { version: word, reason: lineOfText(0, 1024) })
+    .optional(),
 });
 
 export const upgradeOrder = modelShape("UpgradeOrder", {
   rolloutId: id.nullable(),
   mirror: z.array(program).optional(),
+  retained: z.array(program).optional(),
+  withdrawals: z.array(signedText).optional(),
   keys: signedText.optional(),
   offer: modelShape("UpgradeOffer", {
     release: signedText,
@@ -58,6 +66,7 @@ export const rolloutRequest = named(
     trialMs: trialMs.optional(),
     maxWave: maxWave.optional(),
     maxFailures: wholeNumber.optional(),
+    window: word.optional(),
     dryRun: [z.boolean().optional(), "Only show what each host would do. It needs no upload."],
   }),
 );
@@ -70,6 +79,7 @@ export const rolloutPatch = named(
       z.enum(["running", "paused", "cancelled"]),
       "`running` also resumes a rollout that has stopped.",
     ],
+    version: [word.optional(), "Change the rollouts of this version, instead of the newest one."],
   }),
 );
 export type RolloutPatch = z.output<typeof rolloutPatch>;
@@ -85,6 +95,7 @@ const rolloutView = named(
     trialMs,
     maxWave,
     maxFailures: wholeNumber,
+    window: word.optional(),
     state: z.enum(["running", "paused", "stopped", "cancelled"]),
     wave: wholeNumber,
     failures: wholeNumber,
@@ -110,6 +121,7 @@ const rolloutView = named(
         ]),
         wave: wholeNumber.nullable(),
         detail: z.string(),
+        isSilent: z.boolean().optional(),
       })),
       "The members that match the rollout's labels.",
     ],
@@ -117,11 +129,35 @@ const rolloutView = named(
 );
 export type RolloutView = z.output<typeof rolloutView>;
 
+/** A withdrawn release. */
+const withdrawalView = modelShape("Withdrawal", {
+  version: word,
+  number: wholeNumber,
+  hosts: [
+    z.array(modelShape("WithdrawalHost", {
+      nodeId: id,
+      hostname: z.string(),
+      state: z.enum(["returning", "unable", "unreachable"]),
+      detail: z.string(),
+    })),
+    "The hosts that still run it.",
+  ],
+});
+export type WithdrawalView = z.output<typeof withdrawalView>;
+
 /** All that the leader knows about upgrades. */
 export const upgradeView = named(
   "Upgrade",
   shape({
     rollout: [rolloutView.nullable(), "The newest rollout; null: there was none."],
+    earlier: [
+      z.array(rolloutView).optional(),
+      "The earlier rollouts that still serve late hosts, newest first. Absent before 0.7.0.",
+    ],
+    withdrawals: [
+      z.array(withdrawalView).optional(),
+      "The withdrawn releases. Absent before 0.7.0.",
+    ],
     keys: [
       z.array(shape({
         fingerprint: [z.string(), "As `ssh-keygen -l` prints it."],

@@ -7,6 +7,7 @@ import {
   parseKeyList,
   parseRelease,
   parseStatement,
+  parseWithdrawal,
   ReleaseError,
   ReleaseKeys,
   signerOf,
@@ -56,6 +57,14 @@ export function readStatement(
   const statement = readSigned(path);
   const { keys } = about(path, () => parseStatement(statement.text));
   return { statement, fingerprints: [...keys.keys()] };
+}
+
+/** A signed withdrawal, and the version that it names. @throws {CommandError} */
+export function readWithdrawal(
+  path: string,
+): { readonly statement: SignedText; readonly version: string } {
+  const statement = readSigned(path);
+  return { statement, version: about(path, () => parseWithdrawal(statement.text)).version };
 }
 
 /** The signed list of a directory, and those of its programs that are there. @throws {CommandError} */

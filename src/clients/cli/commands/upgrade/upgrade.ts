@@ -1,6 +1,12 @@
-import { isRolloutBusy, listed, progressOf } from "../../../../health/mod.ts";
+import { type Id, present } from "../../../../base/mod.ts";
+import { isMostlySilent, isRolloutBusy, progressOf } from "../../../../health/mod.ts";
 import { DEFAULT_ROLLOUT } from "../../../../protocol/mod.ts";
-import type { RolloutPatch, RolloutView, UpgradeView } from "../../../../protocol/schema/mod.ts";
+import type {
+  RolloutPatch,
+  RolloutView,
+  UpgradeView,
+  WithdrawalView,
+} from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import { isAway, pause } from "../../api/poll.ts";
@@ -28,12 +34,15 @@ import {
 } from "../../options.ts";
 import type { Ports } from "../../ports.ts";
 import { note, print } from "../../print.ts";
-import { formatTable } from "../../table.ts";
+import { omissionsOf, reasonNotToStore, type StartPlan, warningsOf } from "./start_plan.ts";
+import { formatHosts, formatUpgrade, formatWithdrawal } from "./upgrade_text.ts";
 
 /** Time between two looks at a rollout. */
 const LOOK_MS = 2_000;
 /** How long `start` waits until all managers have the programs. */
 const COPY_MS = 120_000;
+/** How long `withdraw --wait` waits for hosts that are returning. */
+const RETURN_MS = 600_000;
 
 const wait = flag(
   "--wait",
@@ -44,12 +53,14 @@ const wait = flag(
 const start = command("start", {
   brief: "Roll out a signed release in waves.",
   description:
-    "Lists the hosts that cannot take part, uploads the binaries in DIR, and replaces any " +
-    "previous rollout. DIR must contain SHA256SUMS, its signature SHA256SUMS.sig, and " +
+    "Lists the hosts that cannot take part, uploads the binaries in DIR, and replaces an " +
+    "unfinished rollout. The cluster stores the release for hosts that come later. " +
+    "DIR must contain SHA256SUMS, its signature SHA256SUMS.sig, and " +
     "binaries such as agent-0.7.0-linux-x86_64.",
   examples: [
     "agent upgrade start packages --dry-run",
     "agent upgrade start packages --label ring=first --wait",
+    "agent upgrade start packages --window 02:00-05:00",
   ],
   parameters: {
     ...client,
@@ -72,6 +83,11 @@ const start = command("start", {
       integer("HOSTS", 0),
       `Number of hosts that may roll back without stopping the rollout (default: ${DEFAULT_ROLLOUT.maxFailures}).`,
     ),
+    window: option(
+      "--window",
+      text("HH:MM-HH:MM"),
+      "Restart agents only during these hours, in each host's time zone.",
+    ),
     dryRun: flag("--dry-run", "Only show what each host would do."),
     wait,
   },
@@ -84,24 +100,16 @@ const start = command("start", {
       release,
       architectures: programs.map(({ architecture }) => architecture),
     };
-    const plan = await agent.startRollout({ ...request, dryRun: true });
-    const hosts = plan.rollout?.hosts ?? [];
-    if (hosts.length === 0) {
+    const planned = await agent.startRollout({ ...request, dryRun: true });
+    const { rollout, earlier: kept = [] } = planned;
+    if (rollout === null || rollout.hosts.length === 0) {
       throw new CommandError(EXIT_CODES.failed, "No host has these labels: see agent node ls");
     }
-    await warnFirst(ports, agent, hosts);
-    const isIdle = hosts.every(({ state }) => state === "unable" || state === "upgraded");
-    if (isIdle && hosts.some(({ state }) => state === "unable")) {
-      throw new CommandError(
-        EXIT_CODES.failed,
-        "No host can take this release, so nothing was changed",
-      );
-    }
-    if (isIdle) {
-      note(ports, "All these hosts run this version or a newer one, so nothing was changed.");
-    }
-    if (dryRun || isIdle) {
-      print(ports, format, plan, () => formatHosts(hosts));
+    const { hosts } = rollout;
+    const managerIds = (await agent.managers()).items.map(({ id }) => id);
+    const goesAhead = announce(ports, { rollout, kept, managerIds, before: await agent.upgrade() });
+    if (dryRun || !goesAhead) {
+      print(ports, format, planned, () => formatHosts(hosts));
       return EXIT_CODES.ok;
     }
     for (const program of programs) await upload(ports, agent, program);
@@ -193,6 +201,33 @@ const rekey = command("rekey", {
   },
 });
 
+const withdraw = command("withdraw", {
+  brief: "Withdraw a release from all hosts, using a signed statement.",
+  description:
+    "FILE contains the line `agent-release-withdrawal NUMBER`, followed by the version. " +
+    "FILE.sig must contain a signature from a currently trusted key, and NUMBER must be higher " +
+    "than that of the last withdrawal. Workers return to their previous program at once, and " +
+    "all hosts refuse the version permanently.",
+  examples: ["agent upgrade withdraw WITHDRAWAL --wait"],
+  parameters: {
+    ...client,
+    path: argument(text("FILE"), "Statement file."),
+    wait: flag(
+      "--wait",
+      "Wait for reachable hosts to return. Fails if any host still runs the version.",
+    ),
+  },
+  run: async (ports, { runDir, format, path, wait }) => {
+    const { statement, version } = (await import("./release_files.ts")).readWithdrawal(path);
+    const agent = await clusterClient(ports, runDir);
+    const stored = await agent.withdrawRelease(statement);
+    const view = wait ? await followReturn(ports, agent, stored, version) : stored;
+    const withdrawal = withdrawalIn(view, version);
+    print(ports, format, view, () => formatWithdrawal(withdrawal));
+    return wait && withdrawal.hosts.length > 0 ? EXIT_CODES.failed : EXIT_CODES.ok;
+  },
+});
+
 /** `agent upgrade …` */
 export const upgrade = group("upgrade", {
   brief: "Upgrade the cluster's hosts to a signed release.",
@@ -213,6 +248,7 @@ export const upgrade = group("upgrade", {
     ),
     trust,
     rekey,
+    withdraw,
   ],
 });
 
@@ -220,35 +256,74 @@ function switchTo(state: RolloutPatch["state"], name: string, brief: string): Co
   return command(name, {
     brief,
     examples: [`agent upgrade ${name}`],
-    parameters: client,
-    run: async (ports, { runDir, format }) =>
-      show(ports, format, await (await clusterClient(ports, runDir)).updateRollout({ state }), {
-        wait: false,
-      }),
+    parameters: {
+      ...client,
+      version: optionalArgument(
+        text("VERSION"),
+        "Version of an earlier rollout (default: the newest rollout).",
+      ),
+    },
+    run: async (ports, { runDir, format, version }) =>
+      show(
+        ports,
+        format,
+        await (await clusterClient(ports, runDir)).updateRollout({ state, version }),
+        {
+          wait: false,
+        },
+      ),
   });
 }
 
-async function warnFirst(
+/** Prints what a start would do. Returns whether it would change anything. @throws {CommandError} */
+function announce(ports: Ports, plan: StartPlan): boolean {
+  const omissions = omissionsOf(plan);
+  for (const line of omissions) note(ports, line);
+  if (plan.rollout.hosts.every(({ state }) => state === "unable" || state === "upgraded")) {
+    const reason = reasonNotToStore(plan);
+    if (reason !== null && omissions.length > 0) {
+      throw new CommandError(
+        EXIT_CODES.failed,
+        "No host can take this release, so nothing was changed",
+      );
+    }
+    if (reason !== null) {
+      note(
+        ports,
+        `All these hosts run this version or a newer one, so nothing was changed. ${reason}.`,
+      );
+      return false;
+    }
+    note(ports, "There is no host to upgrade now. The rollout will serve hosts that come later.");
+  }
+  for (const line of warningsOf(plan)) note(ports, line);
+  return true;
+}
+
+function withdrawalIn({ withdrawals }: UpgradeView, version: string): WithdrawalView {
+  return present(withdrawals?.find((one) => one.version === version), "The withdrawal");
+}
+
+/** A returning host is unreachable while it restarts, so it still counts. */
+async function followReturn(
   ports: Ports,
   agent: AgentClient,
-  hosts: RolloutView["hosts"],
-): Promise<void> {
-  const unable = Map.groupBy(
-    hosts.filter(({ state }) => state === "unable"),
-    ({ detail }) => detail,
-  );
-  for (const [detail, some] of unable) {
-    note(ports, `Left out: ${listed(some.map(({ hostname }) => hostname))}. ${detail}.`);
-  }
-  const { items } = await agent.managers();
-  if (
-    items.length < 3 &&
-    hosts.some(({ nodeId, state }) => state === "waiting" && items.some(({ id }) => id === nodeId))
-  ) {
-    note(
-      ports,
-      "With fewer than three managers, the cluster takes no changes while a manager restarts.",
-    );
+  first: UpgradeView,
+  version: string,
+): Promise<UpgradeView> {
+  const endMs = Date.now() + RETURN_MS;
+  const returning = new Set<Id>();
+  for (let view = first, said = 0;;) {
+    const { hosts } = withdrawalIn(view, version);
+    for (const { nodeId, state } of hosts) if (state === "returning") returning.add(nodeId);
+    const left = hosts.filter(({ nodeId, state }) =>
+      state !== "unable" && returning.has(nodeId)
+    ).length;
+    if (left === 0 || Date.now() > endMs) return view;
+    if (left !== said) note(ports, `Hosts returning from ${version}: ${left}`);
+    said = left;
+    await pause(LOOK_MS);
+    view = await agent.upgrade().catch((error) => isAway(error) ? view : Promise.reject(error));
   }
 }
 
@@ -266,7 +341,9 @@ async function follow(
     calmLooks = view === null || goesOn(view.rollout) ? 0 : calmLooks + 1;
     // To a new leader, hosts are unreachable until they have found it.
     const isSure = calmLooks > 10 ||
-      view?.rollout.hosts.every(({ state }) => state !== "unreachable" && state !== "held");
+      view?.rollout.hosts.every(({ state, isSilent }) =>
+        state !== "unreachable" && state !== "held" && !isSilent
+      );
     if (
       view !== null && calmLooks > 0 &&
       (isSure || isRolloutBusy(view.rollout) || view.rollout.state !== "running")
@@ -283,32 +360,13 @@ function show(
   view: UpgradeView,
   { wait }: { readonly wait: boolean },
 ): number {
-  const { rollout, keys } = view;
-  const left = rollout?.hosts.filter(({ state }) => state !== "upgraded") ?? [];
-  print(ports, format, view, () =>
-    [
-      `${rollout === null ? "There is no rollout." : progressOf(rollout)}\n`,
-      ...left.length > 0 ? [formatHosts(left)] : [],
-      keys.length === 0
-        ? "No host has a release key: see agent upgrade trust --help\n"
-        : formatTable(
-          ["RELEASE KEY", "HOSTS"],
-          keys.map(({ fingerprint, hostnames }) => [fingerprint, listed(hostnames)]),
-        ),
-    ].join("\n"));
+  const { rollout } = view;
+  print(ports, format, view, () => formatUpgrade(view));
   const hasFailed = rollout !== null &&
     (rollout.state !== "running" ||
-      left.some(({ state, wave }) =>
+      isMostlySilent(rollout) ||
+      rollout.hosts.some(({ state, wave }) =>
         state === "failed" || state === "held" || (state === "unreachable" && wave !== null)
       ));
   return wait && hasFailed ? EXIT_CODES.failed : EXIT_CODES.ok;
-}
-
-function formatHosts(hosts: RolloutView["hosts"]): string {
-  return formatTable(
-    ["HOST", "VERSION", "STATE", "WAVE", "DETAIL"],
-    hosts.map((
-      { hostname, agentVersion, state, wave, detail },
-    ) => [hostname, agentVersion, state, `${wave ?? "-"}`, detail]),
-  );
 }

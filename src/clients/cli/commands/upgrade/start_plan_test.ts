@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { reasonNotToStore, warningsOf } from "./start_plan.ts";
+import { formatUpgrade } from "./upgrade_text.ts";
+
+const host = (hostname, state, agentVersion = "9.0.1") => ({
+  nodeId: hostname,
+  hostname,
+  state,
+  agentVersion,
+  wave: 1,
+  detail: "",
+});
+const ROLLOUT = {
+  id: "one",
+  version: "9.0.1",
+  signer: "key",
+  state: "running",
+  labels: {},
+  programs: [],
+  hosts: [host("box", "upgraded")],
+};
+const planOf = (next, stored) => ({
+  rollout: { ...ROLLOUT, id: "two", ...next },
+  kept: [],
+  before: { rollout: stored && { ...ROLLOUT, ...stored }, keys: [{ fingerprint: "key" }] },
+  managerIds: ["cloud"],
+});
+
+Deno.test("a release that no host needs now is stored, unless that would displace a better one", () => {
+  for (const stored of [null, { signer: "retired" }, { state: "cancelled" }]) {
+    assert.equal(reasonNotToStore(planOf({}, stored)), null);
+  }
+  assert.match(reasonNotToStore(planOf({}, {})), /already stores/);
+  assert.match(reasonNotToStore(planOf({ signer: "wrong" }, {})), /No host trusts/);
+  assert.match(reasonNotToStore(planOf({ version: "9.0.0" }, {})), /None of these hosts/);
+  const busy = { hosts: [host("till", "waiting")] };
+  assert.match(reasonNotToStore(planOf({ labels: { ring: "first" } }, busy)), /would replace/);
+});
+
+Deno.test("a start first names hosts without a fallback or a time zone", () => {
+  const hosts = [host("cloud", "waiting", "0.7.0"), host("box", "unreachable", "0.6.0")];
+  const text = [...warningsOf(planOf({ hosts, window: "02:00-05:00" }, null))].join("\n");
+  assert.match(text, /^No fallback .*: cloud\.[^]*in UTC for box,/);
+});
+
+Deno.test("a rollout whose hosts went silent names them, and is not done", () => {
+  const rollout = { ...ROLLOUT, hosts: [{ ...host("box", "upgraded"), isSilent: true }] };
+  assert.match(
+    formatUpgrade({ rollout, keys: [] }),
+    /to come back: 1 upgraded \(1 silent\)[^]*\nbox /,
+  );
+});
