@@ -96,6 +96,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "host/readiness": "host:type host/files host/machine kernel protocol lib/sys",
   "host/docker": "host host/dataplane host/files host/names protocol lib/sys",
   "host/kubernetes": "host host/files kernel protocol lib/sys",
+  "host/logs": "host/files host/service protocol lib/sys:type",
   "host/metrics": "health kernel:type protocol protocol/http:type",
   "host/trace":
     "host:type host/counters host/files host/machine host/names kernel kernel/far kernel/gateway protocol protocol/schema protocol/trace lib/netlink lib/sys",

@@ -13,6 +13,7 @@ import { ContainerView, DockerHealth, DockerResolvers, DockerSetting } from "../
 import { pathsOf, RunDirectory } from "../host/files/mod.ts";
 import { KubernetesNode } from "../host/kubernetes/mod.ts";
 import { PeerWatch } from "../host/liveness/mod.ts";
+import { logReader } from "../host/logs/mod.ts";
 import {
   HeapRest,
   LimitWatch,
@@ -256,6 +257,7 @@ export async function startHost(
     addresses: addressWatch,
     check: (order, projection) => checkAsOrdered(checkPorts, order, projection),
     findUses,
+    readLog: logReader(options),
     replicaUse: (...order) => overlay.replicaUse(...order),
     verdicts: () => readiness.verdicts,
     liveness: () => peerWatch.liveness,

@@ -6,6 +6,7 @@ import { packetNotices } from "./host_notices.ts";
 import { networkNotices } from "./network_notices.ts";
 import type { Notice, Observation } from "./notice.ts";
 import { contestedNotices } from "./place_notices.ts";
+import { withoutSsh } from "./remote_advice.ts";
 import { routeNotices } from "./route_notices.ts";
 import { ruleNotices } from "./rule_notices.ts";
 import { serviceNotices } from "./service_notices.ts";
@@ -94,7 +95,8 @@ function* nodeNotices(node: NodeView, { nowMs, cluster, host }: Observation): It
 
 /** The faults of a node, as of its last report. */
 export function nodeFaultNotices(node: NodeView): readonly Notice[] {
-  return faultNotices(reportedFaults(node), { hostname: node.hostname, isRemote: true });
+  const host = { hostname: node.hostname, isRemote: true };
+  return withoutSsh(faultNotices(reportedFaults(node), host), [node]);
 }
 
 function* managerNotices({ managers, nodes = [] }: Observation): Iterable<Notice> {

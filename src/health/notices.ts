@@ -2,6 +2,7 @@ import { clockNotices } from "./clock_notices.ts";
 import { clusterNotices } from "./cluster_notices.ts";
 import { hostNotices } from "./host_notices.ts";
 import type { Notice, Observation } from "./notice.ts";
+import { withoutSsh } from "./remote_advice.ts";
 import { rolloutNotices } from "./rollout_notices.ts";
 import { missingKeyNotices } from "./upgrade_notices.ts";
 
@@ -17,7 +18,8 @@ export function noticesOf(observation: Observation): readonly Notice[] {
   ];
   // A host and the leader know many of the same things, and so do both ends of a pair.
   const once = [...new Map(found.map((one) => [`${one.title}\n${one.text}`, one])).values()];
-  return ["bad", "warn"].flatMap((tone) => once.filter((one) => one.tone === tone));
+  const sorted = ["bad", "warn"].flatMap((tone) => once.filter((one) => one.tone === tone));
+  return withoutSsh(sorted, observation.nodes);
 }
 
 /** The time of the observation by the leader's clock, which has dated all that the leader says. */

@@ -36,6 +36,7 @@ import { DesiredState } from "./offline/mod.ts";
 import type { MergedProjection, OverlayStatus, PathFacts } from "./ports.ts";
 import { type FaultSource, FaultSources } from "./report/fault_sources.ts";
 import { HostCondition } from "./report/host_condition.ts";
+import { reportLog } from "./report/log_orders.ts";
 import { Reporter } from "./report/reporter.ts";
 import { unopenedPortFaults } from "./report/unopened_ports.ts";
 import { AttachmentStore } from "./workloads/attachment_store.ts";
@@ -387,6 +388,7 @@ export class HostAgent {
         count: (header) => void reportRuleCounts(header, ports),
         survey: (header) => void reportUses(header, ports),
         drain: (header) => void reportReplicaUse(header, ports),
+        log: (header) => void reportLog(header, ports),
         trace: (header) => void reportSight(header, ports),
       },
       onReportWanted: () => void this.#reporter.send(),

@@ -8,6 +8,7 @@ import type {
   DrainOrder,
   HostRate,
   NodeFacts,
+  NodeLog,
   PeerLiveness,
   PeerPath,
   PrefixUse,
@@ -100,6 +101,8 @@ export interface HostAgentOptions {
   readonly check: (order: CheckOrder, projection: Projection | null) => Promise<CheckReport>;
   /** What the host would lose if these prefixes were closed; absent: nothing. */
   readonly findUses?: (prefixes: readonly ClosingPrefix[]) => Promise<readonly PrefixUse[]>;
+  /** Reads the last lines of the agent's log. */
+  readonly readLog?: (tail: number) => Promise<NodeLog>;
   /** Whether the kernel still uses the replica with this address; absent or null: the host cannot tell. */
   readonly replicaUse?: (
     networkId: Id,

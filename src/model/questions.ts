@@ -1,3 +1,4 @@
+import type { Id } from "../base/mod.ts";
 import type { DialOrder, DialReport } from "./dial_trial.ts";
 import type { CheckOrder, CheckReport } from "./pair_check.ts";
 import type { SurveyOrder, SurveyReport } from "./prefix_uses.ts";
@@ -24,6 +25,8 @@ export interface Questions {
   readonly drain: { readonly order: DrainOrder; readonly report: DrainReport };
   /** What becomes of a probe on the host. */
   readonly trace: { readonly order: TraceOrder; readonly report: TraceReport };
+  /** What the host's agent has logged. */
+  readonly log: { readonly order: LogOrder; readonly report: LogReport };
 }
 
 /** Names a question. */
@@ -32,3 +35,29 @@ export type QuestionKind = keyof Questions;
 export type OrderOf<Kind extends QuestionKind> = Questions[Kind]["order"];
 /** The report that answers it. */
 export type ReportOf<Kind extends QuestionKind> = Questions[Kind]["report"];
+
+/** The leader's request for the end of an agent's log. */
+export interface LogOrder {
+  /** Identifies the request. */
+  readonly orderId: Id;
+  /** Number of lines. */
+  readonly tail: number;
+}
+
+/** The end of an agent's log. */
+export interface NodeLog {
+  /** Oldest first. Most are JSON objects. Secrets are redacted, and control characters are escaped. */
+  readonly lines: readonly string[];
+  /** Whether the size limit left out some of the requested lines. */
+  readonly truncated: boolean;
+}
+
+/** `POST /v1/self/log`: the answer to a {@linkcode LogOrder}. */
+export interface LogReport extends NodeLog {
+  /** Version of the format. */
+  readonly v: 1;
+  /** From the request. */
+  readonly orderId: Id;
+  /** Why the log could not be read. */
+  readonly problem?: string | undefined;
+}

@@ -107,6 +107,7 @@ export const Level = {
    * Release 0.7.0. Each change of a format until that release belongs to this level.
    *
    * - A switchover records the MTU from before it, and hosts accept that size until all of them send the new one.
+   * - The leader can ask a host for its log.
    * - An expired certificate can be replaced by one for the same key.
    * - A host never sends cleartext on a network that it has encrypted, even after a restore. An ingress port can name its network.
    * - A switchover can be cancelled, and the network then remembers its last epoch.

@@ -266,7 +266,7 @@ export {
   spreadMsOf,
   streamTimes,
 } from "./pace.ts";
-export { questionIn, QUESTIONS, type QuestionWay } from "./questions.ts";
+export { LOG_LIMITS, questionIn, QUESTIONS, type QuestionWay } from "./questions.ts";
 export { ageMs, clockSkew, dateMs } from "./time.ts";
 export { formatPiecesHeader, Header, NOT_LEADING, parsePiecesHeader, StreamFrame } from "./wire.ts";
 export { formatSpares } from "./spares.ts";

@@ -82,7 +82,23 @@ export const QUESTIONS: { readonly [Kind in QuestionKind]: QuestionWay<Kind> } =
     whileBehind: "send",
     idOf: ({ orderId }) => orderId,
   },
+  log: {
+    frame: StreamFrame.log,
+    path: "/v1/self/log",
+    reportMs: 8_000,
+    // Only managers and operators cause these, and each waits for the answer.
+    whileBehind: "send",
+    idOf: ({ orderId }) => orderId,
+  },
 };
+
+/** Limits of the log that a host sends. `bytes` is the size of all lines as JSON. */
+export const LOG_LIMITS = {
+  defaultLines: 100,
+  lines: 1_000,
+  lineLength: 2_000,
+  bytes: 131_072,
+} as const;
 
 /** The question that a frame asks; undefined: none. */
 export function questionIn(frame: number): QuestionKind | undefined {

@@ -23,6 +23,8 @@ export const StreamFrame = {
   trace: 9,
   /** Header {@linkcode DrainOrder}; no body. Sent once, and only to nodes of the format level of services. */
   drain: 10,
+  /** Header {@linkcode LogOrder}; no body. Sent once, and only to nodes of the format level `unattended`. */
+  log: 11,
 } as const;
 
 /** Headers between nodes and managers. */

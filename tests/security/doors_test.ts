@@ -83,6 +83,8 @@ function verdictOf({ text }: Answer): "admitted" | "refused" | "unclear" {
   ) return "admitted";
   // No host waits for an approval.
   if (/No host with the fingerprint|no waiting host/.test(text)) return "admitted";
+  // The node may be stopped.
+  if (/"log-unavailable"/.test(text)) return "admitted";
   // The cluster has no release.
   if (/no program with the hash|signature is not one of/.test(text)) return "admitted";
   return text === "" || /^HTTP\/1\.1 40[13] /.test(text) ? "refused" : "unclear";

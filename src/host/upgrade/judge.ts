@@ -1,5 +1,5 @@
 import { dirname } from "node:path";
-import { type Logger, messageOf, pause } from "../../base/mod.ts";
+import { messageOf, pause } from "../../base/mod.ts";
 import { ProgramStore, ReleaseKeys } from "../../lib/releases/mod.ts";
 import {
   bootId,
@@ -25,7 +25,6 @@ export interface JudgeOptions extends WatchOptions {
   readonly stateDir: string;
   /** That of this program. */
   readonly version: string;
-  readonly logger: Logger;
   readonly onBegin: (version: string) => void;
 }
 

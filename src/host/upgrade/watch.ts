@@ -1,5 +1,5 @@
 /** Watches the new program until its trial is decided. */
-import { pause } from "../../base/mod.ts";
+import { type Logger, pause } from "../../base/mod.ts";
 import { systemClock } from "../../lib/sys/mod.ts";
 import type { Attachment } from "../../model/mod.ts";
 import { isThere } from "../files/mod.ts";
@@ -21,6 +21,7 @@ export interface WatchOptions {
   readonly socket: string;
   /** Asks the agent that has the socket. */
   readonly look: () => Promise<AgentSight>;
+  readonly logger: Logger;
 }
 
 interface RunningTrial {
@@ -33,7 +34,7 @@ interface RunningTrial {
 
 /** Resolves with the verdict. The program may still be running. */
 export async function watchCandidate(
-  { socket, look }: WatchOptions,
+  { socket, look, logger }: WatchOptions,
   { trial, child, clock, isStopped }: RunningTrial,
 ): Promise<TrialOutcome | "passed"> {
   let attachments: readonly Attachment[] = [];
@@ -61,7 +62,12 @@ export async function watchCandidate(
       ]);
       const end = clock.count(systemClock.monotonicMs() - beganMs, complaint, failures);
       if (end === "passed") return end;
-      if (end !== null) return { ...end, reason: child.explain(end.reason) };
+      if (end === null) continue;
+      // The verdict has room for only one cause.
+      for (const other of complaint === null ? failures.values() : []) {
+        if (other !== end) logger.warn(other.reason);
+      }
+      return { ...end, reason: child.explain(end.reason) };
     }
   } finally {
     await probes.close();

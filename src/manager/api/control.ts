@@ -24,8 +24,10 @@ import type {
   NetworkWriteRequest,
   NewOperator,
   NewRollout,
+  Node,
   NodeContact,
   NodeHeaders,
+  NodeLog,
   NodePrincipal,
   NodeReport,
   Outcome,
@@ -130,6 +132,8 @@ export interface LeaderControl {
   trace(request: TraceRequest): Promise<Trace>;
   /** Asks the hosts of a network what its rules have counted, and waits some seconds at most. */
   countRules(networkId: Id): Promise<NetworkCounts>;
+  /** Asks a node for the last lines of its log, and waits some seconds at most. */
+  fetchLog(node: Node, tail: number): Promise<NodeLog | { readonly problem: string }>;
   /** Asks hosts what they would lose if prefixes were closed, and waits some seconds at most. */
   surveyPrefixes(
     prefixesFor: (nodeId: Id) => readonly ClosingPrefix[],

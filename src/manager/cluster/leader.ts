@@ -76,6 +76,7 @@ import { NodeStreams } from "./nodes/node_streams.ts";
 import { Paces } from "./nodes/paces.ts";
 import { Presence } from "./nodes/presence.ts";
 import { checkNewPublicAddresses } from "./nodes/public_addresses.ts";
+import { fetchLog } from "./nodes/node_log.ts";
 import { surveyPrefixes } from "./nodes/prefix_survey.ts";
 import { Readiness } from "./nodes/readiness/readiness.ts";
 import { findUsers } from "./nodes/replica_users.ts";
@@ -440,6 +441,12 @@ export class Leader implements LeaderControl {
 
   countRules(networkId: Id): Promise<NetworkCounts> {
     return this.#ruleCounter.count(networkId);
+  }
+
+  fetchLog(node: Node, tail: number): ReturnType<typeof fetchLog> {
+    const { random } = this.#options;
+    const isReachable = (nodeId: Id): boolean => this.#isReachable(nodeId);
+    return fetchLog({ random, isReachable, questions: this.#questions }, node, tail);
   }
 
   surveyPrefixes(

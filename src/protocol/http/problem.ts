@@ -19,6 +19,7 @@ export type ApiCode =
   | "internal"
   | "host-exhausted"
   | "token-already-shown"
+  | "log-unavailable"
   | "locked"
   | "unlock-refused"
   | "netns-not-found"
@@ -122,6 +123,8 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemKind>> = {
   "clock-skewed": { status: 422, title: "The clocks differ" },
   "recovering-too-often": { status: 429, title: "A certificate was issued a moment ago" },
   "token-already-shown": { status: 409, title: "The token was shown already" },
+  // Not 503, which would make the caller look for a different leader.
+  "log-unavailable": { status: 409, title: "The node's log is unavailable" },
   "locked": { status: 503, title: "The manager is locked" },
   "unlock-refused": { status: 403, title: "The key does not open this disk" },
   "netns-not-found": { status: 422, title: "No such network namespace" },

@@ -13,6 +13,7 @@ import type {
   KubernetesRequest,
   KubernetesStatus,
   ManagerAddress,
+  NodeLog,
   OfflineOutlook,
   Settings,
   SignedText,
@@ -426,6 +427,11 @@ export class AgentClient extends ApiCaller {
   /** All pages of `GET /v1/nodes`. */
   nodes(): Promise<NodeView[]> {
     return this.list("/v1/nodes");
+  }
+
+  /** `POST /v1/nodes/{node}/logs` */
+  nodeLog(node: string, tail: number): Promise<NodeLog> {
+    return this.send("POST", `/v1/nodes/${encodeURIComponent(node)}/logs`, { tail });
   }
 
   /** `GET /v1/nodes/{node}` */

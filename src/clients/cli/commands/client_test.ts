@@ -153,6 +153,13 @@ const MANAGER_STATUS: HostStatus = { ...STATUS, role: "manager", manager: OWN };
 const LIST = "?limit=1000";
 const page = (...items: readonly unknown[]) => ({ items, next: null });
 const NETWORKS = { [`GET /v1/networks${LIST}`]: page(SHOP) };
+const LOG = {
+  lines: [
+    JSON.stringify({ time: "noon", level: "warn", message: "No\x1b[2J\nroute", port: 53 }),
+    "    at main",
+  ],
+  truncated: false,
+};
 const NODES = { [`GET /v1/nodes${LIST}`]: page(HOST2) };
 const ENDPOINTS = { [`GET /v1/networks/${SHOP.id}/endpoints${LIST}`]: page(WEB) };
 
@@ -339,6 +346,13 @@ const CASES: readonly Case[] = [
     answers: NODES,
     json: page(HOST2),
     text: /^ID +HOSTNAME +ROLE +ALIVE.*\nn{26} +host2 +worker +no +192\.0\.2\.2:7443 +0\.1\.0/,
+  },
+  {
+    line: "node logs host2 --tail 2",
+    answers: { "POST /v1/nodes/host2/logs": LOG },
+    sends: [{ line: "POST /v1/nodes/host2/logs", body: { tail: 2 } }],
+    json: LOG,
+    text: /^noon warn No \[2J route port=53\n {4}at main\n$/,
   },
   {
     line: "node inspect host2",

@@ -84,6 +84,7 @@ Deno.test("all documented commands exist", () => {
     "node",
     "node demote",
     "node inspect",
+    "node logs",
     "node ls",
     "node promote",
     "node rm",

@@ -1,6 +1,7 @@
 import type { CommandBodies, Node, NodeConditions, Quorum } from "../../../model/mod.ts";
 import {
   type Answer,
+  ApiProblem,
   assertNoOperator,
   assertOwn,
   type Route,
@@ -8,6 +9,7 @@ import {
 import { isRelay, lastErrorOf, QUICK_PACE, siteOf } from "../../../protocol/mod.ts";
 import { departureQuery } from "../../../protocol/schema/authority.ts";
 import { managersView } from "../../../protocol/schema/cluster.ts";
+import { logRequest, nodeLog } from "../../../protocol/schema/logs/node_log.ts";
 import type { ManagerView, NodeView } from "../../../protocol/schema/mod.ts";
 import { ipsecViewOf, nodePatch, nodeView } from "../../../protocol/schema/node.ts";
 import {
@@ -67,6 +69,30 @@ const getNode = clusterRoute({
     const view = await call.context.control.leader().read();
     const found = new Found(view, call);
     return answerOf(found.must(found.node(call.param, IN_PATH).object), view);
+  },
+});
+
+const fetchNodeLog = clusterRoute({
+  // Unlike a GET, this is audited, and closed to viewers.
+  method: "POST",
+  path: "/v1/nodes/{node}/logs",
+  operationId: "fetchNodeLog",
+  repeats: "by-content",
+  summary: "Fetch the recent log of a node's agent",
+  access: "operator",
+  status: 200,
+  problems: ["not-found", "log-unavailable"],
+  body: logRequest,
+  query: noQuery,
+  reply: nodeLog,
+  handle: async (call) => {
+    const leader = call.context.control.leader();
+    const found = new Found(await leader.read(), call);
+    const node = found.must(found.node(call.param, IN_PATH).object);
+    const log = await leader.fetchLog(node, call.body.tail);
+    if (!("problem" in log)) return { body: log };
+    const detail = `Cannot fetch the log of ${node.facts.hostname}: ${log.problem}`;
+    throw new ApiProblem("log-unavailable", detail);
   },
 });
 
@@ -196,6 +222,7 @@ export const nodeRoutes: readonly Route<ClusterContext>[] = [
   listManagers,
   listNodes,
   getNode,
+  fetchNodeLog,
   updateNode,
   removeNode,
 ];

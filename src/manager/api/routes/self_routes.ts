@@ -2,7 +2,7 @@ import type * as z from "zod";
 import { assert, type Id, type Principal } from "../../../base/mod.ts";
 import type { NodePrincipal, QuestionKind, ReportOf } from "../../../model/mod.ts";
 import type { Route } from "../../../protocol/http/mod.ts";
-import { Header, parsePiecesHeader, QUESTIONS } from "../../../protocol/mod.ts";
+import { Header, LOG_LIMITS, parsePiecesHeader, QUESTIONS } from "../../../protocol/mod.ts";
 import { checkReport } from "../../../protocol/schema/check.ts";
 import {
   certifyReply,
@@ -15,6 +15,7 @@ import {
   unchangedReport,
 } from "../../../protocol/schema/node.ts";
 import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
+import { logReport } from "../../../protocol/schema/logs/node_log.ts";
 import { surveyReport } from "../../../protocol/schema/prefix_uses.ts";
 import { countReport } from "../../../protocol/schema/rule.ts";
 import { drainReport } from "../../../protocol/schema/service.ts";
@@ -158,6 +159,12 @@ const answers: Readonly<Record<QuestionKind, Route<ClusterContext>>> = {
     operationId: "reportDrain",
     summary: "Report whether the calling node still uses a replica",
     body: drainReport,
+  }),
+  log: answerRoute("log", {
+    operationId: "reportLog",
+    summary: "Submit the log lines that the leader requested from the calling node",
+    body: logReport,
+    bodyLimitBytes: 2 * LOG_LIMITS.bytes,
   }),
   trace: answerRoute("trace", {
     operationId: "reportSightings",

@@ -355,6 +355,10 @@ export class TestControl implements Control, LeaderControl {
     return Promise.resolve({ hosts: [] });
   }
 
+  fetchLog() {
+    return Promise.resolve({ lines: ["A line"], truncated: false });
+  }
+
   surveyPrefixes(
     prefixesFor: (nodeId: Id) => readonly ClosingPrefix[],
   ): Promise<readonly HostUse[]> {

@@ -30,6 +30,7 @@ import { formatIpsec } from "../host/ipsec_text.ts";
 import { formatNotices, formatUnguarded } from "../host/notice_text.ts";
 import { noteOpenTokens, tokensAdmitting } from "./admitting_tokens.ts";
 import { keepRoot, noteDeparture } from "./ca_text.ts";
+import { logs } from "./node_logs.ts";
 
 const ls = command("ls", {
   brief: "List nodes with their status and problems.",
@@ -194,7 +195,7 @@ const demote = command("demote", {
 export const node = group("node", {
   brief: "Manage the cluster's nodes.",
   examples: ["agent node ls"],
-  commands: [ls, inspect, rm, update, promote, demote],
+  commands: [ls, inspect, logs, rm, update, promote, demote],
 });
 
 /** Null also when this host may not read nodes: a worker may still remove itself. */
