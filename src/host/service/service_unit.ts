@@ -94,6 +94,8 @@ Restart=on-failure
 RestartSec=1
 # Only the agent itself: what the kernel has of it goes on forwarding, and so do workloads.
 KillMode=process
+# If a program on trial runs out of memory, the old one takes over without a restart of the service.
+OOMPolicy=continue
 TimeoutStopSec=20
 LimitNOFILE=${MAX_OPEN_FILES}
 CapabilityBoundingSet=${CAPABILITIES.join(" ")}

@@ -81,7 +81,7 @@ async function outcomeOfExit(child: CandidateProcess): Promise<TrialOutcome> {
     : { kind: "failed", reason };
 }
 
-/** By default, systemd stops the whole service after an OOM kill: `OOMPolicy=` in systemd.service(5). */
+/** With the unit of 0.6.0, systemd stops the whole service after an OOM kill: `OOMPolicy=` in systemd.service(5). */
 async function outcomeOfStop(child: CandidateProcess): Promise<TrialOutcome> {
   await child.stop();
   const { isOutOfMemory, reason } = await child.ended;
