@@ -1,6 +1,11 @@
 /** Judges what worked before a trial and does not work now; pure. */
 import type { Fault, FaultCode } from "../../model/mod.ts";
-import type { TrialOutcome } from "./verdict.ts";
+
+/** A failing probe or a new fault, as the outcome that it leads to if it lasts. */
+export interface Regression {
+  readonly kind: "failed" | "doubtful";
+  readonly reason: string;
+}
 
 /**
  * Faults that mean that the host does less of its job. Warnings about workloads, peers and capacity are left out. So are
@@ -42,7 +47,7 @@ export function faultKey({ code, subject }: Fault): string {
 export function newFaults(
   faults: readonly Fault[],
   before: readonly string[],
-): ReadonlyMap<string, TrialOutcome> {
+): ReadonlyMap<string, Regression> {
   return new Map(
     faults.filter((fault) => REGRESSIONS.has(fault.code) && !before.includes(faultKey(fault)))
       .map((fault) => {
@@ -65,7 +70,7 @@ export class Regressions {
   }
 
   /** Counts the time since the previous call. Returns a failure that has lasted too long, a certain one first. */
-  count(elapsedMs: number, failures: ReadonlyMap<string, TrialOutcome>): TrialOutcome | null {
+  count(elapsedMs: number, failures: ReadonlyMap<string, Regression>): Regression | null {
     const ageOf = (key: string): number => this.#failingMs.get(key) ?? 0;
     this.#failingMs = new Map(failures.keys().map((key) => [key, ageOf(key) + elapsedMs]));
     const lasting = [...failures].flatMap(([key, end]) => ageOf(key) >= this.#timeoutMs ? end : []);

@@ -38,6 +38,7 @@ function setScene() {
         installedVersion: () => null,
         isManager: () => false,
         onChange() {},
+        findProbes: () => scene.whileProbing?.(upgrades),
         get(path) {
           if (scene.sentBytes >= scene.lineBytes) {
             return Promise.reject(new Error("The line is down"));
@@ -86,6 +87,16 @@ for (const [end, tries] of [["failed", 1], ["doubtful", 2], ["unheard", 2], [und
     assert.equal(await scene.run(end), "failed");
   });
 }
+
+Deno.test("no trial begins if the leader takes its permission back while the host probes itself", async () => {
+  const scene = setScene();
+  let baselines = 0;
+  scene.whileProbing = (upgrades) => {
+    if (++baselines === 1) upgrades.obey({ rolloutId: "one" });
+  };
+  assert.equal(await scene.run(), "tried");
+  assert.equal(baselines, 2);
+});
 
 Deno.test("a trial during an outage of the line is repeated", async () => {
   const scene = setScene();

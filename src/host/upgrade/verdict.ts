@@ -1,6 +1,6 @@
 /** Decides a trial from what the judge sees; pure. */
 import type { Attachment, HostStatus } from "../../model/mod.ts";
-import { faultKey, Regressions } from "./regressions.ts";
+import { faultKey, type Regression, Regressions } from "./regressions.ts";
 
 /** Minimum and maximum time for which a program may be unwell, over its whole trial. Between them, it is the length of the trial. */
 const PATIENCE_MS = { least: 30_000, most: 180_000 };
@@ -111,7 +111,7 @@ export class TrialClock {
   count(
     elapsedMs: number,
     complaint: TrialOutcome | null,
-    failures: ReadonlyMap<string, TrialOutcome> = new Map(),
+    failures: ReadonlyMap<string, Regression> = new Map(),
   ): TrialOutcome | "passed" | null {
     if (complaint === null) {
       this.#goodLeftMs -= elapsedMs;

@@ -1,6 +1,6 @@
 /** When probes run: once against the old program, and then repeatedly against the new one. */
 import { type Clock, messageOf, pause, scheduleTimeout, truncate } from "../../../base/mod.ts";
-import type { TrialOutcome } from "../verdict.ts";
+import type { Regression } from "../regressions.ts";
 import type { RunProbe, TrialProbe } from "./probe.ts";
 
 /** How long one run may take. The new program gets far longer than the old one, so a slow host or line fails no release. */
@@ -11,7 +11,7 @@ const INTERVAL_MS = 3_000;
 const MAX_CAUSE = 160;
 
 /** What running probes needs. */
-export interface ProbePorts {
+export interface TrialProbePorts {
   readonly clock: Clock;
   readonly run: RunProbe;
 }
@@ -19,7 +19,7 @@ export interface ProbePorts {
 /** The probes that pass now. Only these count against a new program. */
 export async function passingProbes(
   probes: readonly TrialProbe[],
-  ports: ProbePorts,
+  ports: TrialProbePorts,
   onFailure: (probe: TrialProbe, cause: string) => void,
 ): Promise<readonly TrialProbe[]> {
   const results = await Promise.all(probes.map(async (probe) => {
@@ -32,19 +32,19 @@ export async function passingProbes(
 
 /** Repeats probes in the background, so that a slow one delays neither the others nor the judge. */
 export class ProbeWatch {
-  readonly #ports: ProbePorts;
+  readonly #ports: TrialProbePorts;
   /** Why each probe last failed; null: it passed. */
   readonly #causes: Map<TrialProbe, string | null>;
   readonly #closing = new AbortController();
   #loops: readonly Promise<void>[] | null = null;
 
-  constructor(probes: readonly TrialProbe[], ports: ProbePorts) {
+  constructor(probes: readonly TrialProbe[], ports: TrialProbePorts) {
     this.#ports = ports;
     this.#causes = new Map(probes.map((probe) => [probe, "the probe timed out"]));
   }
 
   /** The probes that have not passed their latest run, by name. One without a result has not passed. */
-  get failures(): ReadonlyMap<string, TrialOutcome> {
+  get failures(): ReadonlyMap<string, Regression> {
     return new Map(
       [...this.#causes].flatMap(([probe, cause]) =>
         cause === null ? [] : [[probeName(probe), outcomeOf(probe, cause)]]
@@ -84,7 +84,7 @@ export function probeName(probe: TrialProbe): string {
 /** Resolves with the cause of the failure, or null. */
 async function attempt(
   probe: TrialProbe,
-  { clock, run }: ProbePorts,
+  { clock, run }: TrialProbePorts,
   timeoutMs: number,
   closing?: AbortSignal,
 ): Promise<string | null> {
@@ -109,8 +109,8 @@ async function attempt(
  * Only DNS depends on nothing but the program. A peer can go down, a subnet can fill up, and root can disable Docker.
  * The trial is then repeated, and the new baseline shows whether the old program does any better.
  */
-function outcomeOf(probe: TrialProbe, cause: string): TrialOutcome {
-  const outcome = (kind: TrialOutcome["kind"], what: string): TrialOutcome => (
+function outcomeOf(probe: TrialProbe, cause: string): Regression {
+  const outcome = (kind: Regression["kind"], what: string): Regression => (
     { kind, reason: `The new program did not ${what}: ${cause}` }
   );
   switch (probe.kind) {
