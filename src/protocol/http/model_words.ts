@@ -12,6 +12,7 @@ import pairCheck from "../../model/pair_check.ts" with { type: "text" };
 import prefixUses from "../../model/prefix_uses.ts" with { type: "text" };
 import projection from "../../model/projection.ts" with { type: "text" };
 import protocol from "../../model/protocol.ts" with { type: "text" };
+import questions from "../../model/questions.ts" with { type: "text" };
 import rollout from "../../model/releases/rollout.ts" with { type: "text" };
 import routes from "../../model/routes.ts" with { type: "text" };
 import rules from "../../model/rules.ts" with { type: "text" };
@@ -35,6 +36,7 @@ const SOURCE = [
   prefixUses,
   projection,
   protocol,
+  questions,
   rollout,
   routes,
   rules,
