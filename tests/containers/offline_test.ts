@@ -48,7 +48,11 @@ Deno.test("containers come back without a leader", (t) =>
       async () => {
         const isOlder = parseInt(await docker.sh("docker version -f '{{.Server.Version}}'")) < 29;
         const said = (await docker.agent("doctor", "--offline")).stdout.replace(/\s+/g, " ");
-        assert.equal(/leader, prices and stock would change addresses/.test(said), isOlder, said);
+        assert.equal(
+          /reachable, prices and stock would change addresses/.test(said),
+          isOlder,
+          said,
+        );
       },
     );
     await cloud.killAgent();

@@ -46,7 +46,7 @@ Deno.test("a damaged file is named with advice, and all is well when it is back"
         const line = await whileDamaged(file, script, "run");
         assert.match(
           line,
-          new RegExp(`^agent: .*${STATE_DIR}.*${file.split("/").at(-1)}.*(Put|Copy|restore) `),
+          new RegExp(`^agent: .*${STATE_DIR}.*${file.split("/").at(-1)}.*(Put|Copy|[Rr]estore) `),
         );
         assert.doesNotMatch(line, /defect|[Ii]nternal error|agent init/);
       });

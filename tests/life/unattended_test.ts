@@ -46,7 +46,7 @@ Deno.test("hosts are set up without a person", (t) =>
         await four.killAgent();
         const { status, stderr } = await four.agent("join", two.address, "--token", token);
         assert.equal(status, 0, stderr);
-        assert.match(stderr, /It runs, but is not ready/);
+        assert.match(stderr, /The agent is running, but is not ready/);
         await one.must("init");
         await four.ready();
         await four.addWorkload("late", ["shop"]);

@@ -86,7 +86,7 @@ function verdictOf({ text }: Answer): "admitted" | "refused" | "unclear" {
   // The node may be stopped.
   if (/"log-unavailable"/.test(text)) return "admitted";
   // The cluster has no release.
-  if (/no program with the hash|signature is not one of/.test(text)) return "admitted";
+  if (/no program with the hash|signature was not created by/.test(text)) return "admitted";
   return text === "" || /^HTTP\/1\.1 40[13] /.test(text) ? "refused" : "unclear";
 }
 

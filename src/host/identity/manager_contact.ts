@@ -123,7 +123,7 @@ export class ManagerContact {
       failure = typeof answer === "string" ? answer : `${request.address} answers ${answer.status}`;
     }
     throw new Error(
-      `Cannot download the binary from any manager: ${failure}. If this persists, run ` +
+      `Cannot download the program from any manager: ${failure}. If this persists, run ` +
         "`agent upgrade start` again",
     );
   }

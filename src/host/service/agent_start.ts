@@ -86,7 +86,7 @@ export class AgentStart {
     if (this.#process !== null) {
       say("Starting the agent");
       if (await this.#process.resume() === "waits") {
-        say("It runs, but is not ready: see `agent status`");
+        say("The agent is running, but is not ready. See `agent status`");
       }
       return "as-process";
     }

@@ -75,7 +75,7 @@ export class BackgroundAgent {
     stdin?.end("begin\n");
     const said = await withDeadline(this.#said);
     if (said !== "ready" && said !== "waits") {
-      throw await this.#failure(said ?? "The agent ended before it was ready");
+      throw await this.#failure(said ?? "The agent exited before it was ready");
     }
     stdio[READY_FD]?.destroy();
     this.#child.unref();
@@ -85,7 +85,7 @@ export class BackgroundAgent {
   async #failure(reason: string): Promise<StartError> {
     this.#child.ref();
     await this.dismiss();
-    return new StartError(`${reason}; ${this.#logPath} says more`);
+    return new StartError(`${reason}. See ${this.#logPath} for details`);
   }
 
   /** Kills the process; resolves when it has ended. */

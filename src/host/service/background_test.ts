@@ -22,11 +22,11 @@ Deno.test("an agent that ended while it was loaded is reported at once", async (
   await t.step("with its reason", async () => {
     const error = await failureOf("echo 'a module is damaged' >&3; exit 1");
     assert(error instanceof StartError);
-    assert.match(error.message, /^a module is damaged; .*agent\.log says more$/);
+    assert.match(error.message, /^a module is damaged\. .*agent\.log for details$/);
   });
   await t.step("without a reason", async () => {
     const error = await failureOf("kill -KILL $$");
     assert(error instanceof StartError);
-    assert.match(error.message, /^The agent ended before it was ready; /);
+    assert.match(error.message, /^The agent exited before it was ready\. /);
   });
 });

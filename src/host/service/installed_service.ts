@@ -86,7 +86,9 @@ export class InstalledService {
     const said = await statusText(this.#machine);
     if (status === 0) return said === READY_STATUS ? null : said;
     throw new ServiceError(
-      `${said || "The agent ended before it was ready"}; \`journalctl -u ${UNIT}\` says more`,
+      `${
+        said || "The agent exited before it was ready"
+      }. See \`journalctl -u ${UNIT}\` for details`,
     );
   }
 

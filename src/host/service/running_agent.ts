@@ -53,7 +53,7 @@ export class RunningAgent {
   async restart(): Promise<void> {
     Deno.kill(this.pid, "SIGTERM");
     if (!await until(() => identifyProcess(this.pid) === null)) {
-      throw new StartError(`The agent (process ${this.pid}) has not stopped`);
+      throw new StartError(`The agent (process ${this.pid}) did not stop`);
     }
     const { log, socket } = pathsOf(this.#directories);
     const logFd = openSync(log, "a", 0o600);
@@ -67,7 +67,7 @@ export class RunningAgent {
     child.unref();
     const hasEnded = () => child.exitCode !== null || child.signalCode !== null;
     if (await until(async () => hasEnded() || await accepts(socket)) && !hasEnded()) return;
-    throw new StartError(`The agent has not started again; ${log} says more`);
+    throw new StartError(`The agent did not restart. See ${log} for details`);
   }
 }
 

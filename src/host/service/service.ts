@@ -133,7 +133,7 @@ export class Service {
 
   async #notStarted(): Promise<ServiceError> {
     const said = await statusText(this.#machine);
-    const reason = said === "" ? "The agent ended before it was ready" : said;
+    const reason = said === "" ? "The agent exited before it was ready" : said;
     return new ServiceError(
       `${reason}. This host is a member, and its service keeps trying: see \`journalctl -u ${UNIT}\``,
     );
@@ -154,8 +154,8 @@ export class Service {
     const { status, text } = await this.#machine.systemctl(...args);
     if (status === 0) return;
     throw new ServiceError(
-      `systemd refused \`systemctl ${args.join(" ")}\`: ${text.trim() || `status ${status}`}; ` +
-        "mend that, or use --no-service",
+      `systemd refused \`systemctl ${args.join(" ")}\`. Fix the cause, or use --no-service. ` +
+        `Details: ${text.trim() || `status ${status}`}`,
     );
   }
 }

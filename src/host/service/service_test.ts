@@ -142,7 +142,7 @@ Deno.test("an error of systemd is reported in systemd's words", sanitized, async
   const starting = new Service(new NotedSystemd({ enable }), DIRECTORIES).install(COMMAND);
   await assert.rejects(
     starting,
-    /`systemctl enable agent.service`: Unit is masked.; .*--no-service/,
+    /`systemctl enable agent.service`.*--no-service.*Unit is masked/,
   );
 });
 

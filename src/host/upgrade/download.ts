@@ -37,7 +37,7 @@ export async function download(
     const part = await get(`/v1/programs/${sha256}?offset=${offset}&length=${length}`);
     const tookMs = clock.monotonicMs() - beganMs;
     if (part.length === 0) {
-      throw new Error("The manager's file is shorter than the leader has said");
+      throw new Error("The manager's file is shorter than the leader announced");
     }
     await store.write(program, offset, part);
     quickestMs = Math.min(quickestMs, tookMs);

@@ -41,17 +41,18 @@ export class ThisMachine implements UpgradeMachine {
   obstacle(): string | null {
     if (this.trial !== null) return null;
     if (!this.#options.isService) {
-      return "Its agent is no service of systemd, so nothing would start it after a failure: upgrade it by hand";
+      return "The agent is not a systemd service, so nothing would restart it after a failure. " +
+        "Upgrade it manually";
     }
     try {
       const path = installedProgram();
-      if (PACKAGED.test(path)) return `A package manager owns ${path}: upgrade the package`;
+      if (PACKAGED.test(path)) return `A package manager owns ${path}. Upgrade the package instead`;
       // This also removes what a power cut has left there.
       Deno.writeTextFileSync(stagedProgram(), "");
       Deno.removeSync(stagedProgram());
       return null;
     } catch (error) {
-      return `It cannot replace its program: ${messageOf(error)}`;
+      return `The agent cannot replace its program: ${messageOf(error)}`;
     }
   }
 

@@ -185,7 +185,7 @@ export class TrialLog {
     if (isFallback) throw new ReleaseError(`This host does not retry this file. ${reason}`);
     if (failures < MAX_FAILURES && trials < MAX_TRIALS) return;
     throw new ReleaseError(
-      `This host has tried the file ${trials} times, and takes it no more. ${reason}`,
+      `This host has tried the file ${trials} times and will not try it again. ${reason}`,
     );
   }
 

@@ -83,7 +83,7 @@ export class ProgramStore {
     const free = freeBytes(directory);
     if (free >= needed) return;
     throw new ReleaseError(
-      `${directory} needs ${plainBytes(needed)} of room, and has ${plainBytes(free)}`,
+      `${directory} needs ${plainBytes(needed)} of free space, but has ${plainBytes(free)}`,
     );
   }
 
@@ -119,5 +119,5 @@ export async function hashOfFile(path: string): Promise<string> {
 async function requireHash(path: string, sha256: string): Promise<void> {
   if (await hashOfFile(path) === sha256) return;
   await Deno.remove(path);
-  throw new ReleaseError("The program does not have the hash of the signed list");
+  throw new ReleaseError("The program's hash does not match the signed checksum list");
 }

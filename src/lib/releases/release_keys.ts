@@ -36,7 +36,9 @@ export function parseStatement(text: string): KeyList {
 /** By default a line has one entry, so that stored and signed lists mean the same to every release. */
 function parseLines(text: string, entriesOf = (line: string): string[] => [line]): KeyList {
   if (text.includes("PRIVATE KEY")) {
-    throw new ReleaseError("This is a private key, which belongs on no host: give its .pub file");
+    throw new ReleaseError(
+      "This is a private key, which must not be stored on a host. Use its .pub file instead",
+    );
   }
   let number = 0;
   const keys = new Map<string, string>();
@@ -47,10 +49,12 @@ function parseLines(text: string, entriesOf = (line: string): string[] => [line]
       if (first === HEADING && number + keys.size === 0 && /^\d{1,12}$/.test(second)) {
         number = Number(second);
       } else if (second.startsWith("AAAA")) keys.set(fingerprintOfKey(second), entry.trim());
-      else throw new ReleaseError(`Line ${at + 1} is no public key such as "ssh-ed25519 AAAA…"`);
+      else throw new ReleaseError(`Line ${at + 1} is not a public key such as "ssh-ed25519 AAAA…"`);
     }
   }
-  if (keys.size > MAX_KEYS) throw new ReleaseError(`A host has at most ${MAX_KEYS} release keys`);
+  if (keys.size > MAX_KEYS) {
+    throw new ReleaseError(`A host can have at most ${MAX_KEYS} release keys`);
+  }
   return { number, keys };
 }
 
@@ -70,9 +74,12 @@ export class ReleaseKeys {
       return parseLines(Deno.readTextFileSync(this.path));
     } catch (cause) {
       if (cause instanceof Deno.errors.NotFound) return null;
-      throw new ReleaseError(`Cannot read ${this.path}, so remove it: ${messageOf(cause)}`, {
-        cause,
-      });
+      throw new ReleaseError(
+        `Cannot read ${this.path}. Remove the file. Details: ${messageOf(cause)}`,
+        {
+          cause,
+        },
+      );
     }
   }
 
@@ -86,13 +93,13 @@ export class ReleaseKeys {
   verify(signed: SignedText): string {
     const signer = signerOf(signed);
     if (this.read()?.keys.has(signer)) return signed.text;
-    throw new ReleaseError(`The key ${signer} is no release key of this host`);
+    throw new ReleaseError(`The key ${signer} is not one of this host's release keys`);
   }
 
   /** Takes the keys of a statement that a pinned key has signed. @throws {ReleaseError} */
   follow(statement: SignedText): void {
     const next = parseLines(this.verify(statement));
     if (next.number > (this.read()?.number ?? 0)) return this.pin(next);
-    throw new ReleaseError(`The statement ${next.number} is not newer than the keys of this host`);
+    throw new ReleaseError(`Key statement ${next.number} is not newer than this host's keys`);
   }
 }

@@ -24,7 +24,7 @@ for (const type of ["ed25519", "ecdsa", "rsa"]) {
     assert.deepEqual([...parseKeyList(`\uFEFF# ours\r\n${signer.publicKey}`).keys.keys()], [
       signer.fingerprint,
     ]);
-    assert.throws(() => signerOf({ ...signed, text: "text" }), /does not fit/);
+    assert.throws(() => signerOf({ ...signed, text: "text" }), /signature does not match/);
     assert.throws(() => signerOf(signer.sign("text", "-n", "git")), /different purpose/);
     const [, head, body, tail] = /^(.*\n)([^-]*)([^]*)/.exec(signed.signature);
     const bytes = Uint8Array.fromBase64(body);
@@ -38,7 +38,10 @@ for (const type of ["ed25519", "ecdsa", "rsa"]) {
 Deno.test("a private, a weak and an unknown key are refused with the reason", () => {
   assert.throws(() => parseKeyList(Deno.readTextFileSync(new Signer().path)), /private key/);
   assert.throws(() => parseKeyList(new Signer("-t", "rsa", "-b", "1024").publicKey), /2048/);
-  assert.throws(() => parseKeyList(new Signer("-t", "ecdsa", "-b", "384").publicKey), /is Ed25519/);
+  assert.throws(
+    () => parseKeyList(new Signer("-t", "ecdsa", "-b", "384").publicKey),
+    /must be Ed25519/,
+  );
   assert.throws(() => parseKeyList("\nhello"), /Line 2/);
 });
 
@@ -46,13 +49,16 @@ Deno.test("only a newer statement of a pinned key replaces the keys", () => {
   const [first, second] = [new Signer(), new Signer()];
   const keys = new ReleaseKeys(Deno.makeTempDirSync());
   const statement = first.sign(`agent-release-keys 1\n${second.publicKey}`);
-  assert.throws(() => keys.follow(statement), /no release key/);
+  assert.throws(() => keys.follow(statement), /not one of this host's release keys/);
   keys.pin(parseKeyList(first.publicKey));
-  assert.throws(() => keys.follow(second.sign(statement.text)), /no release key/);
+  assert.throws(
+    () => keys.follow(second.sign(statement.text)),
+    /not one of this host's release keys/,
+  );
   assert.throws(() => keys.follow(first.sign(second.publicKey)), /not newer/);
   keys.follow(statement);
   assert.equal(keys.verify(second.sign("list")), "list");
-  assert.throws(() => keys.verify(first.sign("list")), /no release key/);
+  assert.throws(() => keys.verify(first.sign("list")), /not one of this host's release keys/);
   keys.pin(parseKeyList(first.publicKey));
   assert.throws(() => keys.follow(statement), /not newer/);
 });

@@ -67,7 +67,7 @@ export function fingerprintOfKey(base64: string): string {
 
 /** The fingerprint of the key that has signed a text. The caller decides whether it trusts that key. @throws {ReleaseError} */
 export function signerOf({ text, signature }: SignedText): string {
-  return reading("The signature is not one of `ssh-keygen -Y sign`", () => {
+  return reading("The signature was not created by `ssh-keygen -Y sign`", () => {
     const outer = new WireReader(Uint8Array.fromBase64(ARMOR.exec(signature)?.[1] ?? ""));
     if (decodeUtf8(outer.take(MAGIC.length)) !== MAGIC || outer.number() !== 1) {
       throw new RangeError("The format is unknown");
@@ -79,7 +79,7 @@ export function signerOf({ text, signature }: SignedText): string {
       outer.text(),
     ];
     if (namespace !== NAMESPACE) {
-      throw new ReleaseError(`The signature is for a different purpose: sign with -n ${NAMESPACE}`);
+      throw new ReleaseError(`The signature is for a different purpose. Sign with -n ${NAMESPACE}`);
     }
     if (hash !== "sha256" && hash !== "sha512") throw new RangeError("The hash is unknown");
     const digest = createHash(hash).update(encodeUtf8(text)).digest();
@@ -87,7 +87,7 @@ export function signerOf({ text, signature }: SignedText): string {
     const inner = new WireReader(outer.bytes());
     if (!verifierOf(key)(inner.text(), concatBytes(encodeUtf8(MAGIC), ...fields), inner.bytes())) {
       throw new ReleaseError(
-        "The signature does not fit: the file was changed after it was signed",
+        "The signature does not match: the file was changed after it was signed",
       );
     }
     return fingerprintOf(key);
@@ -124,7 +124,8 @@ function verifierOf(blob: Bytes): Verifier {
     };
   }
   throw new ReleaseError(
-    "A release key is Ed25519, ECDSA P-256 or RSA, and no FIDO key or certificate: `ssh-keygen -t ed25519` makes one",
+    "A release key must be Ed25519, ECDSA P-256 or RSA, and cannot be a FIDO key or a " +
+      "certificate. Create one with `ssh-keygen -t ed25519`",
   );
 }
 

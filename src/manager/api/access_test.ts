@@ -45,7 +45,7 @@ for (const [route, allowed] of Object.entries(ALLOWED_CALLERS)) {
           // The join has no valid token here. That is a refusal too, but not for lack of access.
           const code = answer.json?.code;
           const waitsNot = route.endsWith("/approve") && code === "not-found";
-          const lacksRelease = /no rollout|no program|signature is not/.test(answer.json?.detail);
+          const lacksRelease = /no rollout|no program|signature was not/.test(answer.json?.detail);
           assert.ok(
             answer.status < 400 || code === "token-unknown" || waitsNot || lacksRelease,
             answer.text,

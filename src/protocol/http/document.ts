@@ -41,7 +41,7 @@ const PATH_PARAMETERS: Readonly<Record<string, string>> = {
   host: "Fingerprint of the waiting host, or its `site`.",
   node: "Id or hostname of the node.",
   operator: "Id or name of the operator.",
-  sha256: "SHA-256 of the binary, in hexadecimal.",
+  sha256: "SHA-256 of the program, in hexadecimal.",
   site: "Name of the site.",
   token: "Id of the token.",
 };

@@ -41,18 +41,27 @@ Deno.test("a hostile leader makes a host run no program that its key has not sig
         });
         await box.sh("test ! -e /run/ran");
       });
-    await refuses("any program, by default", /no release key/, owner.sign(list));
-    await refuses("an unsigned one", /signature is not/, { text: list, signature: "" });
+    await refuses(
+      "any program, by default",
+      /not one of this host's release keys/,
+      owner.sign(list),
+    );
+    await refuses("an unsigned one", /signature was not/, { text: list, signature: "" });
     await trust(box, owner);
-    await refuses("one of a foreign key", /no release key/, thief.sign(list));
-    await refuses("an altered list", /does not fit/, {
+    await refuses("one of a foreign key", /not one of this host's release keys/, thief.sign(list));
+    await refuses("an altered list", /signature does not match/, {
       ...owner.sign(listOf("", "9.0.0")),
       text: list,
     });
-    await refuses("a key of the leader's own", /no release key/, thief.sign(list), {
-      keys: thief.sign(`agent-release-keys 9\n${thief.publicKey}`),
-    });
-    await refuses("an altered file", /not have the hash/, owner.sign(list), {
+    await refuses(
+      "a key of the leader's own",
+      /not one of this host's release keys/,
+      thief.sign(list),
+      {
+        keys: thief.sign(`agent-release-keys 9\n${thief.publicKey}`),
+      },
+    );
+    await refuses("an altered file", /hash does not match/, owner.sign(list), {
       served: `${PROGRAM}#`,
     });
     await refuses("an older one", /not newer/, owner.sign(listOf(PROGRAM, "0.5.0")));
@@ -63,7 +72,7 @@ Deno.test("a hostile leader makes a host run no program that its key has not sig
     );
     await refuses("a huge one", /larger than/, owner.sign(list), { sizeBytes: 1e9 });
     await box.sh(`mount -t tmpfs -o size=50m none ${STATE_DIR}/programs`);
-    await refuses("one without room", /of room/, owner.sign(list));
+    await refuses("one without room", /of free space/, owner.sign(list));
     await box.sh(`umount ${STATE_DIR}/programs`);
     const withdrawn = owner.sign(listOf(PROGRAM, "8.0.0"));
     const genuine = owner.sign(withdrawalOf(2, "8.0.0"));

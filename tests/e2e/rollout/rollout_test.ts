@@ -44,7 +44,7 @@ Deno.test("a rollout strands no host, and loses no packet", (t) =>
       assert.equal(status, 1);
       assert.match(
         stderr,
-        /host1. It has no release key[^]*host2. Its agent is no service[^]*nothing was changed/,
+        /host1. It has no release key[^]*host2. The agent is not a systemd service[^]*nothing was changed/,
       );
       await trust(leader, signer);
       for (const host of hosts) await installOn(host);

@@ -44,7 +44,7 @@ const startRollout = clusterRoute({
   ...common,
   method: "POST",
   operationId: "startRollout",
-  summary: "Roll out a signed release whose binaries have been uploaded",
+  summary: "Roll out a signed release whose programs have been uploaded",
   problems: ["not-found", "upgrade-needed"],
   body: rolloutRequest,
   handle: async (call) => {

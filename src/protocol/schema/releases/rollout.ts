@@ -60,7 +60,7 @@ export const rolloutRequest = named(
     release: signedText,
     architectures: [
       listOf(word, 1, 4).optional(),
-      "The binaries from the list that were uploaded; all by default.",
+      "The programs from the list that were uploaded; all by default.",
     ],
     labels: labels.optional(),
     trialMs: trialMs.optional(),
@@ -102,7 +102,7 @@ const rolloutView = named(
     programs: z.array(program),
     copyingManagers: [
       z.array(z.string()),
-      "The reachable managers that do not have all binaries yet.",
+      "The reachable managers that do not have all programs yet.",
     ],
     hosts: [
       z.array(modelShape("RolloutHost", {
