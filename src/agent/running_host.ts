@@ -267,6 +267,7 @@ export async function startHost(
     peerCounts: () => ipsec.peerCounts,
     plainRates: () => plainRates.take(agent.projection()?.networks ?? []),
     paths: () => farPaths.list(),
+    relayPaths: () => farPaths.relays(),
     pathRevision: () => paths.revision,
     onIdentity: (identity, trust) => manager.setIdentity(identity, trust),
     onAccepted: (incarnation, committed) => manager.settle(agent.role, incarnation, committed),

@@ -37,6 +37,7 @@ import type { MergedProjection, OverlayStatus, PathFacts } from "./ports.ts";
 import { type FaultSource, FaultSources } from "./report/fault_sources.ts";
 import { HostCondition } from "./report/host_condition.ts";
 import { reportLog } from "./report/log_orders.ts";
+import { OwnLine } from "./report/own_line.ts";
 import { Reporter } from "./report/reporter.ts";
 import { unopenedPortFaults } from "./report/unopened_ports.ts";
 import { AttachmentStore } from "./workloads/attachment_store.ts";
@@ -53,6 +54,8 @@ export class HostAgent {
   readonly interfaces: HostInterfaces;
   /** Its workloads. */
   readonly workloads: HostWorkloads;
+  /** What is known about its own line. */
+  readonly line: OwnLine;
   readonly #options: HostAgentOptions;
   readonly #identity: IdentityStore;
   readonly #contact: ManagerContact;
@@ -76,7 +79,15 @@ export class HostAgent {
     this.record = this.#identity.readRecord();
     this.place = new OwnPlace(this.#identity, options.logger);
     this.#role = this.#identity.readTls().role;
-    this.#contact = new ManagerContact(this.#identity, options);
+    this.line = new OwnLine({
+      projection: () => this.#desired.leader.value,
+      relayPaths: options.relayPaths ?? (() => []),
+      lastLeader: () => this.#contact.link.lastLeader,
+      askLeader: () => {
+        if (this.connected) void this.#reporter.send();
+      },
+    });
+    this.#contact = new ManagerContact(this.#identity, options, this.line);
     const { link } = this.#contact;
     this.#requests = new LeaderRequests(link, clock, random, options.ownLeader);
     this.#joinable = new JoinableNetworks(

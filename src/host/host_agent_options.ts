@@ -33,6 +33,7 @@ import type {
   Overlay,
   OwnLeader,
   PeerCounts,
+  RelayPath,
   RunFiles,
   TapPort,
   Workloads,
@@ -95,6 +96,8 @@ export interface HostAgentOptions {
   readonly plainRates: () => readonly HostRate[];
   /** The paths to hosts of other sites; null or absent: the cluster has one site. */
   readonly paths?: () => readonly PeerPath[] | null;
+  /** The paths to the relays. */
+  readonly relayPaths?: () => readonly RelayPath[];
   /** Changes whenever something changes that affects packets to other hosts. */
   readonly pathRevision: () => number;
   /** Probes the peers of a network. */

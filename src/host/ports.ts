@@ -297,3 +297,23 @@ export interface DockerMasquerade {
   /** Calls back when it may have changed. */
   watch(onChange: () => void): Cancel;
 }
+
+/** A host whose answers show that this host's own line works. */
+export interface LineWitness {
+  /** Its node. */
+  readonly nodeId: Id;
+  /** `near`: it is in this host's site. */
+  readonly side: "near" | "far";
+  /** A count that grows with each answer. */
+  readonly answers: number;
+}
+
+/** What the pings to one relay have shown. */
+export interface RelayPath {
+  /** The relay. */
+  readonly nodeId: Id;
+  /** The average round trip; null: it does not answer. */
+  readonly smoothedRoundTripMs: number | null;
+  /** Totals since the agent started. */
+  readonly pings: { readonly answered: number };
+}

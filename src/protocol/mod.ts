@@ -106,6 +106,7 @@ export {
   CARRIER_VNI,
   carrierMtuBytes,
   checkedPathOf,
+  congestionOf,
   DEFAULT_SITE,
   FAR_PREFIX,
   farAddressOf,
@@ -259,6 +260,7 @@ export {
 export {
   type HostPace,
   isMetered,
+  MAX_SLACK_MS,
   METERED_LABEL,
   namedTimeMs,
   paceOf,

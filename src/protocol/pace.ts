@@ -17,6 +17,9 @@ export interface HostPace {
   readonly patienceMs: number;
 }
 
+/** Maximum further time that a host on a slow line gets for a report. It still counts as silent before it loses its names. */
+export const MAX_SLACK_MS = 20_000;
+
 /** The label of a worker on a metered link. */
 export const METERED_LABEL = { key: "agent.link", value: "metered" } as const;
 
@@ -79,5 +82,5 @@ export function namedTimeMs(named: unknown, quickMs: number): number {
 
 function paceEvery(reportMs: number): HostPace {
   const silenceMs = 3 * reportMs + 1_000;
-  return { reportMs, heartbeatMs: reportMs, silenceMs, patienceMs: silenceMs + 20_000 };
+  return { reportMs, heartbeatMs: reportMs, silenceMs, patienceMs: silenceMs + MAX_SLACK_MS };
 }

@@ -83,6 +83,19 @@ export function checkedPathOf({ way, relayId, roundTripMs, isByTcp }: CheckedPat
   return { way, relayId, roundTripMs, ...isByTcp && { isByTcp } };
 }
 
+/** Minimum round trip of a path that is too slow for checks and traces. A geostationary satellite stays below it. */
+const SLOW_PATH_MS = 1_000;
+
+/** What follows "the line" in a message, if either end has measured such a round trip; otherwise null. */
+export function congestionOf(
+  paths: readonly (Pick<CheckedPath, "roundTripMs"> | null | undefined)[],
+): string | null {
+  const roundTripMs = Math.max(...paths.map((path) => path?.roundTripMs ?? 0));
+  if (roundTripMs < SLOW_PATH_MS) return null;
+  const seconds = (roundTripMs / 1000).toFixed(1);
+  return `is congested or very slow, with a round trip of ${seconds} s. Limit bulk transfers, or enable SQM (such as CAKE) on the router`;
+}
+
 /** How this host reaches a member: by its underlay address, or by its far address inside the carrier. */
 export interface Reach {
   /** `near`: it is in this host's site. */

@@ -7,6 +7,7 @@ import type { HostAgentOptions } from "../host_agent_options.ts";
 import { DialOrders } from "../leader/dial_trial.ts";
 import { LeaderLink } from "../leader/leader_link.ts";
 import type { ReceivedProjection } from "../leader/projection_assembly.ts";
+import type { LineFacts } from "../leader/slow_link.ts";
 import { type Greeting, greetManager } from "./greet_manager.ts";
 import type { IdentityStore } from "./identity.ts";
 import { KnownIncarnation } from "./known_incarnation.ts";
@@ -33,7 +34,7 @@ export class ManagerContact {
   /** Counts to the manager that downloads come from. */
   #source: number | null = null;
 
-  constructor(store: IdentityStore, options: HostAgentOptions) {
+  constructor(store: IdentityStore, options: HostAgentOptions, line: LineFacts) {
     this.#options = options;
     const { clock, random, logger } = options;
     const { nodeId, managers } = store.readRecord();
@@ -49,6 +50,7 @@ export class ManagerContact {
       onLaterRoots: () => {},
       memory: new LastAddresses(options.files, logger),
       routeOf: (address) => this.link.routes.routeOf(address),
+      slackMs: () => this.link.measuredSlackMs,
     });
     this.link = new LeaderLink({
       dialer: this.dialer,
@@ -57,6 +59,7 @@ export class ManagerContact {
       clock,
       random,
       logger,
+      line,
       selfId: nodeId,
       givenAddress: () => this.incarnation.givenAddress,
       headers: () => this.#headers(),

@@ -1,4 +1,4 @@
-import { Backoff, pause, type Random } from "../../base/mod.ts";
+import { Backoff, type Id, pause, type Random } from "../../base/mod.ts";
 import type { PeerIdentity } from "../../lib/ca/mod.ts";
 import {
   type Dialer,
@@ -8,7 +8,7 @@ import {
   TlsDialError,
 } from "../../lib/tls/mod.ts";
 import type { ManagerAddress } from "../../model/mod.ts";
-import { Header, NOT_LEADING } from "../../protocol/mod.ts";
+import { Header, MAX_SLACK_MS, NOT_LEADING } from "../../protocol/mod.ts";
 import {
   type ManagerKeys,
   type ManagerPlace,
@@ -22,7 +22,7 @@ import { ManagerList, type ManagerListOptions } from "./manager_list.ts";
 import { DialFailures, noLeader, otherIncarnation, rejectionOf, unknownKey } from "./no_leader.ts";
 import { ReturnPace } from "./return_pace.ts";
 import { SearchPace } from "./search_pace.ts";
-import { SlowLink } from "./slow_link.ts";
+import { type LineFacts, SlowLink } from "./slow_link.ts";
 
 const FIRST_PAUSE_MS = 50;
 const LONGEST_PAUSE_MS = 1_000;
@@ -37,6 +37,8 @@ export interface LeaderLinkOptions extends ManagerListOptions {
   /** Tells which managers can be witnesses. The link closes it. */
   readonly keys: ManagerKeys;
   readonly random: Random;
+  /** Absent: all managers count as near. */
+  readonly line?: LineFacts;
   /** The address that a person has given for a manager, if the cluster does not know it. */
   readonly givenAddress?: () => string | undefined;
   /** Headers that identify this node in each request, beside its certificate. */
@@ -63,6 +65,8 @@ export type LeaderRequest = Omit<DialRequest, "address" | "timeoutMs" | "body"> 
   readonly longestPauseMs?: number;
   /** Replaces `deadlineMs` while the leader's stream is open: such a leader is slow, and not gone. */
   readonly slowDeadlineMs?: number;
+  /** Whether it is a report, whose time measures the line. */
+  readonly isReport?: boolean;
   /** Asked before each try. True ends the search as if it had found no leader. */
   readonly isNeedless?: () => boolean;
 };
@@ -95,17 +99,21 @@ export class LeaderLink {
   #leader: string | null = null;
   /** Counts the answers that were accepted as a leader's. */
   #adoptions = 0;
+  #leaderId: Id | null = null;
   readonly #pace: SearchPace;
   readonly #dialFailures = new DialFailures();
   readonly #choice: LeaderChoice;
   readonly #watch: LeaderWatch;
-  readonly #slowLink = new SlowLink();
+  readonly #slowLink: SlowLink;
   /** The stream that was opened last, until it is closed. */
   #stream: LeaderStream | null = null;
+  /** Aborts when that stream ends; null until the leader has answered a report beside it. */
+  #streamEnd: AbortController | null = null;
 
   /** Begins without a known leader. */
   constructor(options: LeaderLinkOptions) {
     this.#options = options;
+    this.#slowLink = new SlowLink(options.line);
     this.#pace = new SearchPace(options.clock);
     this.returns = new ReturnPace(options.clock, options.random);
     this.#managers = new ManagerList(options);
@@ -139,6 +147,16 @@ export class LeaderLink {
   /** Further time that all waits for a manager get, because this host's link is slow. */
   get slackMs(): number {
     return this.#slowLink.slackMs;
+  }
+
+  /** The part of that time which measured round trips justify. */
+  get measuredSlackMs(): number {
+    return this.#slowLink.measuredSlackMs;
+  }
+
+  /** The leader that has answered last, and the number of all leaders' answers. */
+  get lastLeader(): { readonly nodeId: Id; readonly answers: number } | null {
+    return this.#leaderId === null ? null : { nodeId: this.#leaderId, answers: this.#adoptions };
   }
 
   /** Whether a second manager has confirmed the leader. Also true if this node knows only one. */
@@ -190,7 +208,11 @@ export class LeaderLink {
    * @throws {NodeError} `unavailable` when no leader has answered in time
    */
   request(request: LeaderRequest): Promise<DialResponse> {
-    return this.#seek(request, "trusted", (dialled) => this.#options.dialer.request(dialled));
+    return this.#seek(
+      request,
+      "trusted",
+      (dialled) => request.isReport ? this.#report(dialled) : this.#options.dialer.request(dialled),
+    );
   }
 
   /**
@@ -212,6 +234,10 @@ export class LeaderLink {
       found.stream.close();
       if (this.#stream !== opened) return;
       this.#stream = null;
+      this.#streamEnd?.abort(
+        new TlsDialError("closed", found.address, "The stream from the leader has ended"),
+      );
+      this.#streamEnd = null;
       this.returns.streamEnded();
     };
     const opened = { address: found.address, stream: { ...found.stream, close } };
@@ -223,6 +249,33 @@ export class LeaderLink {
     this.#closing.abort(new NodeError("unavailable", "The agent is stopping"));
     this.returns.hurry();
     this.#options.keys.close();
+  }
+
+  /**
+   * A queue can grow faster than any estimate, and replacing a connection takes five round trips through it. So a report to a
+   * different site keeps waiting while the leader's stream lives. What breaks one of the two connections usually breaks both.
+   */
+  async #report(request: DialRequest): Promise<DialResponse> {
+    const { dialer, line } = this.#options;
+    const stream = this.#stream;
+    if (!line?.isLeaderFar || stream?.address !== request.address) {
+      return await dialer.request(request);
+    }
+    const end = this.#streamEnd;
+    try {
+      const answer = await dialer.request(
+        end === null ? request : {
+          ...request,
+          timeoutMs: Math.max(request.timeoutMs ?? 0, MAX_SLACK_MS + this.measuredSlackMs),
+          signal: AbortSignal.any([end.signal, request.signal ?? this.#closing.signal]),
+        },
+      );
+      if (this.#stream === stream) this.#streamEnd = new AbortController();
+      return answer;
+    } catch (error) {
+      this.#streamEnd = null;
+      throw error;
+    }
   }
 
   async #seek<Found extends Answer>(
@@ -274,7 +327,7 @@ export class LeaderLink {
         const dialled = { ...whole, headers, address, signal, timeoutMs };
         const answer = await this.#watch.during(dialled, patienceMs, ask);
         this.#dialFailures.forget();
-        this.#slowLink.answered(clock.monotonicMs() - triedAtMs);
+        this.#slowLink.answered(clock.monotonicMs() - triedAtMs, request);
         keys.hear(answer);
         // A connection shows the key of its handshake for ever. The manager may have retired that key since.
         if (keys.of(answer.peer.id).length > 0 && !keys.has(answer.peer)) {
@@ -341,6 +394,7 @@ export class LeaderLink {
   async #adopt(claimant: Claimant): Promise<boolean> {
     if (!await this.#choice.accepts(claimant)) return false;
     this.#leader = claimant.address;
+    this.#leaderId = claimant.id;
     this.#adoptions++;
     // The stream of a leader that has died without a word would stay open for seconds.
     if (this.#stream?.stream.peer.id !== claimant.id) this.#stream?.stream.close();

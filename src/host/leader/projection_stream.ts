@@ -211,7 +211,9 @@ export class ProjectionStream {
     });
     if (stream.status !== 200) throw await refusalOf(stream, clock);
     if (signal.aborted) return stream.close();
-    const session = new StreamSession(stream, clock, link.slackMs, (frame) => {
+    const backoffMs = link.slackMs - link.measuredSlackMs;
+    const slackMs = (): number => backoffMs + link.measuredSlackMs;
+    const session = new StreamSession(stream, clock, slackMs, (frame) => {
       this.#endBefore(session);
       const received = this.#takeFrom(address, frame, assembly);
       if (received === null || certificates !== this.#certificates) return;

@@ -28,3 +28,8 @@ Deno.test("a manager that accepts no connection gets no more time", () => {
   link.failed("a", SILENT, { tookMs: 8000, slackMs: 4000 });
   assert.equal(link.slackMs, 0);
 });
+
+Deno.test("slow pings give a host without a connection the time for a handshake", () => {
+  const slackAt = (roundTripMs) => new SlowLink({ isLeaderFar: true, roundTripMs }).slackMs;
+  assert.deepEqual([30, 600, 1000, 6000].map(slackAt), [0, 0, 10_000, 20_000]);
+});

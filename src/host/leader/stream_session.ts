@@ -16,7 +16,7 @@ export class StreamSession {
   readonly ended: Promise<string>;
   readonly #stream: DialStream;
   readonly #clock: Clock;
-  readonly #slackMs: number;
+  readonly #slackMs: () => number;
   #cancelWatchdog: Cancel = () => {};
   /** The time between two heartbeats, as the leader has last named it. */
   #heartbeatMs = QUICK_PACE.heartbeatMs;
@@ -27,7 +27,12 @@ export class StreamSession {
    *
    * @param slackMs how much longer it may be silent: on a slow link, TCP takes seconds to repeat a lost heartbeat
    */
-  constructor(stream: DialStream, clock: Clock, slackMs: number, onFrame: (frame: Frame) => void) {
+  constructor(
+    stream: DialStream,
+    clock: Clock,
+    slackMs: () => number,
+    onFrame: (frame: Frame) => void,
+  ) {
     this.#slackMs = slackMs;
     this.#stream = stream;
     this.#clock = clock;
@@ -67,11 +72,14 @@ export class StreamSession {
     this.#stream.probeAfter(streamTimes(heartbeatMs).probeAfterMs);
   }
 
-  #watch(): void {
-    const deadAfterMs = streamTimes(this.#heartbeatMs).deadAfterMs + this.#slackMs;
+  /** The slack may grow during the wait, when an uplink fills up. */
+  #watch(silentMs: number = 0): void {
+    const deadAfterMs = streamTimes(this.#heartbeatMs).deadAfterMs + this.#slackMs();
+    if (silentMs >= deadAfterMs) {
+      return void this.close(`No data received from the leader for ${plainDuration(silentMs)}`);
+    }
     this.#cancelWatchdog();
-    this.#cancelWatchdog = scheduleTimeout(this.#clock, deadAfterMs, () => {
-      this.close(`No data received from the leader for ${plainDuration(deadAfterMs)}`);
-    }, 1);
+    const onTimeout = (): void => this.#watch(deadAfterMs);
+    this.#cancelWatchdog = scheduleTimeout(this.#clock, deadAfterMs - silentMs, onTimeout, 1);
   }
 }

@@ -1,6 +1,6 @@
 import { type Clock, type Id, type Logger, RepeatingTask } from "../../base/mod.ts";
 import type { BootKeyPair } from "../../lib/esp/mod.ts";
-import { PACKET_PROTOCOL } from "../../lib/paths/mod.ts";
+import { type FoundPath, PACKET_PROTOCOL } from "../../lib/paths/mod.ts";
 import type { ByteStream } from "../../lib/tls/mod.ts";
 import type { KnownFault, PeerPath, Projection, SiteHost } from "../../model/mod.ts";
 import { faultIf } from "../../protocol/mod.ts";
@@ -96,6 +96,11 @@ export class HostPaths implements FarPaths {
       const path = { nodeId, way, relayId, roundTripMs, isIdle };
       return isByTcp ? { ...path, isByTcp } : path;
     });
+  }
+
+  /** The paths to the relays of all sites. */
+  relays(): readonly FoundPath[] {
+    return this.#running?.relayPaths() ?? [];
   }
 
   /** Takes a connection that a member has made to this manager for its packets. */

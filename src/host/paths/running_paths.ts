@@ -122,6 +122,11 @@ export class RunningPaths {
     return this.#finder?.paths(this.#nowMs, indexes) ?? [];
   }
 
+  /** As {@linkcode PathFinder.relayPaths}. */
+  relayPaths(): readonly FoundPath[] {
+    return this.#finder?.relayPaths(this.#nowMs) ?? [];
+  }
+
   /** As {@linkcode PathFinder.unanswered}. */
   unanswered(forMs: number): readonly Id[] {
     return this.#finder?.unanswered(forMs, this.#nowMs) ?? [];

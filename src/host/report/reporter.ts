@@ -177,6 +177,8 @@ export class Reporter {
       this.#options.link.returns.spreadMs = reply.spreadMs ?? 0;
       this.#meter = reply.wantsRates ? this.#meter ?? new RateMeter() : null;
       this.#setLevel(reply.level ?? UNNAMED_LEVEL);
+      // The leader must learn of a growing queue before it misses a report. At a slow pace there is time enough.
+      if (this.#nextMs === LOOK_MS && this.#slackMs > (report.slackMs ?? 0)) this.sendSoon();
       onTaken(report, reply);
       return true;
     } catch (error) {
@@ -207,7 +209,12 @@ export class Reporter {
   }
 
   #make(): NodeReport {
-    return { ...this.#options.report(), ...this.#rates() };
+    const slackMs = this.#slackMs;
+    return { ...this.#options.report(), ...this.#rates(), ...(slackMs > 0 && { slackMs }) };
+  }
+
+  get #slackMs(): number {
+    return this.#level >= Level.unattended ? this.#options.link.measuredSlackMs : 0;
   }
 
   async #request(
@@ -233,7 +240,7 @@ export class Reporter {
         return encodeUtf8(JSON.stringify(bodyOf(report)));
       },
     } as const;
-    const answer = await link.request({ ...request, path, deadlineMs: DEADLINE_MS })
+    const answer = await link.request({ ...request, path, deadlineMs: DEADLINE_MS, isReport: true })
       .catch(async (error) => {
         // A leader that has lost its address cannot reach itself by network, but must get this report of it.
         if (ownLeader === null) throw error;

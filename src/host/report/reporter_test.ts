@@ -3,6 +3,7 @@ import { decodeUtf8 } from "../../base/mod.ts";
 import { HandClock } from "../../base/testing/clock.ts";
 import { keepingLogger } from "../../base/testing/logger.ts";
 import type { NodeReport } from "../../model/mod.ts";
+import { Level } from "../../protocol/mod.ts";
 import type { LeaderLink } from "../leader/leader_link.ts";
 import { Reporter } from "./reporter.ts";
 
@@ -15,6 +16,8 @@ async function setUp(nextReportMs: number | undefined) {
     isChanged: false,
     statusOf: (_form: string) => 200,
     nextReportMs,
+    level: undefined,
+    slackMs: undefined,
     async pass(seconds: number) {
       scene.sent = [];
       for (let second = 0; second < seconds; second++) {
@@ -27,14 +30,16 @@ async function setUp(nextReportMs: number | undefined) {
   let number = 0;
   const request = ({ path, body }: { path: string; body: () => Uint8Array }) => {
     const form = path.endsWith("unchanged") ? "unchanged" : "whole";
-    assert.equal(JSON.parse(decodeUtf8(body())).number, number);
+    const report = JSON.parse(decodeUtf8(body()));
+    assert.equal(report.number, number);
     scene.sent.push(`${clock.monotonicMs() / 1000} ${form}`);
-    const { nextReportMs } = scene;
-    const reply = { stateTimeMs: 0, seenBefore: 0, faults: [], nextReportMs };
+    scene.slackMs = report.slackMs;
+    const { nextReportMs, level } = scene;
+    const reply = { stateTimeMs: 0, seenBefore: 0, faults: [], nextReportMs, level };
     return Promise.resolve({ status: scene.statusOf(form), json: () => reply });
   };
   const reporter = new Reporter({
-    link: { request, returns: {} } as unknown as LeaderLink,
+    link: { request, returns: {}, measuredSlackMs: 5_000 } as unknown as LeaderLink,
     ownLeader: null,
     clock,
     logger: keepingLogger([]),
@@ -92,4 +97,13 @@ Deno.test("a failed report is repeated several times before the host is silent, 
   await scene.pass(20);
   scene.isChanged = true;
   assert.deepEqual(await scene.pass(11), ["25 unchanged", "30 unchanged"]);
+});
+
+Deno.test("a host on a slow line asks for more time, if the leader knows that field", async () => {
+  const scene = await setUp(undefined);
+  for (const [level, slackMs] of [[Level.fleets, undefined], [Level.unattended, 5_000]]) {
+    scene.level = level;
+    await scene.pass(7);
+    assert.equal(scene.slackMs, slackMs);
+  }
 });

@@ -256,6 +256,11 @@ export class PathFinder {
     });
   }
 
+  /** The paths to the relays. */
+  relayPaths(nowMs: number): readonly FoundPath[] {
+    return this.paths(nowMs, [...this.#relays.keys()]);
+  }
+
   /** On a relay: the hosts whose datagrams have arrived for at least this time, while its own have not reached them. */
   unanswered(forMs: number, nowMs: number): readonly Id[] {
     if (!this.#context.isRelay) return [];

@@ -524,7 +524,7 @@ export class Leader implements LeaderControl {
     void this.#timekeeper.look();
     this.#contacts.heard(nodeId);
     this.#readiness.heard(nodeId, report);
-    this.#streams.heard(nodeId, report.received);
+    this.#streams.heard(nodeId, report.received, this.#presence.slackMsOf(nodeId));
     await this.#reports.take(node, report);
     if (node.role === "manager") void this.#levelRaise.heard(nodeId, report.facts.featureLevel);
     await this.#keys.take(nodeId, report);

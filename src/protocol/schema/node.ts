@@ -451,6 +451,7 @@ export const nodeReport: z.ZodType<NodeReport> = named(
       0,
       16,
     ).optional(),
+    slackMs: wholeNumber.optional(),
     plainRates: listOf(
       modelShape("HostRate", {
         networkId: id,

@@ -7,6 +7,7 @@ import { judgeCount, passedIn } from "./count.ts";
 import { bad, endedBy, ok, onManager, type TraceFinding, unknown, warn } from "./finding.ts";
 import { crossesHosts, serviceWords, type TracePlan } from "./plan.ts";
 import { judgeRules } from "./rules.ts";
+import { withSlowPath } from "./slow_path.ts";
 import { suspectSteps } from "./suspects.ts";
 import {
   hasLeft,
@@ -51,7 +52,10 @@ export function judgeTrace(plan: TracePlan, seen: Observations): Trace {
   ];
   for (const result of results.filter((one) => one !== null)) {
     if ("cause" in result) {
-      return endedBy(steps.filter(({ text }) => text !== result.step.text), result);
+      return endedBy(
+        steps.filter(({ text }) => text !== result.step.text),
+        withSlowPath(result, plan, seen),
+      );
     }
     steps.push(result);
   }

@@ -164,3 +164,19 @@ Deno.test("a narrow path is one on which the source's own MTU does not pass", ()
   );
   assert.equal(sized(0, noSight("is off")).steps.at(-1)?.state, "unknown");
 });
+
+Deno.test("on a congested path, a missing packet or report blames the line, and a seen drop does not", () => {
+  const path = { ...relayed, roundTripMs: 3000 };
+  for (
+    const [sender, receiver] of [[sent({}, { path }), NOTHING], [noSight("no answer"), {
+      ...NOTHING,
+      path,
+    }]]
+  ) {
+    const { outcome, summary } = judged(sender, receiver);
+    assert.equal(outcome, "unknown");
+    assert.match(summary, /is congested.* 3\.0 s/);
+  }
+  const dropping = sightOf({ host: [seen("input", { ...WRAPPED, ...dropped() })] });
+  assert.equal(judged(sent({}, { path }), dropping).cause, "host-firewall");
+});

@@ -43,6 +43,8 @@ export interface DialerOptions {
   readonly routeOf?: (address: string) => DialRoute | null;
   /** Its address is tried beside the others: the name server may be down. */
   readonly memory?: AddressMemory;
+  /** Further time for each search and handshake, because the line is slow; 0 by default. */
+  readonly slackMs?: (() => number) | undefined;
   /** Resolves names; by default the C library does. */
   readonly lookUp?: LookUp;
 }

@@ -47,6 +47,7 @@ const IDLE_TIMEOUT_MS = 45_000;
 export class Dialer {
   readonly #clock: Clock;
   readonly #screen: DialerOptions["screen"];
+  readonly #slackMs: DialerOptions["slackMs"];
   readonly #verifier: PeerVerifier;
   readonly #links: ConnectionTable<DialedConnection>;
   #identity: TlsIdentity | null;
@@ -69,6 +70,7 @@ export class Dialer {
   constructor(options: DialerOptions) {
     this.#clock = options.clock;
     this.#screen = options.screen;
+    this.#slackMs = options.slackMs;
     this.#identity = options.identity;
     this.#trust = options.trust;
     this.#laterRoots = new LaterRoots(options.trust, options.clock);
@@ -288,6 +290,7 @@ export class Dialer {
       trust: () => this.#trust,
       verifier: this.#verifier,
       screen: this.#screen,
+      slackMs: this.#slackMs,
       clock: this.#clock,
       links: this.#links,
       connecting: this.#connecting,

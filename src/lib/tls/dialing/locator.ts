@@ -13,7 +13,7 @@ const OVERLAP_MS = 500;
 /** Maximum number of managers whose address is remembered. */
 const MAX_PLACES = 32;
 
-type LocatorOptions = SearchPorts & Pick<DialerOptions, "routeOf" | "memory">;
+type LocatorOptions = SearchPorts & Pick<DialerOptions, "routeOf" | "memory" | "slackMs">;
 type Target = Pick<DialRequest, "address" | "route" | "signal" | "timeoutMs">;
 
 /** What is known of the whereabouts of one manager. */
@@ -98,7 +98,7 @@ export class Locator {
     const deadline = new Deadline({
       clock: this.#ports.clock,
       address,
-      timeoutMs: Math.min(timeoutMs, 2 * place.searchTimes.ms),
+      timeoutMs: Math.min(timeoutMs, 2 * this.#searchMs(place)),
       // The search goes on, and the next request may find its result.
       isConnected: () => place.accepted.size > 0 || place.searchTimes.ms > SEARCH_MS,
       ...(signal && { signal }),
@@ -107,6 +107,10 @@ export class Locator {
       deadline.onEnd(reject);
       this.#search(route, place).then(resolve, reject);
     }).finally(() => deadline.cancel());
+  }
+
+  #searchMs({ searchTimes }: Place): number {
+    return Math.max(searchTimes.ms, SEARCH_MS + (this.#ports.slackMs?.() ?? 0));
   }
 
   #placeOf(route: DialRoute): Place {
@@ -143,7 +147,7 @@ export class Locator {
     const found: Promise<string> = searchAddresses(
       { ...route, addresses: route.addresses.concat(last) },
       { ...this.#ports, sight },
-      { timeoutMs: place.searchTimes.ms, signal },
+      { timeoutMs: this.#searchMs(place), signal },
     ).then(({ address, isCertain }) => {
       Object.assign(place, { address, isDoubted: !isCertain });
       if (clock.monotonicMs() - beganMs < SEARCH_MS / 2) place.searchTimes.reset();

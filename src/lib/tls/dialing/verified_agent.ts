@@ -56,6 +56,7 @@ export interface VerifiedAgentOptions {
   /** Verifies against {@linkcode VerifiedAgentOptions.trust}. */
   readonly verifier: PeerVerifier;
   readonly screen: DialerOptions["screen"];
+  readonly slackMs: DialerOptions["slackMs"];
   readonly clock: Clock;
   readonly links: ConnectionTable<DialedConnection>;
   readonly connecting: Map<TLSSocket, Connecting>;
@@ -154,9 +155,10 @@ export class VerifiedAgent extends Agent {
       if (error !== null) socket.destroy();
       callback(error, socket);
     };
+    const timeoutMs = CONNECT_TIMEOUT_MS + (this.#options.slackMs?.() ?? 0);
     const onTimeout = () =>
-      settle(silenceError(address, CONNECT_TIMEOUT_MS, { isLate: !socket.connecting }));
-    cancel = scheduleTimeout(clock, CONNECT_TIMEOUT_MS, onTimeout);
+      settle(silenceError(address, timeoutMs, { isLate: !socket.connecting }));
+    cancel = scheduleTimeout(clock, timeoutMs, onTimeout);
     // Never removed: without it, an error on an idle connection would be unhandled.
     socket.on("error", settle);
     socket.once("connect", () => this.#options.onAccepted(address));

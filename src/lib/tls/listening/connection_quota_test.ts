@@ -8,7 +8,7 @@ import { clock, eventually, GET, listen, RawClient, TestCluster } from "../testi
 const cluster = await TestCluster.create();
 const manager = await cluster.card("manager");
 const worker = await cluster.card("worker");
-const PATIENT = { strangerLifetimeMs: 60_000, handshakeTimeoutMs: 60_000 };
+const PATIENT = { strangerLifetimeMs: 60_000, handshakeTimeoutMs: 60_000, tlsTimeoutMs: 60_000 };
 
 async function connectPlainly({ port }: Listener, localAddress: string) {
   const socket = connect({ host: "127.0.0.1", port, localAddress }).on("error", () => {}).resume();

@@ -6,8 +6,10 @@ export interface ListenerLimits {
   readonly handshakes: number;
   /** Maximum number of handshakes that strangers of one source begin at once. After that they get ten a second. */
   readonly handshakeBurst: number;
-  /** How long the first byte may take. Each wait for a turn and the TLS handshake may each take as long. */
+  /** How long the first byte may take. Each wait for a turn may take as long. */
   readonly handshakeTimeoutMs: number;
+  /** How long the TLS handshake may take. It needs a round trip, which takes seconds behind a full uplink. */
+  readonly tlsTimeoutMs: number;
   /** Maximum number of connections of strangers, recovering and refused peers. */
   readonly strangers: number;
   /** How long a stranger's connection may last, however busy it is. */
@@ -37,6 +39,7 @@ export const DEFAULT_LIMITS: ListenerLimits = {
   handshakes: 128,
   handshakeBurst: 32,
   handshakeTimeoutMs: 5_000,
+  tlsTimeoutMs: 15_000,
   strangers: 64,
   strangerLifetimeMs: 5_000,
   strangerBodyBytes: 64 * 1024,

@@ -114,7 +114,7 @@ export class Listener {
       requestCert: true,
       // The listener verifies peers itself, because the runtime's verdict is wrong on resumed sessions.
       rejectUnauthorized: false,
-      handshakeTimeout: this.#limits.handshakeTimeoutMs,
+      handshakeTimeout: this.#limits.tlsTimeoutMs,
       headersTimeout: this.#limits.headersTimeoutMs,
       requestTimeout: this.#limits.requestTimeoutMs,
       keepAliveTimeout: this.#limits.idleTimeoutMs,

@@ -110,19 +110,24 @@ function verdictOf(ends: Pick<Pair, "from" | "to" | "around">, size: ProbeSize):
 }
 
 function tooNarrow({ from, to, sender, around }: Pair): ProbeVerdict {
-  const lost = `small packets from ${from.hostname} reach ${to.hostname}, but large ones do not: ` +
-    `${pathWords(sender.far?.path, around)} has an MTU below the site-mtu setting of ` +
-    `${around.siteMtuBytes} bytes`;
+  const lost = `small packets from ${from.hostname} reach ${to.hostname}, but large ones do not`;
+  const path = pathWords(sender.far?.path, around);
   const fittingBytes = sender.far?.fittingMtuBytes ?? null;
+  // Only a lower size that passes later shows that the line was still up.
   if (fittingBytes === null) {
     return blame(
-      "mtu",
-      `${lost}, and no lower value worked. ` +
-        "Raise the MTU of the limiting link, or allow fragments through it",
+      "route",
+      `${lost}, whatever their size: ${path} probably dropped out during the check. ` +
+        "If the next check finds the same, look for a link that drops large packets",
     );
   }
+  // The value may exceed the link's MTU by the 20 bytes that the setting reserves for IPv6, and by ESP's padding.
   return {
-    ...blame("mtu", `${lost}. Packets of ${fittingBytes} bytes get through, so lower the setting`),
+    ...blame(
+      "mtu",
+      `${lost}: ${path} has an MTU below the site-mtu setting of ${around.siteMtuBytes} bytes. ` +
+        `They get through with a setting of ${fittingBytes}`,
+    ),
     command: `agent settings set site-mtu=${fittingBytes}`,
   };
 }

@@ -79,7 +79,7 @@ Deno.test("lost frames of full size name the path, the setting, and the value th
   );
   assert.equal(full.command, "agent settings set site-mtu=1300");
   const hopeless = judge({ frames: SMALL }).full;
-  assert.match(words(hopeless), /^mtu: .* the direct path .* no lower value worked/);
+  assert.match(words(hopeless), /^route: .* the direct path probably dropped out/);
   assert.equal(hopeless.command, undefined);
 });
 

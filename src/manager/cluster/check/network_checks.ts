@@ -18,6 +18,7 @@ import type { ClusterState } from "../../state/mod.ts";
 import type { HostQuestions } from "../nodes/host_questions.ts";
 import { hostnameOf } from "../nodes/lookup.ts";
 import { GOLDEN_RATIO } from "../nodes/paces.ts";
+import { withBadLine } from "./bad_line.ts";
 import { CheckScope, type FarScope, NO_FAR_PAIRS } from "./check_scope.ts";
 import { diagnoseFar, farSurroundings } from "./diagnose_far.ts";
 import { type CheckedEnd, type CheckedNetwork, diagnose } from "./diagnose_pair.ts";
@@ -241,7 +242,7 @@ export class NetworkChecks {
         const diagnosed = scope.isFar(from.nodeId, to.nodeId)
           ? diagnoseFar(from, to, surroundings)
           : diagnose(from, to, network);
-        const verdict = withBurst(withLoss(diagnosed, from, to), from, to);
+        const verdict = withBadLine(withBurst(withLoss(diagnosed, from, to), from, to), from, to);
         this.faults.take(networkId, verdict, begun.cause);
         const isGood = verdict.small.outcome === "ok" && verdict.full.outcome === "ok";
         if (isGood) passed++;

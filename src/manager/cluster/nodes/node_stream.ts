@@ -169,13 +169,13 @@ export class NodeStream {
     return encodeMissing(projection, names);
   }
 
-  /** The node has reported, and has the projection that was sent here, or a later one. */
-  heard(): void {
+  /** The node has reported, and has the projection that was sent here, or a later one. Its line may need `slackMs` more for the next report. */
+  heard(slackMs: number): void {
     if (this.#closed) return;
     if (!this.#acknowledged) this.#rest.charge(this.#sentAtMs, this.#options.clock.monotonicMs());
     this.#acknowledged = true;
     this.#cancelDeadline();
-    this.#cancelDeadline = this.#scheduleDeadline();
+    this.#cancelDeadline = this.#scheduleDeadline(slackMs);
     this.#sendIfDue();
   }
 
@@ -235,8 +235,9 @@ export class NodeStream {
   }
 
   /** A node that does not report that it has its projection loses its stream. Until it opens a new one, nothing piles up for it. */
-  #scheduleDeadline(): Cancel {
-    return scheduleTimeout(this.#options.clock, this.#pace().patienceMs, () => this.close(), 1);
+  #scheduleDeadline(slackMs: number = 0): Cancel {
+    const timeoutMs = this.#pace().patienceMs + slackMs;
+    return scheduleTimeout(this.#options.clock, timeoutMs, () => this.close(), 1);
   }
 
   /** Each heartbeat says when the next one comes. The node expects the first at the quick pace. */

@@ -426,3 +426,16 @@ Deno.test("a slow projection of the host's own start earns no rest", async () =>
   await cluster.endpoint(network.id, other.id);
   assert.equal(addresses(await stream.projection()), 2);
 });
+
+Deno.test("a node on a slow line keeps its stream for longer", sanitized, async () => {
+  const { cluster, clock, member, acknowledge, isConnected } = await setUp();
+  await using _ = cluster;
+  const { digest: received } = await (await TestReader.open(cluster, member.id)).projection();
+  await cluster.plane.leader().report(
+    member.id,
+    reportOf(member.facts, { received, slackMs: 20_000 }),
+  );
+  clock.pass(49_000);
+  await acknowledge(received);
+  assert(await isConnected());
+});

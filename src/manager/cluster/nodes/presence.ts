@@ -8,7 +8,13 @@ import type {
   NodeReport,
   PeerPath,
 } from "../../../model/mod.ts";
-import { clockSkew, type HostPace, QUICK_PACE, reportedFaults } from "../../../protocol/mod.ts";
+import {
+  clockSkew,
+  type HostPace,
+  MAX_SLACK_MS,
+  QUICK_PACE,
+  reportedFaults,
+} from "../../../protocol/mod.ts";
 
 interface Sighting {
   readonly report: NodeReport;
@@ -88,7 +94,7 @@ export class Presence {
     // This leader's clock may have been set since.
     const { clockAheadMs = 0 } = clockSkew(sighting.seenAtMs + silentForMs, this.#clock.nowMs());
     return {
-      alive: connected && silentForMs < this.#paceOf(nodeId).silenceMs,
+      alive: connected && silentForMs < this.#silenceMs(nodeId),
       ...this.skewOf(nodeId),
       lastSeenAtMs: sighting.seenAtMs - clockAheadMs,
       hostFaults: reportedFaults(sighting.report),
@@ -114,7 +120,7 @@ export class Presence {
   /** Whether this leader has waited in vain for a report of the node. */
   isSilent(nodeId: Id): boolean {
     const sinceMs = this.#sightings.get(nodeId)?.seenAtMonotonicMs ?? this.#beganAtMonotonicMs;
-    return this.#clock.monotonicMs() - sinceMs >= this.#paceOf(nodeId).silenceMs;
+    return this.#clock.monotonicMs() - sinceMs >= this.#silenceMs(nodeId);
   }
 
   /** Whether the node is silent, and is not merely on its way to this leader. */
@@ -133,7 +139,7 @@ export class Presence {
     const backAtMs = sighting?.backAtMonotonicMs ?? -Infinity;
     return {
       silentForMs,
-      heardForMs: silentForMs < this.#paceOf(nodeId).silenceMs ? nowMs - backAtMs : 0,
+      heardForMs: silentForMs < this.#silenceMs(nodeId) ? nowMs - backAtMs : 0,
     };
   }
 
@@ -141,13 +147,23 @@ export class Presence {
   skewOf(nodeId: Id): ClockSkew {
     const sighting = this.#sightings.get(nodeId);
     if (sighting?.report.nowMs === undefined) return {};
-    if (this.#clock.monotonicMs() - sighting.seenAtMonotonicMs >= this.#paceOf(nodeId).silenceMs) {
+    if (this.#clock.monotonicMs() - sighting.seenAtMonotonicMs >= this.#silenceMs(nodeId)) {
       return {};
     }
     return clockSkew(sighting.report.nowMs, sighting.seenAtMs);
   }
 
+  /** The further time that the node has asked for, because its line is slow. */
+  slackMsOf(nodeId: Id): number {
+    return Math.min(this.#sightings.get(nodeId)?.report.slackMs ?? 0, MAX_SLACK_MS);
+  }
+
   forget(nodeId: Id): void {
     this.#sightings.delete(nodeId);
+  }
+
+  /** How long the node may be unheard and still count as alive. */
+  #silenceMs(nodeId: Id): number {
+    return this.#paceOf(nodeId).silenceMs + this.slackMsOf(nodeId);
   }
 }

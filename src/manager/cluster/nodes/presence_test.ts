@@ -88,3 +88,15 @@ Deno.test("a node that this leader has never heard gets two minutes before it co
   assert.deepEqual(deadAfter(1), ["heard", "unheard"]);
   assert.deepEqual(deadAfter(60_000), ["heard", "unheard", "new"]);
 });
+
+Deno.test("a node on a slow line gets the time that it asks for, up to 30 s in all", () => {
+  for (const [slackMs, aliveMs] of [[5_000, 15_000], [1e9, 30_000]]) {
+    const clock = new HandClock();
+    const presence = new Presence(clock);
+    presence.record("a", reportOf(factsOf("a"), { slackMs }));
+    clock.pass(aliveMs - 1);
+    assert.deepEqual([presence.of("a", true).alive, presence.isSilent("a")], [true, false]);
+    clock.pass(1);
+    assert.deepEqual([presence.of("a", true).alive, presence.isSilent("a")], [false, true]);
+  }
+});
