@@ -71,6 +71,7 @@ function cluster(kind: "routers" | "replicas") {
             projection: () => projection,
             worksAlone: host.worksAlone,
             workloads: { localEndpoints: () => [{ endpointId: id }] },
+            line: { relays: () => [], leader: () => null },
             readinessChanged: () => {},
           }),
         });
@@ -210,4 +211,16 @@ Deno.test("a router whose workload has ended without a leader is left at once", 
   const { network, routers } = cluster("routers");
   network.routes[0].routers[0].endpointId = null;
   assert.deepEqual(routers(), ["second"]);
+});
+
+Deno.test("a standby whose line returns gives the active router time to answer", () => {
+  const { pass, cut, mend, routers } = cluster("routers");
+  pass(1);
+  cut("second");
+  pass(20);
+  cut("first", "second");
+  pass(3);
+  mend();
+  pass(5);
+  assert.deepEqual(routers(), ["first"]);
 });

@@ -90,7 +90,9 @@ export interface RouteTakeover {
 export interface PeerLiveness {
   /** Hosts that answer no echoes, by network and node. */
   readonly unreachable: ReadonlySet<string>;
-  /** The unreachable hosts whose connections are reset, after about 7 s of silence. Absent: none. */
+  /** The unreachable hosts that may be well, because this host's own line may be down. Absent: none. */
+  readonly suspected?: ReadonlySet<string>;
+  /** The unreachable hosts whose connections are reset, after about 7 s of silence, or a minute without a witness. Absent: none. */
   readonly lost?: ReadonlySet<string>;
   /** Hosts that have never answered, and may only be too old for that. Empty while a leader judges them. */
   readonly unheard: ReadonlySet<string>;

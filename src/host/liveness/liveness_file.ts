@@ -1,7 +1,7 @@
 /** What an agent leaves to the next one of this boot. Without it, a restart would lead packets to a dead peer, or to a former router. */
 import type { PeerLiveness } from "../../model/mod.ts";
 import type { JsonFile } from "../files/mod.ts";
-import type { PeerVerdict } from "./network_echoes.ts";
+import type { PeerVerdict } from "./failure_detector.ts";
 import { decodeTakeover } from "./notice.ts";
 
 /** What a host knows of its peers and routers. */
@@ -14,6 +14,7 @@ export interface KeptLiveness {
 /** The content of `LIVENESS_FILE`. */
 export interface StoredLiveness {
   readonly unreachable?: readonly string[];
+  readonly suspected?: readonly string[];
   readonly unheard?: readonly string[];
   readonly unfit?: readonly string[];
   readonly takeovers?: readonly (readonly [prefix: string, takeover: unknown])[];
@@ -21,10 +22,11 @@ export interface StoredLiveness {
 }
 
 export function encodeLiveness(
-  { liveness: { unreachable, unheard, unfit, takeovers }, verdicts }: KeptLiveness,
+  { liveness: { unreachable, suspected, unheard, unfit, takeovers }, verdicts }: KeptLiveness,
 ): StoredLiveness {
   return {
     unreachable: [...unreachable],
+    ...(suspected && { suspected: [...suspected] }),
     unheard: [...unheard],
     unfit: [...unfit],
     takeovers: [...takeovers],
@@ -45,6 +47,7 @@ function decodeLiveness(kept: StoredLiveness): KeptLiveness {
   return {
     liveness: {
       unreachable: new Set(kept.unreachable),
+      ...(kept.suspected && { suspected: new Set(kept.suspected) }),
       unheard: new Set(kept.unheard),
       unfit: new Set(kept.unfit),
       takeovers: new Map(takeovers),

@@ -19,11 +19,11 @@ import {
   routerGroupsOf,
   sharedGroupsOf,
 } from "../../protocol/mod.ts";
+import { FailureDetector, type PeerState, type PeerVerdict } from "./failure_detector.ts";
+import type { LineWitnesses } from "./witnesses.ts";
 
-/** Maximum number of requests in a row that a living peer leaves unanswered. A path to a far one may be changing. */
-const MAX_MISSES: Readonly<Record<EchoSide, number>> = { near: 6, far: 8 };
-/** Number of further ones after which its connections are reset. */
-const LOST_MISSES = 6;
+/** Maximum number of further hosts that are asked as witnesses. */
+const MAX_WITNESSES = 3;
 /** How long after the last packet to one of a group its hosts are watched. */
 const IN_USE_MS = 300_000;
 /** How often a dead peer is asked while its groups are idle. They may be idle because it is dead. */
@@ -35,12 +35,15 @@ const MAC_BYTES = 6;
 /** The sockets of a network. */
 export type EchoSockets = Pick<EchoPort, "keep" | "send" | "idleMs" | "close">;
 
-/** What is known of a watched peer. `unknown`: it has never answered, as an older release does not. */
-export type PeerVerdict = "alive" | "dead" | "unknown";
+/** What one beat has done and found. */
+export interface EchoBeat {
+  /** The watched peers that got a request. */
+  readonly asked: readonly Id[];
+  /** The sides on which a witness is needed. */
+  readonly doubted: ReadonlySet<EchoSide>;
+}
 
 interface WatchedPeer {
-  misses: number;
-  hasAnswered: boolean;
   /** Chooses the endpoint to which it replies. A peer without an agent does not know this host's newer ones. */
   turn: number;
   askedAtMs: number;
@@ -52,6 +55,8 @@ type RemoteGroup = readonly ProjectedEndpoint[];
 /** Exchanges echoes with the peers of one network. Pure but for its sockets. */
 export class NetworkEchoes {
   readonly #sockets: EchoSockets;
+  readonly #witnesses: LineWitnesses;
+  readonly #detector = new FailureDetector();
   #own: readonly MacText[] = [];
   /** Each other host of the network. */
   #hosts = new Map<Id, { readonly mac: MacText; readonly side: EchoSide }>();
@@ -74,7 +79,8 @@ export class NetworkEchoes {
   #behindIngress: ReadonlySet<Id> | null = null;
   #hasStandbys = false;
 
-  constructor(sockets: EchoSockets) {
+  constructor(sockets: EchoSockets, witnesses: LineWitnesses) {
+    this.#witnesses = witnesses;
     this.#sockets = sockets;
   }
 
@@ -85,19 +91,11 @@ export class NetworkEchoes {
 
   /** Leaves out a peer that has neither answered nor been silent for long. */
   get verdicts(): ReadonlyMap<Id, PeerVerdict> {
-    const verdicts = new Map<Id, PeerVerdict>();
-    for (const [id, peer] of this.#peers) {
-      if (this.#isSilent(id, peer)) verdicts.set(id, peer.hasAnswered ? "dead" : "unknown");
-      else if (peer.hasAnswered) verdicts.set(id, "alive");
-    }
-    return verdicts;
+    return this.#detector.verdicts;
   }
 
-  /** Whether a dead peer has been silent for too long to wait for it. */
-  isLost(nodeId: Id): boolean {
-    const peer = this.#peers.get(nodeId);
-    return peer !== undefined &&
-      this.#isSilent(nodeId, { ...peer, misses: peer.misses - LOST_MISSES });
+  stateOf(nodeId: Id): PeerState {
+    return this.#detector.stateOf(nodeId);
   }
 
   /** @param recall what an earlier agent knew of a peer */
@@ -121,7 +119,9 @@ export class NetworkEchoes {
         const mac = this.#hostOfMac.get(asked) === nodeId
           ? asked
           : BY_NODE.of(endpoints, nodeId).at(-1)?.mac ?? "";
-        return [nodeId, { mac, side: reachOf(host)?.side ?? "far" }];
+        const side = reachOf(host)?.side ?? "far";
+        this.#detector.setSide(nodeId, side);
+        return [nodeId, { mac, side }];
       }),
     );
     this.#setGroups(
@@ -137,14 +137,20 @@ export class NetworkEchoes {
     this.#hasStandbys = routers.flat().length > 0;
   }
 
-  /** Sends the requests that are due. @returns to whom */
-  beat(nowMs: number, { worksAlone }: { readonly worksAlone: boolean }): readonly Id[] {
+  /** Sends the requests that are due. @param proved the sides on which the line has worked since the last beat */
+  beat(
+    nowMs: number,
+    proved: ReadonlySet<EchoSide>,
+    { worksAlone }: { readonly worksAlone: boolean },
+  ): EchoBeat {
+    const detector = this.#detector;
+    detector.witness(proved);
     // The bridge does not see the use of an ingress port. While there is a leader, that watches the hosts behind it.
     const used = this.#findUsed(nowMs).union(
       worksAlone ? this.#findBehindIngress() : new Set<Id>(),
     );
-    const watched = [...this.#peers].filter(([id, peer]) =>
-      used.has(id) || this.#isSilent(id, peer)
+    const watched = [...this.#peers].filter(([id]) =>
+      used.has(id) || detector.stateOf(id) !== "alive"
     );
     // A takeover is told to idle hosts, too.
     const heard = this.#hasStandbys ? this.hosts : watched.map(([id]) => id);
@@ -153,15 +159,20 @@ export class NetworkEchoes {
       this.#network?.switchover?.step,
     );
     const due = watched.filter(([id, { askedAtMs }]) =>
-      used.has(id) || nowMs - askedAtMs >= IDLE_RETRY_MS
+      used.has(id) || detector.stateOf(id) === "suspect" || nowMs - askedAtMs >= IDLE_RETRY_MS
     )
       .sort(([, left], [, right]) => left.askedAtMs - right.askedAtMs || 0).slice(0, MAX_PER_BEAT);
+    const asked = due.map(([id]) => id);
+    const doubted = detector.doubtedSides(asked);
     for (const [id, peer] of due) {
-      if (peer.misses++ > 0) peer.turn++;
+      if (detector.hasMissed(id)) peer.turn++;
+      detector.asked(id);
       peer.askedAtMs = nowMs;
       this.#send(id, "request", parseMac);
     }
-    return due.map(([id]) => id);
+    for (const side of doubted) this.#askWitnesses(side, new Set(watched.map(([id]) => id)));
+    detector.judge();
+    return { asked, doubted };
   }
 
   notify(nodeId: Id, body: Uint8Array): void {
@@ -175,11 +186,9 @@ export class NetworkEchoes {
       ? undefined
       : this.#hostOfMac.get(formatMac(body.subarray(0, MAC_BYTES)));
     if (nodeId === undefined) return undefined;
-    const peer = this.#peers.get(nodeId);
-    if (peer === undefined) return undefined;
-    peer.misses = 0;
-    peer.hasAnswered = true;
-    return nodeId;
+    this.#witnesses.heard(this.#sideOf(nodeId));
+    this.#detector.answered(nodeId);
+    return this.#peers.has(nodeId) ? nodeId : undefined;
   }
 
   close(): void {
@@ -202,7 +211,9 @@ export class NetworkEchoes {
       for (const { mac, nodeId } of group) {
         this.#groupsOfMac.set(mac, [...this.#groupsOfMac.get(mac) ?? [], group]);
         this.#turns.add(mac);
-        if (count(nodeId, 1) === 1) this.#peers.set(nodeId, newPeer(recall(nodeId)));
+        if (count(nodeId, 1) > 1) continue;
+        this.#peers.set(nodeId, { turn: 0, askedAtMs: -Infinity });
+        this.#detector.add(nodeId, this.#sideOf(nodeId), recall(nodeId));
       }
     }
     for (const group of removed) {
@@ -210,7 +221,9 @@ export class NetworkEchoes {
         const left = this.#groupsOfMac.get(mac)?.filter((one) => one !== group) ?? [];
         if (left.length > 0) this.#groupsOfMac.set(mac, left);
         else for (const all of [this.#groupsOfMac, this.#turns, this.#usedUntilMs]) all.delete(mac);
-        if (count(nodeId, -1) === 0) this.#peers.delete(nodeId);
+        if (count(nodeId, -1) > 0) continue;
+        this.#peers.delete(nodeId);
+        this.#detector.delete(nodeId);
       }
     }
   }
@@ -228,8 +241,16 @@ export class NetworkEchoes {
     if (to && from) this.#sockets.send(to.side, { kind, to: to.mac, from, body: bodyFor(to.mac) });
   }
 
-  #isSilent(nodeId: Id, { misses }: WatchedPeer): boolean {
-    return misses > MAX_MISSES[this.#hosts.get(nodeId)?.side ?? "far"];
+  /** Always the same few, because each request wakes the path to its host. */
+  #askWitnesses(side: EchoSide, watched: ReadonlySet<Id>): void {
+    const others = this.#hosts.entries().filter(([id, host]) =>
+      host.side === side && !watched.has(id)
+    );
+    for (const [id] of others.take(MAX_WITNESSES)) this.#send(id, "request", parseMac);
+  }
+
+  #sideOf(nodeId: Id): EchoSide {
+    return this.#hosts.get(nodeId)?.side ?? "far";
   }
 
   #findUsed(nowMs: number): ReadonlySet<Id> {
@@ -252,14 +273,4 @@ export class NetworkEchoes {
       ...used.values().flatMap((group) => group).map(({ nodeId }) => nodeId),
     ]);
   }
-}
-
-function newPeer(verdict: PeerVerdict | undefined): WatchedPeer {
-  const misses = verdict === "dead" || verdict === "unknown" ? MAX_MISSES.far + 1 : 0;
-  return {
-    misses,
-    hasAnswered: verdict === "alive" || verdict === "dead",
-    turn: 0,
-    askedAtMs: -Infinity,
-  };
 }

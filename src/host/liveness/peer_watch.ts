@@ -7,20 +7,22 @@ import {
   messageOf,
   untilBeatMs,
 } from "../../base/mod.ts";
-import type { EchoFrame } from "../../kernel/mod.ts";
+import type { EchoFrame, EchoSide } from "../../kernel/mod.ts";
 import type { KnownFault, LocalEndpoint, PeerLiveness, Projection } from "../../model/mod.ts";
 import { hasFailoverGroups, livenessKey } from "../../protocol/mod.ts";
 import { JsonFile, LIVENESS_FILE } from "../files/mod.ts";
-import type { RunFiles } from "../mod.ts";
+import type { LineWitness, RunFiles } from "../mod.ts";
+import type { PeerVerdict } from "./failure_detector.ts";
 import {
   encodeLiveness,
   type KeptLiveness,
   readLiveness,
   type StoredLiveness,
 } from "./liveness_file.ts";
-import { type EchoSockets, NetworkEchoes, type PeerVerdict } from "./network_echoes.ts";
+import { type EchoSockets, NetworkEchoes } from "./network_echoes.ts";
 import { decodeNotices, encodeNotices } from "./notice.ts";
 import { RouterElection } from "./router_election.ts";
+import { LineWitnesses } from "./witnesses.ts";
 
 /** How often a watched peer is asked. */
 const BEAT_MS = 500;
@@ -42,6 +44,11 @@ export interface PeerWatchOptions {
     readonly worksAlone: boolean;
     readonly workloads: { localEndpoints(): readonly Pick<LocalEndpoint, "endpointId">[] };
     readinessChanged(): void;
+    readonly line: {
+      relays(): readonly LineWitness[];
+      leader(): LineWitness | null;
+      askLeader(): void;
+    };
   };
 }
 
@@ -55,6 +62,7 @@ interface WatchedNetwork {
 export class PeerWatch {
   readonly #options: PeerWatchOptions;
   readonly #networks = new Map<Id, WatchedNetwork>();
+  readonly #witnesses = new LineWitnesses();
   readonly #forgetfulUntilMs: number;
   readonly #file: JsonFile<StoredLiveness>;
   #kept: KeptLiveness;
@@ -98,6 +106,7 @@ export class PeerWatch {
         name,
         echoes: new NetworkEchoes(
           this.#options.open(name, (frame) => this.#hear(watched, projection.node.id, frame)),
+          this.#witnesses,
         ),
         election: new RouterElection(projection.node.id, id, takeovers),
       };
@@ -132,16 +141,23 @@ export class PeerWatch {
       this.#cancel = null;
       this.#beats++;
       this.update();
-      for (const watched of this.#networks.values()) this.#attempt(() => this.#beat(watched));
+      const { line } = this.#options.agent();
+      const proved = this.#witnesses.beat(line.relays(), line.leader());
+      for (const watched of this.#networks.values()) {
+        this.#attempt(() => this.#beat(watched, proved));
+      }
       this.#attempt(() => this.#publish());
       this.#schedule();
     });
   }
 
-  #beat(watched: WatchedNetwork): void {
+  #beat(watched: WatchedNetwork, proved: ReadonlySet<EchoSide>): void {
     const { clock, agent, kernelFaults } = this.#options;
     const { echoes, election } = watched;
-    const asked = echoes.beat(clock.monotonicMs(), agent());
+    const { asked, doubted } = echoes.beat(clock.monotonicMs(), proved, agent());
+    if (doubted.values().some((side) => this.#witnesses.needsLeader(side))) {
+      agent().line.askLeader();
+    }
     election.beat({
       unreachable: this.liveness.unreachable,
       hosts: echoes.hosts,
@@ -174,20 +190,24 @@ export class PeerWatch {
     const { agent, logger } = this.#options;
     const verdicts = new Map<string, PeerVerdict>();
     const [unreachable, lost, unheard] = [new Set<string>(), new Set<string>(), new Set<string>()];
+    const suspected = new Set<string>();
     for (const [id, { echoes, election }] of this.#networks) {
       for (const [nodeId, verdict] of echoes.verdicts) {
         verdicts.set(livenessKey(id, nodeId), verdict);
         if (verdict === "alive") continue;
         // No router is too old to answer.
-        if (verdict === "dead" || election.isRouter(nodeId)) {
+        if (verdict !== "unknown" || election.isRouter(nodeId)) {
           unreachable.add(livenessKey(id, nodeId));
-          if (echoes.isLost(nodeId)) lost.add(livenessKey(id, nodeId));
+          const state = echoes.stateOf(nodeId);
+          if (state === "suspect") suspected.add(livenessKey(id, nodeId));
+          if (state === "lost") lost.add(livenessKey(id, nodeId));
         } else if (agent().worksAlone) unheard.add(livenessKey(id, nodeId));
       }
     }
     const elections = [...this.#networks.values()].map(({ election }) => election);
     const found: PeerLiveness = {
       unreachable,
+      ...(suspected.size > 0 && { suspected }),
       ...(lost.size > 0 && { lost }),
       unheard,
       unfit: new Set(elections.flatMap(({ unfit }) => [...unfit])),
@@ -223,10 +243,11 @@ function tell({ echoes, election }: WatchedNetwork, hosts: readonly Id[]): void 
 }
 
 function summaryOf(
-  { unreachable, lost, unheard, unfit, takeovers }: PeerLiveness,
+  { unreachable, suspected, lost, unheard, unfit, takeovers }: PeerLiveness,
 ): Readonly<Record<string, string>> {
   return {
     unreachable: [...unreachable].sort().join(),
+    suspected: [...suspected ?? []].sort().join(),
     lost: [...lost ?? []].sort().join(),
     unheard: [...unheard].sort().join(),
     unfit: [...unfit].sort().join(),

@@ -21,6 +21,8 @@ import type { RouteNotice } from "./notice.ts";
 const FRESH_BEATS = 5;
 /** For how many beats the reasons for a takeover must hold. After an outage of this host, its peers do not all answer at once. */
 const SURE_BEATS = 3;
+/** For how many beats a host that was cut off waits for the active router. Its path to that one may return last. */
+const RETURN_BEATS = 6;
 /** In how many beats all hosts are told of a takeover. One that misses it hears of it with its next request. */
 const ANNOUNCED_BEATS = 3;
 
@@ -32,6 +34,8 @@ export class RouterElection {
   #routes: readonly ProjectedRoute[] = [];
   #beat = 0;
   #tookOverAt = -Infinity;
+  /** The last beat in which this host missed a router, and heard no other host either. */
+  #cutOffAt = -Infinity;
   /** The beat of each host's last frame. */
   readonly #heardAt = new Map<Id, number>();
   /** The beat at which a router was last unfit, by `livenessKey`. */
@@ -164,7 +168,8 @@ export class RouterElection {
     if (endpointId === null || liveness.unfit.has(livenessKey(route.prefix, nodeId))) return nodeId;
     if (this.#heardAt.has(nodeId) || this.#ousted.get(nodeId)?.has(route.prefix)) return null;
     // A host that hears no other one may itself be cut off.
-    return this.#heardAt.size > 0 || hosts.length === 1 ? nodeId : null;
+    if (this.#heardAt.size === 0 && hosts.length > 1) this.#cutOffAt = this.#beat;
+    return this.#beat - this.#cutOffAt > RETURN_BEATS ? nodeId : null;
   }
 
   #consider(prefix: string, failed: Id | null): void {

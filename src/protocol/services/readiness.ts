@@ -70,7 +70,7 @@ export interface ReadinessRecord {
   readonly isSilent?: boolean;
   /** Its host reports, and names no workload for it. */
   readonly lacksWorkload?: boolean;
-  /** What this host's echoes say of its host. `unheard`: that has never answered. */
+  /** What this host's echoes say of its host. `unheard`: that has never answered, or this host's own line may be down. */
   readonly echoes?: "unheard" | "unreachable" | "lost";
   /** The checks that it has not passed. Each counts only for its own services. */
   readonly checks?: readonly CheckResult<CheckTrouble>[] | undefined;

@@ -12,7 +12,7 @@ import {
 
 /** Its digest stays. Without a standby route or a failed peer, it is the same object. */
 export function withLiveness(projection: Projection, liveness: PeerLiveness): Projection {
-  const { unreachable, lost, unheard } = liveness;
+  const { unreachable, suspected, lost, unheard } = liveness;
   if (unreachable.size + unheard.size === 0 && !projection.networks.some(hasStandbys)) {
     return projection;
   }
@@ -23,7 +23,8 @@ export function withLiveness(projection: Projection, liveness: PeerLiveness): Pr
     );
     for (const { id, nodeId } of endpointsOfNodes(network.endpoints, failed)) {
       const key = livenessKey(network.id, nodeId);
-      const echoes = !unreachable.has(key) ? "unheard" : lost?.has(key) ? "lost" : "unreachable";
+      const isDead = unreachable.has(key) && !suspected?.has(key);
+      const echoes = !isDead ? "unheard" : lost?.has(key) ? "lost" : "unreachable";
       const entry = absenceOf(id, { ...readinessRecordOf(absent.get(id)), echoes });
       if (entry !== undefined) absent.set(id, entry);
     }
