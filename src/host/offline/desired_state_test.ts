@@ -26,11 +26,12 @@ function newDirectory() {
 }
 
 /** Runs one agent process that takes one projection, and returns the network that the kernel gets. */
-function runAgent(files, projection) {
+function runAgent(files, projection, onPinsNeeded) {
   let desired;
   const places = { uses: new Map(), spares: [], localEndpoints: () => [], projectionChanged() {} };
   const state = new DesiredState({
     files,
+    onPinsNeeded,
     runFiles: newDirectory(),
     clock: new HandClock(),
     logger: keepingLogger([]),
@@ -55,3 +56,13 @@ for (const lost of [["projection.json"], PINS_FILES]) {
     assert.equal(runAgent(files, projectionOf("new", null)).isReverted, true);
   });
 }
+
+Deno.test("a host says that it needs its pins before it stores the projection that they overrule", () => {
+  const [files, stored] = [newDirectory(), []];
+  const note = () => stored.push(files.read("projection.json"));
+  runAgent(files, projectionOf("old", KEYS), note);
+  files.remove("projection.json");
+  runAgent(files, projectionOf("new", null), note);
+  assert.deepEqual(stored, [null]);
+  assert.notEqual(files.read("projection.json"), null);
+});
