@@ -132,7 +132,8 @@ agent_unpack() {
   trap 'exit 1' HUP INT TERM
   failure="could not unpack into $base: either @NEEDED_MB@ MB are not free there, or $AGENT_EXECUTABLE is damaged or was replaced meanwhile"
   mkdir "$tmp" || agent_fail "$failure"
-  tail -c +@PROGRAM_AT@ "$AGENT_EXECUTABLE" | head -c @PROGRAM_SIZE@ | gzip -dc >"$tmp/modules"
+  # systemd ignores SIGPIPE, so tail would log a broken pipe.
+  tail -c +@PROGRAM_AT@ "$AGENT_EXECUTABLE" 2>/dev/null | head -c @PROGRAM_SIZE@ | gzip -dc >"$tmp/modules"
   tail -c +@RUNTIME_AT@ "$AGENT_EXECUTABLE" | gzip -dc >"$tmp/agent"
   printf '%s\n' '@PROGRAM_HASH@  modules' '@RUNTIME_HASH@  agent' |
     (cd "$tmp" && sha256sum -c >/dev/null 2>&1) || agent_fail "$failure"

@@ -181,7 +181,6 @@ Deno.test("neither failures nor a withdrawal bring back a program that", async (
     ["was withdrawn", /withdrawn/, (box) => box.fallback.discardPrevious()],
     ["may not read a manager's store", /manager/, (box) => Deno.mkdirSync(`${box.stateDir}/store`)],
     ["is damaged", /damaged/, (box) => write(`${kept(box)}/program`, programOf("0.6.1"))],
-    ["does not start", /not start/, (box) => Deno.chmodSync(`${kept(box)}/program`, 0o600)],
     [
       "would replace a file installed by hand",
       /No previous/,
@@ -251,6 +250,13 @@ Deno.test("the next boot completes a fallback that was interrupted at any write"
     assert.deepEqual([box.version, read(box.unitPath)], ["0.6.0", box.oldUnit], `sync ${nth}`);
     assert.match(box.log.last.reason, /stopped responding/);
   }
+});
+
+Deno.test("on a full disk, the runtime of the failed program makes room for a fallback", async () => {
+  using box = await Box.upgraded();
+  box.fake("sync", `[ ! -e "${box.stateDir}/runtime/${hashOf("0.7.0")}" ]`);
+  box.end("timeout", 2);
+  assert.equal(box.version, "0.6.0");
 });
 
 Deno.test("the watchdog is fed only once the agent has started, and not by the next program", async () => {

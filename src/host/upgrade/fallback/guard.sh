@@ -93,9 +93,11 @@ restore_program() {
   [ ! -d "$state/store" ] || fail 'A manager cannot fall back' || return
   [ ! -L "$program" ] && [ -e "$kept/program" ] || fail "No previous program is kept for $program" || return
   [ "$(hash_of "$kept/program")" = "$(cat "$kept/sha256")" ] || fail 'The previous program is damaged' || return
-  # On a full disk, the runtime of the failed program makes room for that of the previous one.
-  [ $(($(stat -f -c '%a * %S' "$state"))) -ge $((4 * $(stat -c %s "$kept/program"))) ] || free_space
-  "$kept/program" --state-dir "$state" --version >/dev/null || fail 'The previous program does not start' || return
+  # Nothing is unpacked yet. On a full disk, that needs the space of both the failed program's runtime and its file.
+  swap_program "$1" || { [ -w "${program%/*}" ] && free_space && swap_program "$1"; }
+}
+
+swap_program() {
   reason=$(printf %s "$1" | sanitize) trials=$(cat "$kept/trials") staged=$program.fallback
   printf %s "$reason" >"$kept/reason.new" && commit "$kept/reason.new" "$kept/reason" &&
     printf %s "${trials%'{reason}'*}$reason${trials##*'{reason}'}" >"$state/trials.json.new" &&
@@ -109,7 +111,7 @@ finish() {
   if [ -e "$kept/unit" ] && [ -e "$unit" ] && [ "$(hash_of "$kept/unit")" != "$(hash_of "$unit")" ]; then
     cp "$kept/unit" "$unit.new" && chmod 644 "$unit.new" && commit "$unit.new" "$unit" && systemctl daemon-reload
   fi
-  # 0.6.0 would never do this, and would lack the space for the next release.
+  # For the previous runtime, and for the next release: 0.6.0 never frees any.
   free_space
   echo "Restored the previous program. $(cat "$kept/reason")"
   rm -rf "$failures" "$home"
