@@ -52,7 +52,10 @@ export function* rolloutNotices(
   { rollout, earlierRollouts = [], withdrawals = [] }: Observation,
 ): Iterable<Notice> {
   for (const one of withdrawals) yield* noticesOfWithdrawal(one);
-  for (const one of [rollout, ...earlierRollouts]) yield* noticesOfRollout(one);
+  yield* noticesOfRollout(rollout, "agent upgrade resume");
+  for (const one of earlierRollouts) {
+    yield* noticesOfRollout(one, `agent upgrade resume ${one.version}`);
+  }
 }
 
 function* noticesOfWithdrawal({ version, hosts }: WithdrawalView): Iterable<Notice> {
@@ -69,7 +72,7 @@ function* noticesOfWithdrawal({ version, hosts }: WithdrawalView): Iterable<Noti
   };
 }
 
-function* noticesOfRollout(rollout: RolloutView | undefined): Iterable<Notice> {
+function* noticesOfRollout(rollout: RolloutView | undefined, resume: string): Iterable<Notice> {
   if (rollout === undefined || rollout.state === "cancelled") return;
   const { version, state, hosts } = rollout;
   for (
@@ -85,7 +88,8 @@ function* noticesOfRollout(rollout: RolloutView | undefined): Iterable<Notice> {
     yield { ...COMMON, title, text: `On ${first.hostname}: ${sentence(first.detail)}` };
   }
   if (state !== "running") {
-    const text = "No further host is upgraded. Resume it, cancel it, or start a different release.";
+    const text =
+      `No further host is upgraded. Run \`${resume}\`, cancel the rollout, or start a different release.`;
     yield { ...COMMON, title: `The rollout of ${version} is ${state}`, text };
   } else if (isRolloutBusy(rollout)) {
     yield { ...COMMON, title: `The rollout of ${version} is under way`, text: progressOf(rollout) };

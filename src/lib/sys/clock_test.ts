@@ -91,3 +91,14 @@ Deno.test("who cuts long work by delays of 0 lets sockets have their turn", sani
   for (const closed of [far, listener]) closed.close();
   assert(echoes >= SLICES / 2, `${echoes} answers have come in ${SLICES} slices`);
 });
+
+Deno.test("the UTC offset follows daylight saving time and a new time zone", async () => {
+  // A process of its own, because other tests share this one's environment.
+  const code = `import { utcOffsetMinutes } from "${import.meta.resolve("./clock.ts")}";
+    console.log(["EST5EDT,M3.2.0,M11.1.0", "IST-5:30"].map((zone) => {
+      Deno.env.set("TZ", zone);
+      return ["2027-01-15", "2027-07-15"].map((day) => utcOffsetMinutes(Date.parse(day)));
+    }).join());`;
+  const { stdout } = await new Deno.Command(Deno.execPath(), { args: ["eval", code] }).output();
+  assert.equal(new TextDecoder().decode(stdout), "-300,-240,330,330\n");
+});

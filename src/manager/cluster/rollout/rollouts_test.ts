@@ -202,3 +202,12 @@ Deno.test("the status names a host that is only on outside its window", async ()
   assert.deepEqual(states, ["waiting waiting", "waiting waiting", "unable waiting"]);
   assert.match(rowOf("box0").detail, /keeps missing the window/);
 });
+
+Deno.test("a restore cancels all rollouts, and keeps the withdrawals", async () => {
+  const { apply, orderFor, talk } = setScene();
+  apply("rollout.start", NEXT);
+  apply("release.withdraw", { ...WITHDRAWAL, version: "8.0.0" });
+  sayAll(talk, "recover again keep=cloud1 secrets=new");
+  const { rolloutId, offer, withdrawals } = await orderFor("box0", { withdrawalNumber: 0 });
+  assert.deepEqual([rolloutId, offer, withdrawals.length], [null, undefined, 1]);
+});

@@ -1,6 +1,7 @@
 /** What `agent upgrade start` concludes from its dry run, before it changes anything. Pure. */
 import { compareVersions, type Id } from "../../../../base/mod.ts";
 import { isRolloutBusy, listed } from "../../../../health/mod.ts";
+import { Level } from "../../../../protocol/mod.ts";
 import type { RolloutView, UpgradeView } from "../../../../protocol/schema/mod.ts";
 import { lateHostsOf } from "./upgrade_text.ts";
 
@@ -11,6 +12,8 @@ export interface StartPlan {
   readonly kept: readonly RolloutView[];
   readonly before: UpgradeView;
   readonly managerIds: readonly Id[];
+  /** The cluster's format level. */
+  readonly level: number;
 }
 
 /** One line for each reason why hosts cannot take part. */
@@ -31,6 +34,9 @@ export function* warningsOf(plan: StartPlan): Iterable<string> {
     if (managerIds.length < 3) {
       yield "With fewer than three managers, the cluster takes no changes while a manager restarts.";
     }
+  }
+  if (plan.level < Level.unattended) {
+    yield "Until all managers run 0.7.0, you cannot withdraw a release, and a fallback does not stop the rollout.";
   }
   const zoneless = pending.filter(({ agentVersion }) => agentVersion.startsWith("0.6."));
   if (window !== undefined && zoneless.length > 0) {

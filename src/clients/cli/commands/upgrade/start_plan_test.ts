@@ -24,6 +24,7 @@ const planOf = (next, stored) => ({
   kept: [],
   before: { rollout: stored && { ...ROLLOUT, ...stored }, keys: [{ fingerprint: "key" }] },
   managerIds: ["cloud"],
+  level: 13,
 });
 
 Deno.test("a release that no host needs now is stored, unless that would displace a better one", () => {
@@ -41,6 +42,11 @@ Deno.test("a start first names hosts without a fallback or a time zone", () => {
   const hosts = [host("cloud", "waiting", "0.7.0"), host("box", "unreachable", "0.6.0")];
   const text = [...warningsOf(planOf({ hosts, window: "02:00-05:00" }, null))].join("\n");
   assert.match(text, /^No fallback .*: cloud\.[^]*in UTC for box,/);
+});
+
+Deno.test("a start warns that managers of 0.6.0 cannot withdraw the release", () => {
+  assert.deepEqual([...warningsOf(planOf({}, null))], []);
+  assert.match([...warningsOf({ ...planOf({}, null), level: 12 })].join(), /cannot withdraw/);
 });
 
 Deno.test("a rollout whose hosts went silent names them, and is not done", () => {

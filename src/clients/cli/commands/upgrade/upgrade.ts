@@ -107,7 +107,8 @@ const start = command("start", {
     }
     const { hosts } = rollout;
     const managerIds = (await agent.managers()).items.map(({ id }) => id);
-    const goesAhead = announce(ports, { rollout, kept, managerIds, before: await agent.upgrade() });
+    const [before, { level = 0 }] = await Promise.all([agent.upgrade(), agent.cluster()]);
+    const goesAhead = announce(ports, { rollout, kept, managerIds, before, level });
     if (dryRun || !goesAhead) {
       print(ports, format, planned, () => formatHosts(hosts));
       return EXIT_CODES.ok;
