@@ -68,8 +68,8 @@ Deno.test("a rollout strands no host, and loses no packet", (t) =>
         await runs(box, "9.0.2");
         assert.equal(
           await box.sh(`ls -d ${STATE_DIR}/runtime/*/ | wc -l`),
-          "3\n",
-          "the old runtime stays",
+          "2\n",
+          "the old runtime stays, and that of the failed release is freed",
         );
         const orphan = box.agentPid();
         await box.sh(`kill -KILL $(awk '/^PPid/ { print $2 }' /proc/${orphan}/status)`);
