@@ -68,7 +68,7 @@ async function runAndTell({ mayBegin, ...options }: RunOptions): Promise<number>
     }
   };
   const timer = setTimeout(
-    () => tell("READY=1\nSTATUS=Runs, and waits for a manager"),
+    () => tell("READY=1\nSTATUS=Running, waiting for a manager"),
     READY_AT_LATEST_MS,
   );
   try {

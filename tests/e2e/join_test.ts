@@ -39,7 +39,7 @@ Deno.test(
 
       await fails("nothing listens", nothingListens, /192\.0\.2\.2:7443: connection refused/);
       await fails("no host has the address", noSuchHost, /192\.0\.2\.77:7443/);
-      await fails("the pin is wrong", wrongPin, /root certificate that is not the one/);
+      await fails("the pin is wrong", wrongPin, /root certificate that does not match/);
       await fails("the token is malformed", malformedToken, /token/i);
       await fails("a worker claims to be a manager", workerPoses, /a worker's certificate/);
       await fails("the token has expired", expiredToken, /expired/);
@@ -231,7 +231,7 @@ async function wrongClock({ joiner, manager, token }: Scene): Promise<void> {
   );
   const { code, detail } = JSON.parse(said);
   assert.equal(code, "clock-skewed");
-  assert.match(detail, /clock is 24 hours ahead of this manager's: set the clock/);
+  assert.match(detail, /clock is 24 hours ahead of this manager's\. Correct whichever clock/);
   assert.deepEqual(await memberNames(manager), members);
 }
 
@@ -271,7 +271,7 @@ async function memberAlready(scene: Scene): Promise<void> {
   const rootSpkiPin = crypto.getRandomValues(new Uint8Array(32));
   const foreign = makeToken({ rootSpkiPin, secret: new Uint8Array(16) });
   const refusals: readonly (readonly [ClusterHost, readonly string[], RegExp])[] = [
-    [worker, ["join", manager.address, "--token", foreign], /different one.*agent leave/],
+    [worker, ["join", manager.address, "--token", foreign], /different cluster.*agent leave/],
     [worker, ["init"], /instead of creating it.*agent leave/],
     [
       worker,
@@ -285,7 +285,7 @@ async function memberAlready(scene: Scene): Promise<void> {
   for (const [host, args, says] of refusals) {
     const { status, stderr } = await host.agent(...args);
     assert.equal(status, 1, stderr);
-    assert.match(stderr, /^agent: .*member of a cluster already.*\n$/);
+    assert.match(stderr, /^agent: .*already a member of a cluster.*\n$/);
     assert.match(stderr, says);
   }
   assert.equal(worker.agentPid(), pid);

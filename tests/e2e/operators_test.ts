@@ -124,7 +124,7 @@ Deno.test("operators", (t) =>
         "the end",
         async () => /brief +viewer +expired/.test(await vera.must("operator", "ls")),
       );
-      await assertRefused(brief, "node ls", /have expired/);
+      await assertRefused(brief, "node ls", /has expired/);
       await brief.must("logout");
       await assertRefused(brief, "login", /not logged in/);
     });

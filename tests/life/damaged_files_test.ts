@@ -68,7 +68,7 @@ Deno.test("a damaged file is named with advice, and all is well when it is back"
       async () => {
         assert.match(
           await whileDamaged("node.json", "rm $f", "init"),
-          /is a member of a cluster already/,
+          /is already a member of a cluster/,
         );
       },
     );

@@ -70,7 +70,7 @@ export function initCluster(options: InitOptions, say: Say): Promise<Membership>
     const facts = await describeHost(options, null, say);
     const place = await describePlace(options, facts, say);
     await prepare();
-    say("Making the cluster's certificate authority and this host's certificate");
+    say("Creating the cluster's certificate authority and this host's certificate");
     const { privateKey, csr } = createKeyAndCsr();
     // Loaded here because a host that joins does not need it.
     const { foundCluster } = await import("../../manager/cluster/mod.ts");
@@ -202,7 +202,7 @@ export async function managerOf(
 /** Removes a gateway that an earlier membership has left. @returns whether there was one */
 export async function removeLeftGateway(say: Say): Promise<boolean> {
   if (!isRoot() || !hasLeftGateway()) return false;
-  say("Removing the gateway that an earlier membership has left");
+  say("Removing the gateway left over from a previous cluster");
   await clearKernel();
   return true;
 }
@@ -240,8 +240,8 @@ export async function becomeMember(
   if (answer.kind === "held" || holdsMembership(options)) {
     if (answer.kind === "locked") answer.lock.release();
     throw new LifecycleError(
-      `This host is a member of a cluster already (${options.stateDir}): run \`agent leave\` ` +
-        "first, or name a different --state-dir and --run-dir",
+      `This host is already a member of a cluster (${options.stateDir}). ` +
+        "Run `agent leave` first, or use a different --state-dir and --run-dir",
     );
   }
   // Load the agent while `become` waits for the other side. That saves half of its start time.

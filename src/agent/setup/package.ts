@@ -25,7 +25,7 @@ export async function usePackage(usual: Directories, say: Say): Promise<void> {
   const packaged = ownProgram();
   const local = findInstallation(DEFAULT_PREFIX);
   if (local === null) {
-    say(`${DEFAULT_PREFIX}/bin/agent is a different program, and hides ${packaged}`);
+    say(`${DEFAULT_PREFIX}/bin/agent is a different program that shadows ${packaged}`);
   } else if (isThere(local.program) && !isSameFile(local.program, packaged)) {
     local.giveWayTo(packaged);
     say(`${local.program} is now a link to ${packaged}`);
@@ -38,7 +38,9 @@ export async function usePackage(usual: Directories, say: Say): Promise<void> {
   const isWanted = await service?.isWanted();
   await service?.refresh(program);
   if ((isWanted || RunningAgent.find(directories) !== null) && !await mayRestart()) {
-    return say(`${POLICY_PATH} forbids a restart. Restart the agent, so that it runs this program`);
+    return say(
+      `${POLICY_PATH} forbids a restart. Restart the agent manually to run the new version`,
+    );
   }
   if (service === null || !isWanted) return await restartProcess(directories, say);
   say("Restarting agent.service");
@@ -50,7 +52,9 @@ async function restartProcess(directories: Directories, say: Say): Promise<void>
   const agent = RunningAgent.find(directories);
   if (agent === null) return;
   if (!agent.isInBackground()) {
-    return say(`The agent (process ${agent.pid}) still runs the former program: restart it`);
+    return say(
+      `The agent (process ${agent.pid}) is still running the previous version. Restart it`,
+    );
   }
   say("Restarting the agent");
   await agent.restart();
@@ -60,7 +64,7 @@ async function restartProcess(directories: Directories, say: Say): Promise<void>
 export async function releasePackage(usual: Directories, say: Say): Promise<void> {
   const service = InstalledService.find(systemd);
   const stopped =
-    "The agent is stopped, and this host is still a member. To start it again, install the package";
+    "The agent is stopped, but this host is still a member. To start it again, reinstall the package";
   if (service !== null) {
     if (!isSameFile(service.program, ownProgram())) return;
     await service.suspend();
@@ -68,5 +72,5 @@ export async function releasePackage(usual: Directories, say: Say): Promise<void
   }
   // Nothing would start an agent in the background again, so it keeps running. It needs no file of the package.
   const agent = RunningAgent.find(usual);
-  if (agent !== null) say(`The agent (process ${agent.pid}) is not a service, and keeps running`);
+  if (agent !== null) say(`The agent (process ${agent.pid}) is not a service, so it keeps running`);
 }

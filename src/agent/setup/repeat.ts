@@ -48,7 +48,9 @@ export async function joinOnce(options: JoinOptions, say: Say): Promise<Membersh
   const isSame = RunningAgent.find(options) === null
     ? await mayStartWith(check(), say)
     : await untilAnswered({ waitMs: options.waitMs, clock, onStep: say }, check);
-  if (!isSame) throw refusal(record, "the token is of a different one. Run `agent leave` first");
+  if (!isSame) {
+    throw refusal(record, "the token is for a different cluster. Run `agent leave` first");
+  }
   return confirm(record, options, { founds: false, labels: options.labels }, say);
 }
 
@@ -73,11 +75,11 @@ async function confirm(
   const service = new Service(systemd, options);
   const isService = service.isInstalled();
   if (isService && options.service === "never") {
-    throw refusal(record, "its agent is a service. Leave --no-service out");
+    throw refusal(record, "its agent runs as a service. Omit --no-service");
   }
   const files = new StateFiles(options.stateDir);
   if (replaceProxy({ environment: Deno.env, files, clock, warn: say })) {
-    say("This host uses the new HTTPS_PROXY and NO_PROXY from now on");
+    say("This host now uses the new HTTPS_PROXY and NO_PROXY settings");
   }
   await options.pinReleaseKeys?.();
   const { clusterId, nodeId, controlAddress } = record;
@@ -93,6 +95,6 @@ async function confirm(
 
 function refusal({ clusterId }: NodeRecord, reason: string): LifecycleError {
   return new LifecycleError(
-    `This host is a member of a cluster already (${clusterId}), but ${reason}`,
+    `This host is already a member of a cluster (${clusterId}), but ${reason}`,
   );
 }

@@ -144,7 +144,7 @@ Deno.test("a misspelt site is refused unless it is called new, and a series is n
   await scene.join("a", { place: { site: "shop1" } });
   await scene.join("b", { place: { site: "shop2" } });
   await scene.refuses(/no site defualt. Did you mean default\?/, { place: { site: "defualt" } });
-  await scene.refuses(/shop1 exists already/, { place: { site: "shop1", newSite: true } });
+  await scene.refuses(/shop1 already exists/, { place: { site: "shop1", newSite: true } });
   await scene.join("c", { place: { site: "defualt", newSite: true } });
   assert.deepEqual(scene.sites, { first: "default", a: "shop1", b: "shop2", c: "defualt" });
 });

@@ -125,7 +125,7 @@ export const aliases: Check<readonly string[]> = array(alias, 0, MAX_ALIASES);
 export const labels: Check<Labels> = (value, at) => {
   if (!isObject(value)) rejectValue(at, "Labels must be an object");
   const keys = Object.keys(value).sort();
-  if (keys.length > 64) rejectValue(at, `There are ${keys.length} labels, not at most 64`);
+  if (keys.length > 64) rejectValue(at, `Too many labels: ${keys.length} (maximum is 64)`);
   const checked: Record<string, string> = {};
   for (const key of keys) {
     const field = pointer(at, key);
@@ -198,7 +198,7 @@ export const overlayAddress: Check<string> = (value, at) => {
   if (parsed.family === 6) {
     rejectValue(
       at,
-      "This must be an IPv4 address. The IPv6 address of an endpoint follows from it",
+      "This must be an IPv4 address. The endpoint's IPv6 address is computed from it",
     );
   }
   return parsed.toString();
@@ -345,7 +345,7 @@ function parseAddress(value: unknown, at: string): IpAddress {
 /** An address at which a port can be published. */
 function portAddress(value: unknown, at: string): string {
   if (value === "0.0.0.0") {
-    rejectValue(at, "Give no address, and the port is published at all of them");
+    rejectValue(at, "Omit the address to publish this port at all IP addresses");
   }
   if (value === ALL_OF_IPV6) return value;
   const parsed = parseHost(value, at);

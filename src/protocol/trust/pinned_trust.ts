@@ -146,8 +146,8 @@ function checkPin(
     if (shown.replaced.some(({ root }) => rootMatchesPin(root, pin))) {
       throw new JoinError(
         "refused",
-        `The token is revoked: ${options.address} says that the cluster's root CA was replaced. Nothing secret was ` +
-          "sent. Make a new token on a manager",
+        `The token is revoked: ${options.address} reports that the cluster's root CA was ` +
+          "replaced. Nothing secret was sent. Create a new token on a manager",
       );
     }
     const root = shown.roots.find((one) => rootMatchesPin(one, pin));
@@ -157,7 +157,8 @@ function checkPin(
   }
   throw new JoinError(
     "wrong-pin",
-    `${options.address} shows a root certificate that is not the one that the token names: either ` +
-      "the token is of a different cluster, or the connection is intercepted. Nothing secret was sent",
+    `${options.address} presented a root certificate that does not match the token: either ` +
+      "the token is for a different cluster, or the connection is being intercepted. " +
+      "Nothing secret was sent",
   );
 }

@@ -212,7 +212,7 @@ Deno.test("a change after which managers could not dial each other is refused, a
     await assertRefused(
       manager,
       update(manager, ...wrong),
-      /home\.example\.com:7443 does not point to cloud1/,
+      /home\.example\.com:7443 does not lead to cloud1/,
     );
     assert.deepEqual(await placesOn(manager), settled);
 

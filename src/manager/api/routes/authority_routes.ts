@@ -52,7 +52,7 @@ const rotateRoot = clusterRoute({
   handle: async (call) => {
     // The maker of a root has its key, which would outlast the removal of an operator.
     if (call.body.external) {
-      assertNoOperator(call.context.principal, "bring a root CA from outside");
+      assertNoOperator(call.context.principal, "import an external root CA");
     }
     const outcome = await call.context.control.leader().rotateRoot(
       originOf(call),

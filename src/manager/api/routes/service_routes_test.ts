@@ -71,7 +71,7 @@ Deno.test("services and drains outlast a snapshot, and end with their network an
   const { state } = client.control;
   const { id } = await post(ENDPOINTS, { node: "host1", aliases: ["web"] });
   const drain = () => post(`/v1/endpoints/${id}/drain`, { isDrained: true });
-  assert.match((await drain()).detail, /is no replica of a service/);
+  assert.match((await drain()).detail, /is not a service's replica/);
   await post(SERVICES, { ...WEB, prefer: "site", failsClosed: true });
   await drain();
   const copy = decodeSnapshot(encodeSnapshot(state));

@@ -166,7 +166,7 @@ export class MemberAdmission {
     const token = state.tokens.get(applicant?.tokenId ?? "");
     if (applicant === undefined || token === undefined) {
       const message =
-        `No host with the fingerprint ${fingerprint} waits: see \`agent site ls --new\``;
+        `No host with the fingerprint ${fingerprint} is waiting for approval. See \`agent site ls --new\``;
       throw new RejectedError({ code: "not-found", message });
     }
     const { request, peerAddress } = applicant;
@@ -235,15 +235,16 @@ export class MemberAdmission {
 
   #letWait(applicant: Applicant): RejectedError {
     if (JSON.stringify(applicant.request).length > MAX_WAITING_REQUEST) {
-      const message = "The request is too large for a host that waits: join with fewer labels";
+      const message = "The join request is too large to queue for approval. Join with fewer labels";
       return new RejectedError({ code: "invalid-value", message });
     }
     const { isListed, askAgainMs } = this.#waiting.ask(applicant);
     return new RejectedError({
       code: "approval-needed",
       message: isListed
-        ? `This host waits for an operator: agent site approve ${applicant.fingerprint}`
-        : "Too many hosts wait for an approval. This one is listed when others are approved, or gone",
+        ? `This host is waiting for an operator to run: agent site approve ${applicant.fingerprint}`
+        : "Too many hosts are waiting for approval. " +
+          "This host will be listed once others are approved or stop waiting",
       details: { askAgainMs },
     });
   }
@@ -294,8 +295,8 @@ export class MemberAdmission {
     if (token !== undefined) return token;
     throw new RejectedError({
       code: "token-unknown",
-      message: "No such join token: it was deleted, or never made. Ask for a new one with " +
-        "`agent token create` on a manager",
+      message: "No such join token: it was deleted or never existed. " +
+        "Create a new one with `agent token create` on a manager",
     });
   }
 
@@ -303,8 +304,8 @@ export class MemberAdmission {
     if (replaced === undefined) {
       throw new RejectedError({
         code: "not-found",
-        message: "The token replaces a node that is no longer a member. Ask for a new one with " +
-          "`agent token create` on a manager",
+        message: "The token replaces a node that is no longer a member. " +
+          "Create a new one with `agent token create` on a manager",
       });
     }
     if (this.#isDead(replaced)) return;
@@ -323,8 +324,8 @@ export class MemberAdmission {
     throw new RejectedError({
       code: "clock-skewed",
       message: `The joining host's clock is ${plainDuration(Math.abs(aheadMs))} ` +
-        `${aheadMs > 0 ? "ahead of" : "behind"} ` +
-        "this manager's: set the clock that is wrong, then join again",
+        `${aheadMs > 0 ? "ahead of" : "behind"} this manager's. ` +
+        "Correct whichever clock is wrong, then join again",
     });
   }
 }

@@ -345,7 +345,7 @@ Deno.test("a spare has to prove its place to the other hosts of the site", sanit
   const { cluster, clock, join } = await shopOf("box7", "till7");
   await using _ = cluster;
   clock.pass(30_000);
-  await assert.rejects(join(), /No host of the site shop has confirmed.* --replace NODE/);
+  await assert.rejects(join(), /No host in the site shop has confirmed.* --replace NODE/);
 });
 
 Deno.test(
@@ -361,7 +361,7 @@ Deno.test(
     const leader = cluster.plane.leader();
     const join = (more) => leader.join({ ...request, ...more }, `${joiner.address}:5000`);
     const { commitIndex } = cluster.store.status();
-    await assert.rejects(join({ site: "shop7" }), refusal("invalid-value", /spoke of its own/));
+    await assert.rejects(join({ site: "shop7" }), refusal("invalid-value", /a separate spoke/));
     const { details: { tokenSite: site } } = await join({}).catch((error) => error);
     await assert.rejects(join({ site }), refusal("approval-needed"));
     assert.equal(cluster.store.status().commitIndex, commitIndex);

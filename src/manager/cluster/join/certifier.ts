@@ -71,12 +71,12 @@ export class Certifier {
     }
     // After `not-found`, the host would count as removed and take its networks down.
     if (records.length > 0 && mayLackLinks(keyLinks)) {
-      const message =
-        "This host cannot prove that it had the key on record. If a backup was restored, the host has " +
-        "renewed too often since: remove it, and let it join again";
+      const message = "This host cannot prove that it held its registered key. " +
+        "If a backup was restored, the host has renewed its certificate too many times since " +
+        "then. Remove the node and join it again";
       throw new RejectedError({ code: "csr-rejected", message });
     }
-    const message = "The cluster has no member with any key that this host has had";
+    const message = "None of this host's current or previous keys belongs to a cluster member";
     throw new RejectedError({ code: "not-found", message });
   }
 
@@ -90,7 +90,7 @@ export class Certifier {
     const nowMs = this.#clock.monotonicMs();
     const last = this.#recoveredAtMs.get(id);
     if (last !== undefined && nowMs - last < RECOVERY_INTERVAL_MS) {
-      const message = "This node got a new certificate a moment ago: wait ten seconds";
+      const message = "This node was just issued a new certificate. Try again in ten seconds";
       throw new RejectedError({ code: "recovering-too-often", message });
     }
     this.#recoveredAtMs.set(id, nowMs);

@@ -66,8 +66,8 @@ export class OperatorAdmission implements OperatorControl {
     const { state } = this.#log;
     const lifetimeMs = operatorRemainingMs(operator, this.#log.now());
     if (lifetimeMs < MIN_LIFETIME_MS) {
-      const message =
-        `The rights of ${name} have expired. On a manager: agent operator rm ${name}, then add it again`;
+      const message = `Access for ${name} has expired. ` +
+        `On a manager, run \`agent operator rm ${name}\`, then add the operator again`;
       throw new RejectedError({ code: "token-expired", message });
     }
     const { certificate } = await this.#issuer.issueNode(state, {
@@ -95,7 +95,7 @@ export class OperatorAdmission implements OperatorControl {
       code: "token-unknown",
       message:
         "The cluster does not know this operator: it was removed, or the cluster was recovered. " +
-        "Root on a manager adds it with `agent operator add`",
+        "Run `agent operator add` as root on a manager",
     });
   }
 }

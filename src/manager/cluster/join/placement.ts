@@ -53,7 +53,7 @@ export class Placement {
     const refusal = state().refusalOfVtep(`${joiner.vtep}`, site);
     if (refusal !== null) throw refuseVtep(refusal, joiner, site, state());
     if (members !== undefined) {
-      if (newSite) throw refuse("/site", `The site ${site} exists already: join it with --site`);
+      if (newSite) throw refuse("/site", `The site ${site} already exists. Join it with --site`);
       if (replaced !== undefined && members.size === 1 && members.has(replaced.id)) {
         return await admit(site);
       }
@@ -68,10 +68,16 @@ export class Placement {
     if (!newSite && !state().sites.has(site)) requireNoTypo(site, [...state().sites.keys()]);
     // The state would refuse a second site, because no member is known to encrypt.
     if (self.facts.encryption === UNTRIED) {
-      throw new UnavailableError("unavailable", `${self.facts.hostname} is still trying its IPsec`);
+      throw new UnavailableError(
+        "unavailable",
+        `${self.facts.hostname} is still testing its IPsec support`,
+      );
     }
     if (this.#founding.has(site)) {
-      throw new UnavailableError("unavailable", `The first host of the site ${site} is joining`);
+      throw new UnavailableError(
+        "unavailable",
+        `The first host of the site ${site} is still joining`,
+      );
     }
     this.#founding.add(site);
     try {

@@ -49,8 +49,8 @@ export async function requireNearLeader(joiner: Joiner, self: Node, clock: Clock
   if (answers.includes("translated")) {
     throw refuse(
       `A NAT hides the address of the manager ${hostname} from the joining host`,
-      ". Hosts of one site have to reach each other at their own addresses: route between them, or connect " +
-        "them by a VPN",
+      ". Hosts in the same site must reach each other without NAT. " +
+        "Add routes between them, or connect them with a VPN",
       true,
     );
   }
@@ -60,8 +60,9 @@ export async function requireNearLeader(joiner: Joiner, self: Node, clock: Clock
   throw refuse(
     `The manager ${hostname} cannot reach ${address} by UDP on port ${port} from its address ${source}` +
       (isHidden ? `, and sees the joining host at ${peerHost}` : ""),
-    ": give an address of the joining host that the others can reach (--advertise, --vtep), or open that port. " +
-      `If ${source} is the address that other hosts cannot reach, run \`agent advertise ADDRESS\` on ${hostname}`,
+    ". Specify an address at which other hosts can reach the joining host (--advertise, " +
+      "--vtep), or open that port. " +
+      `If other hosts cannot reach ${source}, run \`agent advertise ADDRESS\` on ${hostname}`,
     isHidden,
   );
 }
@@ -78,18 +79,18 @@ export async function requireNearMembers(
   if (testimony === null) {
     throw new UnavailableError(
       "unavailable",
-      `No host of the site ${site} has confirmed that it reaches ${vtep}: none is alive and upgraded. ` +
-        "Start one. For a dead host's spare, make a token with `agent token create --replace NODE`. " +
-        "If the token names no site, you can also join without --site",
+      `No host in the site ${site} has confirmed that it can reach ${vtep}: none is both ` +
+        "running and upgraded. Start one. To replace a failed host, create a token with `agent " +
+        "token create --replace NODE`. " +
+        "If the token is not tied to a site, you can also join without --site",
     );
   }
   const reason = missOf(testimony, site, probe);
   if (reason === null) return;
   throw new RejectedError({
     code: "address-unreachable",
-    message:
-      `${reason}. Hosts of one site have to reach each other at their own addresses: give a different ` +
-      "one (--advertise, --vtep), open that port, or join without --site",
+    message: `${reason}. Hosts in the same site must reach each other without NAT. ` +
+      "Specify a different address (--advertise, --vtep), open that port, or join without --site",
   });
 }
 
@@ -102,7 +103,7 @@ export function missOf(
   if (result === "answered") return null;
   const { hostname, vtepAddress } = witness.facts;
   return result === "translated"
-    ? `A NAT is between ${hostname} of the site ${site} and ${address}`
+    ? `There is a NAT between ${hostname} in the site ${site} and ${address}`
     : `${hostname} of the site ${site} cannot reach ${address} by UDP on port ${port} from its address ${vtepAddress}`;
 }
 

@@ -17,9 +17,7 @@ export function labelsAtJoin(
     if (!Object.hasOwn(labels, key) || labels[key] === value) continue;
     throw new RejectedError({
       code: "invalid-value",
-      message: `The token sets the label ${quote(key)} to ${
-        quote(value)
-      }: leave it out of the join`,
+      message: `The token sets the label ${quote(key)} to ${quote(value)}. Join without that label`,
       field: "/labels",
     });
   }
@@ -40,7 +38,7 @@ export function requireTokenSite({ site }: TokenGrants, request: Pick<JoinReques
   if (site === undefined || request.site === site) return;
   throw new RejectedError({
     code: "invalid-value",
-    message: `The token is for the site ${site}: join with --site ${site}`,
+    message: `The token is for the site ${site}. Join with --site ${site}`,
     field: "/site",
     details: { tokenSite: site },
   });
@@ -64,7 +62,7 @@ export function enrolledSite(
   }
   throw new RejectedError({
     code: "invalid-value",
-    message: "The token makes each host a spoke of its own: leave the site out of the join",
+    message: "The token makes each host a separate spoke. Join without specifying a site",
     field: "/site",
   });
 }

@@ -47,7 +47,7 @@ export async function checkNewPublicAddresses(
       }),
     );
     if (refusals.length > 0 && !refusals.includes(null)) {
-      throw refuse(`${address} does not point to ${hostname}: ${refusals[0]}`);
+      throw refuse(`${address} does not lead to ${hostname}: ${refusals[0]}`);
     }
   }));
 }

@@ -41,7 +41,7 @@ Deno.test("members exchange addresses only while each of them asks for it", asyn
       kind: "node.describe",
       body,
     }),
-    /do not have the addresses/,
+    /not currently held by both/,
   );
   assertAt(b, c, a);
 });

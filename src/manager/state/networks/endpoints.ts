@@ -112,7 +112,7 @@ export const renameEndpoint: Decide<"endpoint.rename"> = (tables, body) => {
   if (changesIngress(before, aliases)) {
     rejectValue(
       "/aliases",
-      "The first alias cannot change: it says which endpoints share this one's ingress port",
+      "The first alias cannot change: it selects the endpoints that share this ingress port",
     );
   }
   const draft = openDraft(tables, body, before.networkId, "");

@@ -43,7 +43,7 @@ Deno.test("a chosen address must be in the subnet, free and not reserved", () =>
     > endpoint a/b@host1 ip=10.64.0.999
     invalid-value /endpoints/0/ip: "10.64.0.999" is not an IP address
     > endpoint a/b@host1 ip=fd00::9
-    invalid-value /endpoints/0/ip: This must be an IPv4 address. The IPv6 address of an endpoint follows from it
+    invalid-value /endpoints/0/ip: This must be an IPv4 address. The endpoint's IPv6 address is computed from it
     > endpoint a/b@host1 ip=10.64.0.254
     b 10.64.0.254 02:00:0a:40:00:fe | rev 4 | changed <host1>
   `);

@@ -50,7 +50,7 @@ Deno.test("a published port is a port at an address of a host", () => {
     > endpoint a/x@host1 ports=80:65536
     invalid-value /endpoints/0/ports/0/port: The value must be a whole number in 1 to 65535
     > endpoint a/x@host1 ports=0.0.0.0:80:80
-    invalid-value /endpoints/0/ports/0/hostAddress: Give no address, and the port is published at all of them
+    invalid-value /endpoints/0/ports/0/hostAddress: Omit the address to publish this port at all IP addresses
     > endpoint a/x@host1 ports=224.0.0.1:80:80
     invalid-value /endpoints/0/ports/0/hostAddress: 224.0.0.1 is not an address that a host can have
     > endpoint a/x@host1 ports=::1:80:80

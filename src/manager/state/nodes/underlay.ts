@@ -63,7 +63,7 @@ export function requireExchange(changes: ReadonlyMap<Node, NodeFacts>): void {
   const taken = new Set(changes.values().map(({ vtepAddress }) => vtepAddress));
   const isOneSite = new Set(changes.keys().map(siteOf)).size === 1;
   if (isOneSite && changes.keys().every(({ facts }) => taken.has(facts.vtepAddress))) return;
-  rejectValue("/partners", "These members do not have the addresses that they want to exchange");
+  rejectValue("/partners", "The addresses to be swapped are not currently held by both members");
 }
 
 /**

@@ -164,7 +164,7 @@ export function requireOutsideRoutes(tables: Tables, node: Placed, field: string
       "address-taken",
       `The address ${own.address} of ${node.facts.hostname} is in ${wordsOf(claim)}. ` +
         (mayVisit
-          ? "If the host only visits there, this ends when it leaves. Otherwise give it a different address"
+          ? "If the host is there temporarily, this clears when it leaves. Otherwise, change its IP address"
           : `Give the host a different address${remedy}`),
       { field, details: { network: claim.network.id, route: claim.prefix } },
     );

@@ -124,7 +124,7 @@ Deno.test("with several sites, the hosts of the router's site may stand in its L
   assertRefused(
     talk,
     "describe host2 level=6 vtep=192.168.7.2",
-    /^address-taken.*only visits there/,
+    /^address-taken.*is there temporarily/,
   );
   assertRefused(talk, "place host5 site=home", /^address-taken \/site/);
   assertRefused(talk, "place host4 site=home", /^subnet-in-use-on-host \/site.* host5/);

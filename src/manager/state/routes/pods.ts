@@ -56,7 +56,7 @@ export class PodDraft {
     if (network.kubernetes === undefined) {
       rejectValue(
         field,
-        `${network.name} is no pod network. Make one on a manager: agent network create NAME --kubernetes`,
+        `${network.name} is not a pod network. On a manager, run \`agent network create NAME --kubernetes\``,
       );
     }
     const own = this.#tables.routes.ofNode(node.id).filter(({ isPods }) => isPods === true);

@@ -36,7 +36,7 @@ Deno.test("each node gets a prefix of its own, and other hosts learn only the ra
 Deno.test("a worker gets a prefix only on one pod network that allows it", () => {
   const talk = routable(`${PODS} allow=host2`, "network more pods=10.245.0.0/16", "network shop");
   assertRefused(talk, enable(3), /^node-not-allowed/);
-  assertRefused(talk, enable(3, "shop"), /shop is no pod network/);
+  assertRefused(talk, enable(3, "shop"), /shop is not a pod network/);
   assertRefused(talk, "endpoint pods/web@host2 hasPods=yes", /Only a host's interface/);
   assertRefused(
     talk,

@@ -110,7 +110,7 @@ export const drainEndpoint: Decide<"endpoint.drain"> = (tables, { ifRevision, ..
   if (isDrained && !isOfReplica(tables, endpoint)) {
     rejectValue(
       "",
-      `${endpoint.name ?? id} is no replica of a service: see \`agent service ls\``,
+      `${endpoint.name ?? id} is not a service's replica. See \`agent service ls\``,
     );
   }
   return {

@@ -91,7 +91,7 @@ export function noteHowItRuns(ports: Ports, { runs, logPath }: Membership): void
   if (runs === "as-service") {
     note(
       ports,
-      "The agent runs as agent.service, also after a reboot; `journalctl -u agent` shows its log.",
+      "The agent runs as agent.service and starts at boot. View its log with `journalctl -u agent`.",
     );
   }
   if (runs === "as-process") {

@@ -175,7 +175,7 @@ async function keyPinner(
     const pinned = pinnedKeys(options);
     if (pinned === null) return pinKeys(options, list);
     if (list.keys.keys().every((key) => pinned.keys.has(key))) return;
-    note(ports, "This host keeps its release keys. `agent upgrade trust` replaces them.");
+    note(ports, "This host keeps its release keys. To replace them, run `agent upgrade trust`.");
   };
   return { pinReleaseKeys };
 }
@@ -187,7 +187,7 @@ function readJoinToken(ports: Ports, token: string | undefined, path: string | u
   if (variable) return readToken(ports, variable, undefined);
   throw new CommandError(
     EXIT_CODES.usage,
-    "Give the token by --token or by --token-file, or in the variable AGENT_JOIN_TOKEN",
+    "A join token is required. Use --token or --token-file, or set AGENT_JOIN_TOKEN",
   );
 }
 
@@ -199,7 +199,7 @@ export function readToken(
 ): string {
   if (token !== undefined) ports.process.hideArgument(token);
   if ((token === undefined) === (path === undefined)) {
-    throw new CommandError(EXIT_CODES.usage, "Give the token by --token or by --token-file");
+    throw new CommandError(EXIT_CODES.usage, "Specify either --token or --token-file");
   }
   if (path === undefined) return pastedSecret(token ?? "");
   return pastedSecret(readInputFile(ports, "the token", path));
@@ -225,8 +225,8 @@ async function announceCluster(
     if (!(error instanceof CommandError)) throw error;
     throw new CommandError(
       error.exitCode,
-      `The cluster is created and the agent runs, but there is no join token yet: ${error.message}. ` +
-        "`agent token create` makes one",
+      "The cluster was created and the agent is running, but there is no join token yet: " +
+        `${error.message}. Create one with \`agent token create\``,
       { cause: error },
     );
   }
@@ -239,8 +239,7 @@ async function announceCluster(
     ports,
     format,
     { ...shown(membership), token, joinCommand: command },
-    () =>
-      `Cluster ${membership.clusterId} is created. On every other host run:\n\n    ${command}\n\n`,
+    () => `Cluster ${membership.clusterId} created. On every other host run:\n\n    ${command}\n\n`,
   );
   noteToken(ports, created);
   noteHowItRuns(ports, membership);

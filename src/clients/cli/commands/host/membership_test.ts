@@ -182,7 +182,7 @@ Deno.test(
     });
     assert.equal(code, EXIT_CODES.unavailable);
     assert.equal(stdout, "");
-    assert.match(stderr, /^agent: The cluster is created.*No manager leads.*`agent token create`/);
+    assert.match(stderr, /^agent: The cluster was created.*No manager leads.*`agent token create`/);
   },
 );
 

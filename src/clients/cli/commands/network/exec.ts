@@ -26,7 +26,7 @@ export const exec = command("exec", {
       text("CMD"),
       "Command to run, and its arguments. Put the options for exec first, optionally followed " +
         "by --.",
-      "Say what to run: agent exec NETWORK -- CMD",
+      "Specify a command to run: agent exec NETWORK -- CMD",
     ),
   },
   run: (ports, { runDir, argv, noDns, ...workload }) =>
