@@ -33,6 +33,8 @@ export interface ServerOptions {
   readonly cpu: number;
   /** Where its files are on this machine. */
   readonly directory: string;
+  /** Server 2 then has 192.168.2.2, and the underlay is its masquerading router. */
+  readonly isBehindNat?: boolean;
 }
 
 /** One server of a lab. */
@@ -50,7 +52,9 @@ export class Server {
 
   private constructor(lab: TestLab, options: ServerOptions, image: string, library: string) {
     this.name = `host${options.number}`;
-    this.address = `192.0.2.${options.number}`;
+    this.address = `${
+      options.isBehindNat ? `192.168.${options.number}` : "192.0.2"
+    }.${options.number}`;
     this.#lab = lab;
     this.#options = options;
     this.#image = image;
@@ -64,7 +68,8 @@ export class Server {
     const { port } = server;
     await lab.underlay.exec("ip", "address", "replace", "192.0.2.254/24", "dev", "underlay");
     await lab.underlay.exec("ip", "tuntap", "add", "dev", port, "mode", "tap");
-    await lab.underlay.exec("ip", "link", "set", port, "master", "underlay", "up");
+    if (options.isBehindNat) await server.#addNat();
+    else await lab.underlay.exec("ip", "link", "set", port, "master", "underlay", "up");
     return server;
   }
 
@@ -76,7 +81,7 @@ export class Server {
       `ubd0=${this.#disk},${this.#image}/disk`,
       ...["root=/dev/ubda", "rootfstype=ext4", "rw"],
       `vec0:transport=tap,ifname=${this.port},depth=64,gro=1,mac=52:54:00:00:02:0${number}`,
-      `ip=${this.address}::192.0.2.254:255.255.255.0::vec0:off`,
+      `ip=${this.address}::${this.#gateway}:255.255.255.0::vec0:off`,
       ...["con=null", "con0=null,fd:1", "con1=null", "ssl=null", `systemd.hostname=${this.name}`],
     ];
     const kernel = `${await setup("--guest-modules")}/linux.uml`;
@@ -174,6 +179,22 @@ export class Server {
       "journalctl --no-pager --lines 40 --unit agent --unit web --unit 'nginx*'",
     );
     return `${console}\n${stdout}`;
+  }
+
+  get #gateway(): string {
+    return this.address.replace(/\d+$/, "254");
+  }
+
+  /** Lets only answers in. */
+  async #addNat(): Promise<void> {
+    const script = `ip address add ${this.#gateway}/24 dev ${this.port}
+      ip link set ${this.port} up
+      echo 1 >/proc/sys/net/ipv4/ip_forward
+      nft 'table ip ${this.name} {
+        chain out { type nat hook postrouting priority srcnat; iifname "${this.port}" masquerade; }
+        chain in { type filter hook forward priority filter; oifname "${this.port}" ct state new drop; }
+      }'`;
+    await this.#lab.underlay.exec("sh", "-ec", script);
   }
 
   get #disk(): string {
