@@ -1,6 +1,7 @@
 import { Backoff } from "../../base/mod.ts";
 import { decodeTally, encodeTally, Flag, type PathMessage, type UdpPlace } from "./datagram.ts";
 import { Deliveries } from "./deliveries.ts";
+import type { Failback } from "./failback.ts";
 import { isSameLeg, isTcp, type Leg, sparePortOf, TCP_FLOW, type UdpFlow } from "./flow.ts";
 import { Hints } from "./hints.ts";
 import type { CarrierEntry, PathHost } from "./members.ts";
@@ -20,6 +21,7 @@ export interface PairContext {
   /** @returns the datagram's counter; null: there is no key, or the relay has no place */
   send(to: HostPair, leg: Leg, message: PathMessage, nowMs: number): number | null;
   readonly tcp: Pick<TcpEffects, "connect" | "disconnect">;
+  readonly failback: Failback;
   /** The spare port for tries; null: there is none. */
   trialPort(nowMs: number): number | null;
   /** Whether the counters of packets were just read. */
@@ -44,6 +46,8 @@ interface Question {
   readonly atMs: number;
   /** Whether its answer replaces a place that still works. */
   readonly follows: boolean;
+  /** Whether it only asks which uplink a new flow takes. */
+  readonly isProbe: boolean;
   /** Whether it took the way in use while that worked. Searches and outages say nothing about loss. */
   readonly isCounted: boolean;
 }
@@ -61,6 +65,8 @@ export class HostPair {
   readonly #context: PairContext;
   /** That of the direct way. */
   #flow: UdpFlow | null;
+  /** The flow that this host has left on a backup uplink. */
+  #abandoned: UdpFlow | null = null;
   #hop: number | null;
   #direct = new PingedWay();
   readonly #relayed = new Map<number, PingedWay>();
@@ -205,6 +211,7 @@ export class HostPair {
     }
     this.#tidyFlow(nowMs);
     this.#tryReturn(nowMs);
+    this.#probeUplink(nowMs);
     this.#troubledAtMs = this.isTroubled(nowMs) ? Math.min(this.#troubledAtMs, nowMs) : Infinity;
     const need = this.#needAt(nowMs);
     if (need !== this.#need) this.searchAgain();
@@ -221,6 +228,7 @@ export class HostPair {
 
   /** A new, authentic ping has come. `seen` is where it came from, as this host or the relay has seen it. */
   onPing(leg: Leg, seen: UdpPlace, counter: number, flags: number, nowMs: number): void {
+    if (this.#isAbandoned(leg, nowMs)) return;
     const via = typeof leg === "number" ? leg : null;
     const isDetour = typeof leg !== "number" && isTcp(leg) && !isTcp(this.#flow);
     if (isDetour && this.#flow !== null && !this.#tcp.mayAnswer(nowMs)) {
@@ -277,6 +285,7 @@ export class HostPair {
       this.#unanswered = null;
       this.#tcp.udpHasAnswered();
     }
+    if (question.isProbe) return this.#context.failback.answered(pong.seen, nowMs);
     const roundTripMs = nowMs - question.atMs;
     if (!this.#isFresh(roundTripMs)) return this.#wayOf(asked)?.answered(roundTripMs);
     const [flow, hop] = [this.#flow, this.#hop];
@@ -315,10 +324,16 @@ export class HostPair {
     const isWorse = isTcp(flow) && !this.isDirect && this.#worksByUdp(nowMs);
     const isTaken = wantsDirect && !isWorse && this.#mayTake(this.host.index, nowMs);
     if (!isSameLeg(flow, this.#flow)) {
-      const isBetter = (this.#isDoubted(this.#flow, nowMs) && !this.#isDoubted(flow, nowMs)) ||
+      const { failback } = this.#context;
+      const [wasStale, isStale] = [this.#isFlowStale, failback.isStale(seen)];
+      if (isStale && !wasStale && !isTcp(this.#flow) && this.#isFlowWell(nowMs)) return;
+      const failsBack = wasStale && !isStale && !isTcp(flow);
+      const isBetter = failsBack ||
+        (this.#isDoubted(this.#flow, nowMs) && !this.#isDoubted(flow, nowMs)) ||
         (isTcp(this.#flow) && !this.#serves);
       if (this.#isFlowWell(nowMs) && !question.follows && !isBetter) return;
       if (!this.#mayUse(flow, nowMs)) return;
+      this.#abandoned = failsBack ? this.#flow : null;
       this.#flow = flow;
       this.#direct = new PingedWay();
       this.#direct.isByTcp = isTcp(flow);
@@ -360,6 +375,7 @@ export class HostPair {
   #needAt(nowMs: number): "path" | "direct" | "rest" | "tell" | null {
     if (this.isTroubled(nowMs) || this.#losesPackets(nowMs)) return "path";
     if (this.#isDoubted(this.#flow, nowMs)) return "direct";
+    if (this.#wantsFailback(nowMs)) return "direct";
     if (this.#wantsDirect(nowMs)) return this.isDirect && !isTcp(this.#flow) ? null : "direct";
     return this.isDirect ? "rest" : this.#hasToTell ? "tell" : null;
   }
@@ -433,6 +449,31 @@ export class HostPair {
     this.#ask({ place: flow.place, source: null }, 0, nowMs, { follows: true });
   }
 
+  /** Relays are probed, but never probe: they have to stay where other hosts know them. */
+  #probeUplink(nowMs: number): void {
+    const { failback, isRelay } = this.#context;
+    const flow = this.#flow;
+    if (isRelay || !this.host.isRelay || flow === null || isTcp(flow)) return;
+    if (this.isTroubled(nowMs) || !failback.takeProbe(this.seenAs, nowMs)) return;
+    const source = this.#context.trialPort(nowMs);
+    if (source !== null) this.#ask({ place: flow.place, source }, 0, nowMs, { isProbe: true });
+  }
+
+  get #isFlowStale(): boolean {
+    return !isTcp(this.#flow) && this.#context.failback.isStale(this.seenAs);
+  }
+
+  #wantsFailback(nowMs: number): boolean {
+    return this.#context.failback.isUnderWay(nowMs) && this.#isFlowStale &&
+      this.#wantsDirect(nowMs);
+  }
+
+  /** A peer that leads leaves a flow only when its pings there go unanswered. Its packets still arrive meanwhile. */
+  #isAbandoned(leg: Leg, nowMs: number): boolean {
+    return isSameLeg(leg, this.#abandoned) && !this.leads && this.#isFlowWell(nowMs) &&
+      this.#context.failback.isUnderWay(nowMs);
+  }
+
   #stepTcp(nowMs: number): void {
     const isSilent = !this.#direct.works(nowMs) || this.#direct.isLate(nowMs);
     this.#silentAtMs = isSilent ? Math.min(this.#silentAtMs, nowMs) : Infinity;
@@ -465,7 +506,8 @@ export class HostPair {
     this.#searches++;
     const isDirectTried = this.#need === "path" || this.#need === "direct";
     const lacksUdp = isTcp(this.#flow) || nowMs - this.#troubledAtMs >= PathTiming.spareAfterMs;
-    const triesSpare = lacksUdp && !this.#serves && (this.host.isRelay || this.isBusy(nowMs));
+    const triesSpare = (lacksUdp || this.#wantsFailback(nowMs)) && !this.#serves &&
+      (this.host.isRelay || this.isBusy(nowMs));
     if (isDirectTried) {
       this.#askCandidates(nowMs, triesSpare ? this.#context.trialPort(nowMs) : null);
     }
@@ -485,7 +527,7 @@ export class HostPair {
     this.#pingAtMs = Infinity;
   }
 
-  #ask(leg: Leg, flags: number, nowMs: number, { follows } = { follows: false }): void {
+  #ask(leg: Leg, flags: number, nowMs: number, { follows = false, isProbe = false } = {}): void {
     const via = typeof leg === "number" ? leg : null;
     const isOwn = isSameLeg(leg, this.#flow);
     const isKept = via === null && this.leads && (isOwn || this.isTroubled(nowMs));
@@ -493,7 +535,9 @@ export class HostPair {
     const counter = this.#context.send(this, leg, ping, nowMs);
     const way = this.#wayOf(leg);
     const isCounted = way !== null && way === this.way && way.works(nowMs);
-    if (counter !== null) this.#questions.set(counter, { leg, atMs: nowMs, follows, isCounted });
+    if (counter !== null) {
+      this.#questions.set(counter, { leg, atMs: nowMs, follows, isProbe, isCounted });
+    }
     if (counter !== null) way?.asked(nowMs);
     if (way !== null && way === this.way) this.#pingedAtMs = nowMs;
   }

@@ -1,6 +1,7 @@
 import { type Bytes, hostOf, type Id } from "../../base/mod.ts";
 import type { PeerPath } from "../../model/mod.ts";
 import { decodeDatagram, isRemote, type PathMessage, type UdpPlace } from "./datagram.ts";
+import { Failback } from "./failback.ts";
 import { isTcp, type Leg, sparePortOf, TCP_FLOW, type UdpFlow } from "./flow.ts";
 import type { CarrierEntry, PathHost, PathMembers } from "./members.ts";
 import { HostPair, type PairContext } from "./host_pair.ts";
@@ -47,6 +48,8 @@ export interface FoundPath extends PeerPath {
   readonly smoothedRoundTripMs: number | null;
   /** Totals of the pings on the way in use. A late answer is no loss, and pings during an outage are not counted. */
   readonly pings: { readonly answered: number; readonly lost: number };
+  /** The IP address at which the peer sees this host; null unless the way is direct and by UDP. */
+  readonly seenAddress: string | null;
 }
 
 /** The node indexes of the hosts whose SAs have counted packets since the reading before. */
@@ -86,6 +89,7 @@ export class PathFinder {
       isRelay: false,
       relays: this.#relays,
       tcp: options.tcp,
+      failback: new Failback(),
       send: (to, leg, message, nowMs) => this.#send(to, leg, message, nowMs),
       trialPort: (nowMs) => this.#ports.trial(nowMs),
       hasFreshCounts: (nowMs) => nowMs - this.#countedAtMs <= PathTiming.freshCountMs,
@@ -93,7 +97,7 @@ export class PathFinder {
         this.#hasNews = true;
         options.onMove(pair.host.index, pair.entry);
       },
-      seenElsewhere: (pair, before) => this.#seenElsewhere(pair, before),
+      seenElsewhere: (pair, before, nowMs) => this.#seenElsewhere(pair, before, nowMs),
     };
   }
 
@@ -234,6 +238,7 @@ export class PathFinder {
           lostForMs,
           losesPacketsForMs: 0,
           smoothedRoundTripMs: null,
+          seenAddress: null,
           pings: { ...pair.pings },
         };
       }
@@ -250,6 +255,9 @@ export class PathFinder {
         lostForMs: 0,
         losesPacketsForMs,
         smoothedRoundTripMs: way.smoothedRoundTripMs,
+        seenAddress: pair.isDirect && !way.isByTcp && pair.seenAs !== null
+          ? hostOf(pair.seenAs)
+          : null,
         pings: { ...pair.pings },
       };
       return way.isByTcp ? { ...found, isByTcp: true } : found;
@@ -323,13 +331,16 @@ export class PathFinder {
     return hop === null || isDirect ? undefined : this.#relays.get(hop);
   }
 
-  #seenElsewhere(by: HostPair, before: UdpPlace): void {
+  #seenElsewhere(by: HostPair, before: UdpPlace, nowMs: number): void {
     this.#hasNews = true;
     const others = [...this.#relays.values()].filter((relay) => relay !== by);
     for (const relay of others) if (relay.seenAs !== by.seenAs) relay.refresh();
     const address = addressOf(by.seenAs);
-    const known = [before, ...others.map(({ seenAs }) => seenAs)].map(addressOf);
-    if (by.host.isRelay && !known.includes(address)) this.#options.onNewAddress(address);
+    if (!by.host.isRelay || address === addressOf(before)) return;
+    this.#context.failback.addressChanged(address, nowMs);
+    if (!others.some(({ seenAs }) => addressOf(seenAs) === address)) {
+      this.#options.onNewAddress(address);
+    }
   }
 
   /** @param arrival if a relay has passed the datagram on, `from` is what that has seen */

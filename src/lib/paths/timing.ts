@@ -42,6 +42,12 @@ export const PathTiming = {
   firstReturnMs: 1_000,
   /** Maximum of that time. It is longer than routers keep an idle flow. */
   longestReturnMs: 600_000,
+  /** How long after a change of its public address a host probes which uplink new flows take. The time doubles. */
+  firstFailbackMs: 15_000,
+  /** Maximum of that time. */
+  longestFailbackMs: 300_000,
+  /** How long pairs try to leave an uplink that new flows no longer take. */
+  failbackSearchMs: 600_000,
   /** How long a relay is without an answer by UDP before a host also connects by TCP. The spare port has had its try by then. */
   tcpAfterMs: 5_000,
   /** How long a connection stays open after its pair has gone back to UDP. The relay follows meanwhile. */

@@ -9,6 +9,8 @@ export type NatKind = "one-to-one" | "masquerade" | "random";
 interface Flow {
   readonly inside: string;
   readonly remote: string;
+  /** That of the uplink on which it began. */
+  readonly address: string;
   /** Null: it began while the router had no rules, and is never translated. */
   readonly port: number | null;
   usedAtMs: number;
@@ -20,6 +22,10 @@ export class Nat {
   hasRules = true;
   /** The place inside to which an opened port leads, by that port. */
   readonly forwarded = new Map<number, string>();
+  /** The address of a second uplink, and whether a new flow takes that. */
+  backup: { readonly address: string; isChosen: () => boolean } | null = null;
+  /** Packets on the second uplink, in both directions. */
+  backupPackets = 0;
   #flows: Flow[] = [];
 
   /** @param target the address behind a `one-to-one` router */
@@ -40,24 +46,36 @@ export class Nat {
         this.#find(nowMs, (one) => one.port === port && one.remote === remote) !== undefined;
       if (this.kind === "random") port = 1024 + this.prng.below(64_000);
       while (isTaken()) port = 1024 + this.prng.below(64_000);
-      flow = this.#add({ inside, remote, port: this.hasRules ? port : null, usedAtMs: nowMs });
+      const { address } = this.backup?.isChosen() ? this.backup : this;
+      flow = this.#add({
+        inside,
+        remote,
+        address,
+        port: this.hasRules ? port : null,
+        usedAtMs: nowMs,
+      });
     }
     flow.usedAtMs = nowMs;
-    return flow.port === null ? null : `${this.address}:${flow.port}`;
+    if (flow.address !== this.address) this.backupPackets++;
+    return flow.port === null ? null : `${flow.address}:${flow.port}`;
   }
 
   /** The destination inside; null: it is dropped. */
   inward(remote: string, to: string, nowMs: number): string | null {
     const [address, port] = to.split(":");
-    if (address !== this.address) return null;
+    if (address !== this.address && address !== this.backup?.address) return null;
     if (this.kind === "one-to-one") return `${this.target}:${port}`;
     const inside = this.forwarded.get(Number(port));
-    const flow = this.#find(nowMs, (one) => one.port === Number(port) && one.remote === remote) ??
+    const flow = this.#find(
+      nowMs,
+      (one) => one.address === address && one.port === Number(port) && one.remote === remote,
+    ) ??
       (inside === undefined
         ? undefined
-        : this.#add({ inside, remote, port: Number(port), usedAtMs: nowMs }));
+        : this.#add({ inside, remote, address, port: Number(port), usedAtMs: nowMs }));
     if (flow === undefined) return null;
     flow.usedAtMs = nowMs;
+    if (flow.address !== this.address) this.backupPackets++;
     return flow.inside;
   }
 

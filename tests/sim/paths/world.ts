@@ -136,7 +136,8 @@ export class World {
     if (from === null) return;
     const [address] = to.split(":");
     const target = this.hosts.find((host) =>
-      address === this.publicAddressOf(host) || host.aliases.includes(address)
+      address === this.publicAddressOf(host) || host.aliases.includes(address) ||
+      address === host.lan.nats.at(-1)?.backup?.address
     )?.lan;
     // No router turns packets back into its own network.
     if (
