@@ -37,6 +37,8 @@ export interface Settings {
   readonly spokeAddresses?: number | undefined;
   /** With `auto`, a pair of hosts uses ChaCha20-Poly1305 if one of them has no AES instructions. Absent: `aes-gcm`. */
   readonly cipher?: "aes-gcm" | "auto" | undefined;
+  /** Whether the outer header of a tunnelled packet carries the inner DSCP. Absent: `on`. */
+  readonly copyDscp?: "on" | "off" | undefined;
   /** TCP port of every manager. */
   readonly controlPort: number;
   /** UDP port of the VXLAN devices of plain networks, 1 … 65535. */

@@ -316,6 +316,8 @@ export interface Projection {
   readonly podLinkLocal?: readonly string[];
   /** Present when the setting of that name is `auto`. */
   readonly cipher?: "auto";
+  /** Present when tunnels copy the inner DSCP to the outer header. */
+  readonly copiesDscp?: true;
   /** The receiver, as the cluster knows it. */
   readonly node: {
     /** Its node id. */

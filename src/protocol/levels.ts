@@ -109,6 +109,8 @@ export const Level = {
    * - A switchover records the MTU from before it, and hosts accept that size until all of them send the new one.
    * - The leader can ask a host for its log.
    * - A host on a slow line asks for more time between its reports.
+   * - Tunnels copy the inner DSCP to the outer header, unless the setting `copyDscp` is `off`.
+   * - A host reports the loss, round trip and public address of its line.
    * - An expired certificate can be replaced by one for the same key.
    * - A host never sends cleartext on a network that it has encrypted, even after a restore. An ingress port can name its network.
    * - A switchover can be cancelled, and the network then remembers its last epoch.

@@ -193,6 +193,7 @@ Deno.test("links are the same as in iproute2", sanitized, async () => {
     // The kernel's defaults.
     udpZeroChecksum6Transmit: false,
     udpZeroChecksum6Receive: false,
+    copiesDscp: false,
   });
   assert.equal(vxlan.group, 7);
   assert.deepEqual([vxlan.bridgePort?.learning, vxlan.bridgePort?.isolated], [false, true]);

@@ -26,6 +26,7 @@
 export { Ability, findTableLack, isLack } from "./ability.ts";
 export { UNTRIED } from "../../protocol/mod.ts";
 export type { BurstLimit } from "./bursts.ts";
+export { type DscpOption, formatDscpChange, needsDscpChange, planDscp } from "./dscp.ts";
 export { encryptedVxlan } from "./encrypted_vxlan.ts";
 export type {
   FrameChannel,

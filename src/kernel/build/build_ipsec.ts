@@ -90,7 +90,7 @@ export function buildIpsec(projection: Projection, reachOf: ReachOf): BuiltIpsec
  * otherwise cost a rotation.
  */
 function buildFar(
-  { sites, node }: Projection,
+  { sites, node, copiesDscp }: Projection,
   reachOf: ReachOf,
   ipsec: Omit<DesiredFar, "mtuBytes" | "hasIpv6" | "isRelay">,
 ): DesiredFar | null {
@@ -100,6 +100,7 @@ function buildFar(
     ...ipsec,
     mtuBytes: carrierMtuBytes(sites),
     ...(sites.hasIpv6 === true && { hasIpv6: true }),
+    ...(copiesDscp && { copiesDscp }),
     isRelay: own.isRelay,
   };
 }

@@ -23,7 +23,7 @@ import { buildRemotes } from "./build_remotes.ts";
 /** All of a projection that a network's build may read beside that network. */
 type Surroundings = Pick<
   Projection,
-  "node" | "sites" | "transit" | "plainVxlanPort" | "realPrefixes"
+  "node" | "sites" | "transit" | "plainVxlanPort" | "realPrefixes" | "copiesDscp"
 >;
 
 /** A network without what depends on keys, or on this host's attachments. */
@@ -41,7 +41,7 @@ const lastBuilds = new WeakMap<ProjectedNetwork, readonly [Surroundings, BuiltNe
 
 /** The networks by id, in the order of the projection. @param reachOf of this projection */
 export function buildNetworks(
-  { networks, node, sites, transit, plainVxlanPort, realPrefixes }: Projection,
+  { networks, node, sites, transit, plainVxlanPort, realPrefixes, copiesDscp }: Projection,
   reachOf: ReachOf,
 ): ReadonlyMap<Id, BuiltNetwork> {
   const surroundings: Surroundings = {
@@ -50,6 +50,7 @@ export function buildNetworks(
     ...(sites && { sites }),
     ...(transit && { transit }),
     ...(realPrefixes && { realPrefixes }),
+    ...(copiesDscp && { copiesDscp }),
   };
   return new Map(networks.map((network) => {
     const [before, last] = lastBuilds.get(network) ?? [];
@@ -80,7 +81,7 @@ function buildNetwork(
   network: ProjectedNetwork,
   reachOf: ReachOf,
 ): BuiltNetwork["desired"] {
-  const { node, plainVxlanPort } = surroundings;
+  const { node, plainVxlanPort, copiesDscp } = surroundings;
   const { id, name, vni, port, unguardedNodes, subnet6, rules } = network;
   const { subnet, endpoints } = network;
   const routed = routesOf(network);
@@ -98,6 +99,7 @@ function buildNetwork(
     ...(network.switchover && { switchover: { ...network.switchover, plainPort: plainVxlanPort } }),
     ...(routed.length > 0 && { routed }),
     ...(realPrefixes.length > 0 && { realPrefixes }),
+    ...(copiesDscp && { copiesDscp }),
     ...(hasFailoverGroups(network) && { answersEchoes: true }),
     ...(rules &&
       {

@@ -34,12 +34,17 @@ export interface Tunnels {
 
 /** A target that only the wrong kind of tunnel would reach is left out: nothing falls back to the clear. */
 export function buildTunnels(projection: Projection): Tunnels {
+  const { copiesDscp } = projection;
   const ways = [...buildPlain(projection), ...buildEncrypted(projection)]
     .filter(({ peers }) => peers.size > 0);
   const peersOn = (way: TunnelWay) => ways.find((one) => one.way === way)?.peers;
   const inClear = new Map(peersOn("plain")?.values().map((end) => [end.vtepAddress, end.identity]));
   return {
-    tunnels: ways.map((way) => ({ ...way, peers: [...way.peers.values()] })),
+    tunnels: ways.map((way) => ({
+      ...way,
+      ...(copiesDscp && { copiesDscp }),
+      peers: [...way.peers.values()],
+    })),
     successors: () =>
       nearHosts(projection).flatMap((host) => {
         const sealed = peersOn("sealed")?.get(host.nodeId)?.identity;

@@ -23,12 +23,14 @@ import { CARRIER_PORT, CARRIER_VNI, farAddressOf } from "../../protocol/mod.ts";
 import {
   batch,
   deletion,
+  type DscpOption,
   isOnlyFromOwnPort,
   LINK_GROUP,
   LOCAL_PORT_RANGE,
   NOTHING,
   type ObservedNamespace,
   onlyFrom,
+  planDscp,
   planPresentSettings,
   type RangeEnd,
   type Setting,
@@ -39,7 +41,7 @@ import { carrierMacOf, CARRIERS, FAR_NAMESPACE } from "./names.ts";
 import { type FarStep, makeCarrier, setGuard, setUp, toXfrm } from "./steps.ts";
 
 /** What the far side depends on. */
-export interface DesiredCarrier {
+export interface DesiredCarrier extends DscpOption {
   /** Of this node. */
   readonly index: number;
   /** MTU of the carrier. */
@@ -163,6 +165,7 @@ function planCarrier(
   for (const other of inPlace) if (other !== link) ask(deleteLink(other.index));
   if (link === undefined) steps.push(makeCarrier(newCarrier(family, desired, end)));
   else if (link.mtuBytes !== mtuBytes) ask(setLink(index, { mtuBytes }));
+  if (link !== undefined) steps.push(...planDscp(FAR_NAMESPACE, link, desired));
   // With the length of the prefix, the last node's address would be the broadcast address.
   if (!addresses.some(isOwn)) ask(addAddress({ index, address, prefixLength: 32 }));
   for (const { peer, ...other } of addresses.filter((one) => !isOwn(one))) {
@@ -177,7 +180,11 @@ function planCarrier(
 }
 
 /** It has no `local` address, so its packets follow the host's routes wherever the host moves. */
-function newCarrier(family: IpFamily, { index, mtuBytes }: DesiredCarrier, end: RangeEnd): NewLink {
+function newCarrier(
+  family: IpFamily,
+  { index, mtuBytes, copiesDscp = false }: DesiredCarrier,
+  end: RangeEnd,
+): NewLink {
   return {
     ...CARRIERS[family],
     address: carrierMacOf(index),
@@ -190,6 +197,7 @@ function newCarrier(family: IpFamily, { index, mtuBytes }: DesiredCarrier, end: 
       // A NAT lets answers in only at the port that packets came from.
       sourcePorts: onlyFrom(CARRIER_PORT, end),
       learning: false,
+      copiesDscp,
       // Translators to IPv6 drop UDP without one. It cannot be changed, so a device of release 0.2.0 stays as it is.
       udpChecksum: true,
       // This only chooses the family.

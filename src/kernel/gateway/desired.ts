@@ -153,6 +153,8 @@ export interface DesiredTunnel {
   readonly mtuBytes: number;
   /** The largest that needs no fragments on its way, if IPv6 has raised the MTU above that. */
   readonly wholeBytes?: number;
+  /** Whether the outer header carries the inner DSCP. Absent: no. */
+  readonly copiesDscp?: boolean;
   /** The members by which a connection can enter, and those to which it can go on. */
   readonly peers: readonly TunnelEnd[];
 }

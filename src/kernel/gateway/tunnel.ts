@@ -60,6 +60,7 @@ import {
   type ObservedNamespace,
   onlyFrom,
   planAddress,
+  planDscp,
   planLink,
   planSettings,
   type RangeEnd,
@@ -162,7 +163,7 @@ function planDevice(desired: DesiredTunnel, observed: Observed): readonly Gatewa
       gateway,
       way === "plain" ? [] : sourcePortSettings(desired.port, rangeEnd),
     ),
-    ...(stays ? [] : [...planDeletion(way, gateway), make]),
+    ...(stays ? planDscp(GATEWAY, link, desired) : [...planDeletion(way, gateway), make]),
     ...planSettings(GATEWAY, kept, tunnelSettings(way)),
     // On a link without an address, a loose `rp_filter` acts as a strict one.
     ...planAddress(GATEWAY, kept, gatewayAddressAt(IPV4, index), TUNNELS[way].name),
@@ -175,7 +176,10 @@ function macOf(identity: string): MacText {
   return formatMac(Uint8Array.of(2, 0, ...IpAddress.parse(identity).toBytes()));
 }
 
-function newLink({ way, local, port, mtuBytes }: DesiredTunnel, end: RangeEnd): NewLink {
+function newLink(
+  { way, local, port, mtuBytes, copiesDscp = false }: DesiredTunnel,
+  end: RangeEnd,
+): NewLink {
   return {
     ...TUNNELS[way],
     address: macOf(local.identity),
@@ -187,6 +191,7 @@ function newLink({ way, local, port, mtuBytes }: DesiredTunnel, end: RangeEnd): 
       port,
       local: IpAddress.parse(local.vtepAddress),
       learning: false,
+      copiesDscp,
       udpChecksum: false,
       ...(way === "plain" ? { sourcePorts: ANY_SOURCE_PORT } : encryptedVxlan(onlyFrom(port, end))),
     },

@@ -34,6 +34,7 @@ function linkOf(
     port,
     local: IpAddress.parse(local.vtepAddress),
     learning: false,
+    copiesDscp: false,
     sourcePorts: { low: port, high: port + 1 },
     ...changes,
   } as VxlanInfo;
@@ -105,4 +106,10 @@ Deno.test("an encrypted tunnel is made again if its source port or the namespace
     "no agent_sites",
     "agent_sites from far",
   ]);
+});
+
+Deno.test("a tunnel starts to copy the DSCP without being made again", () => {
+  const steps = plan([{ ...FAR, copiesDscp: true }], ["far"], linkOf(FAR));
+  assert.deepEqual(devicesIn(steps), []);
+  assert.match(steps.flatMap(formatStep).join(), /link set agent_sites type vxlan tos inherit/);
 });

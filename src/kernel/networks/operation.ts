@@ -4,7 +4,7 @@ import type { WorkloadTarget } from "../../model/mod.ts";
 import { formatSender, PORT_TABLES, type Sender } from "../filters/mod.ts";
 import type { DesiredRoute, NameServerAddress } from "../round/mod.ts";
 import { formatRouteChanges, type RouteChanges } from "./endpoint_routes.ts";
-import { ipv6SwitchOf } from "../access/mod.ts";
+import { formatDscpChange, ipv6SwitchOf } from "../access/mod.ts";
 
 /** A link of a sandbox. The index may be one that an earlier operation of the plan chooses. */
 export interface Device {
@@ -56,7 +56,10 @@ export type Operation =
     readonly mtuBytes: number;
     /** The range with which it sends only from `port`, so that IPsec policies can match its packets. Null: it is plain. */
     readonly encryptedFrom: SourcePorts | null;
+    readonly copiesDscp: boolean;
   }
+  /** Changes a VXLAN device in place, so it keeps its socket and its entries. */
+  | { readonly kind: "set-dscp"; readonly device: Device; readonly copiesDscp: boolean }
   | { readonly kind: "set-link"; readonly device: Device; readonly changes: DeviceChanges }
   /** Sets learning and flooding at a port of our bridge. */
   | {
@@ -200,8 +203,10 @@ export function formatOperation(operation: Operation): string {
       const { device, vni, local, port, mtuBytes, encryptedFrom: range } = operation;
       const sourcePort = range === null ? "" : ` srcport ${range.low} ${range.high}`;
       return `link add ${device.name} type vxlan id ${vni} local ${local} dstport ${port}${sourcePort} ` +
-        `mtu ${mtuBytes}`;
+        `${operation.copiesDscp ? "tos inherit " : ""}mtu ${mtuBytes}`;
     }
+    case "set-dscp":
+      return formatDscpChange(operation.device.name, operation);
     case "set-link":
       return `link set ${operation.device.name} ${formatChanges(operation.changes)}`;
     case "set-port":

@@ -7,6 +7,7 @@ import {
   isOnlyFromOwnPort,
   LINK_GROUP,
   LOCAL_PORT_RANGE,
+  needsDscpChange,
   onlyFrom,
   sourcePortSettings,
 } from "../access/mod.ts";
@@ -151,7 +152,10 @@ export function isElsewhere(sandbox: Sandbox): boolean {
   return vxlan?.info?.kind === "vxlan" && vxlan.linkNamespaceId !== sandbox.hostNamespaceId;
 }
 
-type WantedVxlan = Omit<Extract<Operation, { kind: "make-vxlan" }>, "kind" | "mtuBytes">;
+type WantedVxlan = Omit<
+  Extract<Operation, { kind: "make-vxlan" }>,
+  "kind" | "mtuBytes" | "copiesDscp"
+>;
 
 /** Collects operations, and tracks the sandbox as they will leave it. */
 class Planner {
@@ -365,7 +369,7 @@ class Planner {
 
   /** The device goes up last, so that no packet comes in earlier. */
   #planVxlan(bridge: Device, wanted: WantedVxlan): Device {
-    const { mtuBytes } = this.#network;
+    const { mtuBytes, copiesDscp = false } = this.#network;
     const { device } = wanted;
     const found = linkNamed(this.#sandbox.links, device.name);
     if (found !== null && isRightVxlan(found, wanted)) {
@@ -377,11 +381,14 @@ class Planner {
       if (found.master !== bridge.index || !isRightPort(found, this.#vxlanPort)) {
         this.#setPort(found);
       }
+      if (needsDscpChange(found, this.#network)) {
+        this.#devices.push({ kind: "set-dscp", device: deviceOf(found), copiesDscp });
+      }
       if (up === true) this.#setLink(found, { up });
       return found;
     }
     if (found !== null) this.#delete(found);
-    this.#devices.push({ kind: "make-vxlan", ...wanted, mtuBytes });
+    this.#devices.push({ kind: "make-vxlan", ...wanted, mtuBytes, copiesDscp });
     this.#setLink(device, { alias: this.#alias, master: bridge });
     this.#setPort(device);
     this.#setLink(device, { up: true });

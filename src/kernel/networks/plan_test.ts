@@ -726,3 +726,13 @@ Deno.test("a device answers ARP and solicitations after each operation of a swit
     assert.deepEqual(reconcile(kernel, network, []), [], step);
   }
 });
+
+Deno.test("copying of the DSCP is set on a new device, and changed in place on an existing one", () => {
+  const kernel = new SimulatedKernel(SHOP.id);
+  const copying = { ...SHOP, copiesDscp: true } as const;
+  reconcile(kernel, copying, []);
+  assert.deepEqual(
+    [copying, SHOP, SHOP, copying].map((one) => reconcile(kernel, one, []).map(formatOperation)),
+    [[], ["link set vxlan0 type vxlan tos 0"], [], ["link set vxlan0 type vxlan tos inherit"]],
+  );
+});

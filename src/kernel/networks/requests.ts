@@ -25,6 +25,7 @@ export type SandboxRequestOperation = Extract<
       | "make-bridge"
       | "add-bridge-address"
       | "set-link"
+      | "set-dscp"
       | "set-port"
       | "replace-bridge-entry"
       | "delete-bridge-entry"
@@ -47,6 +48,8 @@ export function sandboxRequests(operation: Operation, alias: string): readonly R
     }
     case "set-link":
       return [setLink(operation.device.index, linkChangesOf(operation.changes))];
+    case "set-dscp":
+      return [setLink(operation.device.index, { vxlan: { copiesDscp: operation.copiesDscp } })];
     case "set-port":
       return [portRequest(operation.device.index, operation)];
     case "replace-bridge-entry":
@@ -87,7 +90,10 @@ function bridgeRequests(
  * was made, so that is its underlay. (Moving the device there later would block the kernel for 16 ms.)
  */
 export function vxlanRequest(
-  { device, vni, port, local, mtuBytes, encryptedFrom }: Extract<Operation, { kind: "make-vxlan" }>,
+  { device, vni, port, local, mtuBytes, encryptedFrom, copiesDscp }: Extract<
+    Operation,
+    { kind: "make-vxlan" }
+  >,
   sandboxFd: number,
   bursts: BurstLimit,
 ): Request {
@@ -105,6 +111,7 @@ export function vxlanRequest(
       local: IpAddress.parse(local),
       learning: false,
       proxy: true,
+      copiesDscp,
       // RFC 7348 section 5: the checksum should be zero. Encrypted packets have a better one.
       udpChecksum: false,
       ...(encryptedFrom === null
@@ -162,7 +169,7 @@ function portRequest(
 function entryRequest(
   operation: Exclude<
     SandboxRequestOperation,
-    { kind: "make-bridge" | "add-bridge-address" | "set-link" | "set-port" }
+    { kind: "make-bridge" | "add-bridge-address" | "set-link" | "set-dscp" | "set-port" }
   >,
 ): Request {
   const { index } = operation.device;

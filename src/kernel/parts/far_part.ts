@@ -258,9 +258,9 @@ export class FarPart implements KernelPart, FarSide {
 }
 
 function carrierOf(
-  { host: { index }, mtuBytes, hasIpv6 = false, isRelay }: DesiredFar,
+  { host: { index }, mtuBytes, hasIpv6 = false, isRelay, copiesDscp = false }: DesiredFar,
 ): DesiredCarrier {
-  return { index, mtuBytes, hasIpv6, isRelay };
+  return { index, mtuBytes, hasIpv6, isRelay, copiesDscp };
 }
 
 /** Those of the host's namespace, while it has a far side. */

@@ -59,6 +59,8 @@ export interface DesiredFar extends DesiredIpsec {
   readonly mtuBytes: number;
   /** True when paths may be over IPv6. */
   readonly hasIpv6?: boolean;
+  /** Whether the outer header carries the inner DSCP. Absent: no. */
+  readonly copiesDscp?: boolean;
   /** Whether it passes on ESP between other hosts. */
   readonly isRelay: boolean;
 }
@@ -119,6 +121,8 @@ export interface DesiredNetwork extends IpsecNetwork, ProjectedOptions {
   readonly realPrefixes?: readonly string[];
   /** Present when peers may watch this host, because endpoints of the network stand in for each other. */
   readonly answersEchoes?: true;
+  /** Whether the outer header carries the inner DSCP. Absent: no. */
+  readonly copiesDscp?: boolean;
   /** Which host may send with which of its addresses. */
   readonly grants: DesiredGrants;
 }

@@ -67,6 +67,7 @@ export const updateCluster: Decide<"cluster.update"> = (tables, body) => {
         settings.addressPool !== cluster.settings.addressPool ||
         settings.minUnderlayMtuBytes !== cluster.settings.minUnderlayMtuBytes ||
         settings.cipher !== cluster.settings.cipher ||
+        settings.copyDscp !== cluster.settings.copyDscp ||
         settings.workAlone !== cluster.settings.workAlone ||
         settings.podLinkLocal !== cluster.settings.podLinkLocal ||
         settings.siteMtuBytes !== cluster.settings.siteMtuBytes;

@@ -504,7 +504,7 @@ function labelsOf(text: string | undefined): Labels {
 }
 
 function settingsOf(options: Options) {
-  const { addressPool, workAlone, cipher, ...others } = options;
+  const { addressPool, workAlone, cipher, copyDscp, ...others } = options;
   const numbers = Object.entries(others).filter(([key]) =>
     key in DEFAULT_SETTINGS || key === "siteMtuBytes" || key === "spokeAddresses"
   )
@@ -514,6 +514,7 @@ function settingsOf(options: Options) {
     ...(addressPool && { addressPool }),
     ...(workAlone && { workAlone }),
     ...(cipher && { cipher }),
+    ...(copyDscp && { copyDscp }),
   };
 }
 

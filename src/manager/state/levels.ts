@@ -112,6 +112,12 @@ const CIPHER: FeatureOf<{ readonly settings: Partial<Settings> }> = {
   isIn: ({ settings }) => settings.cipher !== undefined,
 };
 
+const COPY_DSCP: FeatureOf<{ readonly settings: Partial<Settings> }> = {
+  level: Level.unattended,
+  what: "The setting copy-dscp",
+  isIn: ({ settings }) => settings.copyDscp !== undefined,
+};
+
 const CHACHA: Feature = { level: Level.spokes, what: "A host's stance on ChaCha20" };
 
 const CHACHA_OF_NODE: FeatureOf<{ readonly node: { readonly facts: NodeFacts } }> = {
@@ -248,9 +254,10 @@ const COMMAND_FEATURES: {
     POD_LINK_LOCAL,
     SPOKE_ADDRESSES,
     CIPHER,
+    COPY_DSCP,
     CHACHA_OF_NODE,
   ],
-  "cluster.update": [SITE_MTU, WORK_ALONE, POD_LINK_LOCAL, SPOKE_ADDRESSES, CIPHER],
+  "cluster.update": [SITE_MTU, WORK_ALONE, POD_LINK_LOCAL, SPOKE_ADDRESSES, CIPHER, COPY_DSCP],
   "cluster.recover": [
     { ...PLACE, isIn: ({ node }) => hasPlace(node) },
     { ...CHACHA, isIn: ({ node }) => node?.facts.chacha !== undefined },

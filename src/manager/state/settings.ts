@@ -33,6 +33,7 @@ const fields = {
   podLinkLocal: array(linkLocal, 0, 16),
   spokeAddresses: integer(1, 16_384),
   cipher: oneOf("aes-gcm", "auto"),
+  copyDscp: oneOf("on", "off"),
   controlPort: integer(1, 65535),
   plainVxlanPort: integer(1, 65535),
   encryptedVxlanPortBase: integer(1024, 65536 - SLOTS),

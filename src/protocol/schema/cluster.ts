@@ -30,6 +30,7 @@ const settingFields = {
   podLinkLocal: z.array(addressText).optional(),
   spokeAddresses: wholeNumber.optional(),
   cipher: z.enum(["aes-gcm", "auto"]).optional(),
+  copyDscp: z.enum(["on", "off"]).optional(),
   controlPort: wholeNumber,
   plainVxlanPort: wholeNumber,
   encryptedVxlanPortBase: wholeNumber,

@@ -264,6 +264,7 @@ Deno.test("golden: ip -d link show type vxlan", () => {
       udpChecksum: false,
       udpZeroChecksum6Transmit: false,
       udpZeroChecksum6Receive: false,
+copiesDscp: false,
     },
     bridgePort: null,
     statistics: null,

@@ -87,6 +87,8 @@ const PROJECTION: Rows<Projection> = {
   // `off` deletes the copies.
   workAlone: "lazy",
   cipher: "lazy",
+  // An offline boot must not reveal the class again after the setting was turned off.
+  copiesDscp: ({ copiesDscp }) => copiesDscp ? ["on"] : [],
   // The host's own records vouch for its places.
   keepsPlaces: "lazy",
   revoked: "lazy",

@@ -151,6 +151,13 @@ Deno.test("a link-local address that pods have lost leaves the disk at once", ()
   assert.equal(boot().found?.revision, 7);
 });
 
+Deno.test("turning copy-dscp off reaches the disk at once", () => {
+  const { kept, disk } = hostWith({ ...projectionWith(["a"]), copiesDscp: true });
+  assert.match(disk.text, /copiesDscp/);
+  kept.keep(projectionWith(["a"]));
+  assert.doesNotMatch(disk.text, /copiesDscp/);
+});
+
 Deno.test("no copy is used that may know less than the kernel", () => {
   const { start, run } = hostWith(projectionWith(["a"]));
   assert.equal(start({ bootKeys: { has: () => false } }).found, null, "the journal is lost");

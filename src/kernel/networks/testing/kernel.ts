@@ -134,13 +134,20 @@ export class SimulatedKernel {
         box.addresses.push(addressOf(operation));
         return;
       case "make-vxlan": {
-        const { device, vni, port, mtuBytes, encryptedFrom } = operation;
+        const { device, vni, port, mtuBytes, encryptedFrom, copiesDscp } = operation;
         const sourcePorts = encryptedFrom ?? ANY_SOURCE_PORT;
         const local = IpAddress.parse(operation.local);
-        const info = { ...VXLAN, vni, port, local, sourcePorts };
+        const info = { ...VXLAN, vni, port, local, sourcePorts, copiesDscp };
         const isFar = [FAR_VXLAN, DETOUR_DEVICES.far.name].includes(device.name);
         const linkNamespaceId = isFar ? FAR_NAMESPACE_ID : 0;
         this.#addLink(box, { ...LINK, ...device, mtuBytes, info, linkNamespaceId });
+        return;
+      }
+      case "set-dscp": {
+        const link = present(box, operation.device);
+        assert(link.info?.kind === "vxlan", "it is a VXLAN device");
+        const info = { ...link.info, copiesDscp: operation.copiesDscp };
+        box.links.set(link.index, { ...link, info });
         return;
       }
       case "set-link":
@@ -286,6 +293,7 @@ const VXLAN: VxlanInfo = {
   udpChecksum: false,
   udpZeroChecksum6Transmit: false,
   udpZeroChecksum6Receive: false,
+  copiesDscp: false,
 };
 
 function addressOf(

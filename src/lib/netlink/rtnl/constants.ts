@@ -91,6 +91,7 @@ export const IFLA_VXLAN_GROUP = 2;
 export const IFLA_VXLAN_LINK = 3;
 export const IFLA_VXLAN_LOCAL = 4;
 export const IFLA_VXLAN_TTL = 5;
+export const IFLA_VXLAN_TOS = 6;
 export const IFLA_VXLAN_LEARNING = 7;
 export const IFLA_VXLAN_AGEING = 8;
 export const IFLA_VXLAN_PORT_RANGE = 10;

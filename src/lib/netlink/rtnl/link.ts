@@ -63,7 +63,7 @@ export interface LinkChanges {
    * different ifindex if the old one is taken there.
    */
   readonly namespaceFd?: number;
-  /** Options of a VXLAN device; VNI and port cannot change. */
+  /** Options of a VXLAN device; VNI and port cannot change. The kernel refuses them in a request that also sets the MTU. */
   readonly vxlan?: VxlanChanges;
   /** Options of a bridge. */
   readonly bridge?: Omit<Bridge, "kind">;

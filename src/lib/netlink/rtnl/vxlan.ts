@@ -4,6 +4,9 @@ import { type AttributeWriter, checkRange } from "../attribute_writer.ts";
 import { checkIfindex } from "./check.ts";
 import * as c from "./constants.ts";
 
+/** The value of `IFLA_VXLAN_TOS` that iproute2 calls `inherit`. Any other value is a fixed TOS. */
+const TOS_INHERIT = 1;
+
 /**
  * A VXLAN device to make (RFC 7348). Omitted options have the kernel's default. The default port is 8472,
  * not IANA's 4789.
@@ -25,6 +28,8 @@ export interface Vxlan {
   readonly sourcePorts?: SourcePorts;
   /** Time to live of the outer packet; 0 inherits the inner one's. */
   readonly ttl?: number;
+  /** Copy the inner DSCP to the outer header. The ECN bits are copied either way. */
+  readonly copiesDscp?: boolean;
   /** Learn MAC addresses from received packets. Usually false, because it lets senders forge FDB entries. */
   readonly learning?: boolean;
   /** How long a learned entry lives. */
@@ -48,7 +53,10 @@ export interface SourcePorts {
 }
 
 /** Options of a VXLAN device that can change later. */
-export type VxlanChanges = Pick<Vxlan, "local" | "remote" | "learning" | "ageingSeconds">;
+export type VxlanChanges = Pick<
+  Vxlan,
+  "local" | "remote" | "learning" | "ageingSeconds" | "copiesDscp"
+>;
 
 /** A VXLAN device. */
 export interface VxlanInfo {
@@ -68,6 +76,8 @@ export interface VxlanInfo {
   readonly sourcePorts: SourcePorts;
   /** Time to live of the outer packet; 0 inherits the inner one's. */
   readonly ttl: number;
+  /** It copies the inner DSCP to the outer header. */
+  readonly copiesDscp: boolean;
   /** It learns MAC addresses from received packets. */
   readonly learning: boolean;
   /** How long a learned entry lives. */
@@ -96,6 +106,7 @@ export function writeVxlan(writer: AttributeWriter, vxlan: Vxlan): void {
     writer.u32(c.IFLA_VXLAN_LINK, vxlan.underlayIndex);
   }
   if (vxlan.ttl !== undefined) writer.u8(c.IFLA_VXLAN_TTL, vxlan.ttl);
+  writeTos(writer, vxlan);
   writer.u32(c.IFLA_VXLAN_ID, vxlan.vni);
   writeEnds(writer, vxlan);
   writeFlag(writer, c.IFLA_VXLAN_LEARNING, vxlan.learning);
@@ -108,8 +119,13 @@ export function writeVxlan(writer: AttributeWriter, vxlan: Vxlan): void {
 /** Writes those attributes of `IFLA_INFO_DATA` that can change later. */
 export function writeVxlanChanges(writer: AttributeWriter, changes: VxlanChanges): void {
   if (changes.ageingSeconds !== undefined) writer.u32(c.IFLA_VXLAN_AGEING, changes.ageingSeconds);
+  writeTos(writer, changes);
   writeEnds(writer, changes);
   writeFlag(writer, c.IFLA_VXLAN_LEARNING, changes.learning);
+}
+
+function writeTos(writer: AttributeWriter, { copiesDscp }: VxlanChanges): void {
+  if (copiesDscp !== undefined) writer.u8(c.IFLA_VXLAN_TOS, copiesDscp ? TOS_INHERIT : 0);
 }
 
 function writeEnds(writer: AttributeWriter, { local, remote }: VxlanChanges): void {
@@ -153,6 +169,7 @@ export function readVxlan(reader: AttributeReader | null): VxlanInfo {
     port: 0,
     sourcePorts: { low: 0, high: 0 },
     ttl: 0,
+    copiesDscp: false,
     learning: false,
     ageingSeconds: 0,
     proxy: false,
@@ -188,6 +205,9 @@ function readVxlanAttribute(vxlan: Filling<VxlanInfo>, reader: AttributeReader):
       break;
     case c.IFLA_VXLAN_TTL:
       vxlan.ttl = reader.u8();
+      break;
+    case c.IFLA_VXLAN_TOS:
+      vxlan.copiesDscp = reader.u8() === TOS_INHERIT;
       break;
     case c.IFLA_VXLAN_LEARNING:
       vxlan.learning = reader.u8() !== 0;

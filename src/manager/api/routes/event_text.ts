@@ -38,6 +38,7 @@ const UNSET: ReadonlyMap<string, string> = new Map([
   ["ingress", "allow"],
   ["siteMtuBytes", "default"],
   ["workAlone", "on"],
+  ["copyDscp", "on"],
 ]);
 
 /** An event as one line for people, without its time. */

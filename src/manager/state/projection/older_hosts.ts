@@ -264,6 +264,7 @@ export const OLDER_HOSTS: Rows<Projection> = {
   revoked: hidden(Level.services),
   podLinkLocal: ignored(Level.edge, "the setting"),
   cipher: [ignored(Level.spokes, "speed"), { auto: known }],
+  copiesDscp: ignored(Level.unattended, "the priority of marked packets"),
   node: [known, {
     id: known,
     index: known,

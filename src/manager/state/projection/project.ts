@@ -74,6 +74,8 @@ export function project(
     ...(keepsPlaces(tables, nodeId) && { keepsPlaces: true }),
     ...(revoked.length > 0 && { revoked }),
     ...(settings.cipher === "auto" && { cipher: settings.cipher }),
+    // Below that level, nobody could turn it off.
+    ...(tables.level >= Level.unattended && settings.copyDscp !== "off" && { copiesDscp: true }),
     ...(!!settings.podLinkLocal?.length && { podLinkLocal: settings.podLinkLocal }),
     node: {
       id: node.id,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { encodeNews, PieceReader } from "../../../base/mod.ts";
 import { reachIn } from "../../../protocol/mod.ts";
-import { hashOf, idOf, type StateConversation } from "../conversation_test.ts";
+import { hashOf, idOf, StateConversation } from "../conversation_test.ts";
 import { NOTHING_INSTALLED, project } from "../mod.ts";
 import { projected } from "../testing/projection.ts";
 import { oneSite, sayAll, twoSites } from "../testing/sites.ts";
@@ -110,4 +110,15 @@ Deno.test("the address of a far worker opens nothing in a subnet", () => {
   const talk = twoSites("network shop subnet=10.9.0.0/24", "describe host3 level=5 vtep=10.9.0.7");
   assert.deepEqual(projected(talk, "host3").membersInSubnets, ["10.9.0.7"]);
   assert.deepEqual(projected(talk, "host2").membersInSubnets, []);
+});
+
+Deno.test("hosts copy the DSCP from the level at which the setting can turn that off", () => {
+  const talk = new StateConversation();
+  const copies = () => projected(talk, "host1").copiesDscp;
+  assert.equal(projected(oneSite(), "host1").copiesDscp, undefined);
+  assert.match(oneSite().say("set copyDscp=off"), /not valid at the level/);
+  sayAll(talk, "init host1 level=13");
+  assert.equal(copies(), true);
+  sayAll(talk, "set copyDscp=off");
+  assert.equal(copies(), undefined);
 });

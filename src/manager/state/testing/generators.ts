@@ -23,7 +23,8 @@ export const GENERATORS = {
     const level = Math.min(state.level + 1, OWN_LEVEL);
     return [`describe host1 level=${level}`, `raise ${level}`];
   },
-  "cluster.update": () => ["set subnetPrefixLength=28|siteMtuBytes=1300|workAlone=off|cipher=auto"],
+  "cluster.update":
+    () => ["set subnetPrefixLength=28|siteMtuBytes=1300|workAlone=off|cipher=auto|copyDscp=off"],
   "cluster.recover": ({ state, fresh }) => {
     const secrets = [...state.keyedIds].map((_, at) => fresh + at);
     return [`recover ${fresh} keep=host1 secrets=${secrets}`];

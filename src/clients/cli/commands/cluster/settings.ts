@@ -33,6 +33,7 @@ const SETTINGS: {
   podLinkLocal: ["pod-link-local", addresses],
   spokeAddresses: ["spoke-addresses", integer("COUNT", 1)],
   cipher: ["cipher", choice("CIPHER", ["aes-gcm", "auto"])],
+  copyDscp: ["copy-dscp", choice("SWITCH", ["on", "off"])],
 };
 
 const DEFAULTS: Settings = {
@@ -42,6 +43,7 @@ const DEFAULTS: Settings = {
   podLinkLocal: [],
   spokeAddresses: spokeAddressesOf({}),
   cipher: "aes-gcm",
+  copyDscp: "on",
 };
 
 const KEYS = Object.keys(SETTINGS) as readonly (keyof Settings)[];
