@@ -89,6 +89,15 @@ groups:
           summary: "Hosts in spoke {{ $labels.site }} are unreachable: {{ $value }}"
           description: "If they are still running, their traffic is unaffected, but they receive no updates."
           command: "agent site inspect {{ $labels.site }}"
+      - alert: AgentLineDegraded
+        expr: max without (instance) (last_over_time(agent_site_line_degraded[2m])) == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The line of site {{ $labels.site }} is lossy or congested"
+          description: "Connections are slower, and calls may break up. Check the site's router and provider."
+          command: "agent site inspect {{ $labels.site }}"
       - alert: AgentFault
         expr: agent_notices{tone="bad",subject!="spokes"} > 0
         for: 5m

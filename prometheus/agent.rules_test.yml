@@ -96,3 +96,18 @@ tests:
         exp_samples:
           - { labels: '{alertname="AgentSpokeDown",site="shop3"}', value: 1 }
           - { labels: '{alertname="AgentSpokeDown",site="shop4"}', value: 1 }
+
+  - name: a degraded line alerts despite a gap and a new leader, and a brief one does not
+    interval: 1m
+    input_series:
+      - series: agent_site_line_degraded{site="shop3",instance="host1"}
+        values: "1x6 stale"
+      - series: agent_site_line_degraded{site="shop3",instance="host2"}
+        values: "_x8 1x10"
+      - series: agent_site_line_degraded{site="shop4",instance="host2"}
+        values: "0x8 1x5"
+    promql_expr_test:
+      - expr: count by (alertname, site) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - { labels: '{alertname="AgentLineDegraded",site="shop3"}', value: 1 }

@@ -268,6 +268,7 @@ export async function startHost(
     plainRates: () => plainRates.take(agent.projection()?.networks ?? []),
     paths: () => farPaths.list(),
     relayPaths: () => farPaths.relays(),
+    line: () => farPaths.line(),
     pathRevision: () => paths.revision,
     onIdentity: (identity, trust) => manager.setIdentity(identity, trust),
     onAccepted: (incarnation, committed) => manager.settle(agent.role, incarnation, committed),

@@ -66,6 +66,13 @@ export function alerts(): readonly Alert[] {
       say.spokeDown("{{ $labels.site }}", "{{ $value }}"),
     ],
     [
+      "LineDegraded",
+      // The series has gaps while a bad line is down, and moves with the leader.
+      "max without (instance) (last_over_time(agent_site_line_degraded[2m])) == 1",
+      "10m",
+      say.lineDegraded("{{ $labels.site }}"),
+    ],
+    [
       "Fault",
       'agent_notices{tone="bad",subject!="spokes"} > 0',
       "5m",

@@ -28,7 +28,7 @@ export { lackingNotices, nodeFaultNotices } from "./cluster_notices.ts";
 export type { HealthSubject, Notice, Observation } from "./notice.ts";
 export { headlineOf, leaderTimeMs, noticesOf } from "./notices.ts";
 export { offlineCheckupOf } from "./offline_checkup.ts";
-export { roundTripWords, wayWords } from "./path_words.ts";
+export { formatLine, lineWords, roundTripWords, wayWords } from "./path_words.ts";
 export { countedNetworks, formatRefused, refusalNotices } from "./rule_notices.ts";
 export { tcpNotices } from "./site_notices.ts";
 export { upgradeNotices } from "./upgrade_notices.ts";

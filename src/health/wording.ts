@@ -136,6 +136,14 @@ export const spokeDown = (site: string, hosts: string): Notice => ({
   command: `agent site inspect ${site}`,
 });
 
+export const lineDegraded = (site: string): Notice => ({
+  subject: "peers",
+  tone: "warn",
+  title: `The line of site ${site} is lossy or congested`,
+  text: "Connections are slower, and calls may break up. Check the site's router and provider.",
+  command: `agent site inspect ${site}`,
+});
+
 export const justSilent = (host: string): Notice => ({
   ...silentHost(host, null),
   text: "The host has just disconnected from the leader. This is normal for a few seconds " +

@@ -7,6 +7,7 @@ import type {
   ClosingPrefix,
   DrainOrder,
   HostRate,
+  LineMeasurement,
   NodeFacts,
   NodeLog,
   PeerLiveness,
@@ -98,6 +99,8 @@ export interface HostAgentOptions {
   readonly paths?: () => readonly PeerPath[] | null;
   /** The paths to the relays. */
   readonly relayPaths?: () => readonly RelayPath[];
+  /** The line to other sites; null or absent: it is not measured. */
+  readonly line?: () => LineMeasurement | null;
   /** Changes whenever something changes that affects packets to other hosts. */
   readonly pathRevision: () => number;
   /** Probes the peers of a network. */

@@ -128,6 +128,10 @@ export interface FaultArguments {
   "answers-lost": never;
   /** The subject answers the host's pings, and gets none of its packets by any way. */
   "packets-lost": never;
+  /** The host loses pings to all relays of other sites. */
+  "line-lossy": never;
+  /** Its round trips to all of them are very long. */
+  "line-congested": never;
   /** Docker does not have all that it should. */
   "docker": "reason";
   /** A container lacks an alias on other hosts, or has data under a name that it shares with one there. */

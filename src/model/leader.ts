@@ -3,6 +3,7 @@ import type { ClockSkew, Outcome } from "./cluster.ts";
 import type { Command, CommandBodies } from "./command.ts";
 import type { Fault } from "./fault.ts";
 import type { MemberEpochs, ReportedIpsec, UnguardedNetworks } from "./protocol.ts";
+import type { Line } from "./sites.ts";
 
 /** The caller that requests a change, and the id by which a retry is recognized. */
 export interface RequestOrigin {
@@ -111,6 +112,8 @@ export interface Liveness extends ClockSkew {
   readonly lastSeenAtMs: number | null;
   /** The faults in its last report, and those that the leader has found with it. */
   readonly hostFaults: readonly Fault[];
+  /** Absent: the node is not alive, or has not measured it. */
+  readonly line?: Line;
   /** Packets that its IPsec has carried and refused. */
   readonly ipsec: ReportedIpsec | null;
   /** Networks that are on the node although its kernel cannot guard them. */

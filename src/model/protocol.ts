@@ -7,7 +7,7 @@ import type { PeerFault } from "./pair_check.ts";
 import type { RefusedSa } from "./projection.ts";
 import type { ReportedUpgrade, UpgradeOrder } from "./releases/rollout.ts";
 import type { UnreadyWorkload, WorkloadVerdict } from "./services.ts";
-import type { MachineClaims, PeerPath } from "./sites.ts";
+import type { Line, MachineClaims, PeerPath } from "./sites.ts";
 import type { HostRate, PeerRate } from "./traffic.ts";
 
 /** A manager, as members reach it. */
@@ -338,6 +338,8 @@ export interface NodeReport {
    * Absent below the format level of sites, too.
    */
   readonly paths?: readonly PeerPath[] | undefined;
+  /** Sent together with `paths`, from format level 13 on, while a relay of a different site answers. */
+  readonly line?: Line | undefined;
   /** The node's certificate and root CAs. */
   readonly credentials?: ReportedCredentials | undefined;
   /** Absent: the host has no release key, and keeps no programs. Absent below format level 12, too. */

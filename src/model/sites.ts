@@ -165,6 +165,23 @@ export interface PeerPath {
   readonly isByTcp?: boolean;
 }
 
+/** A host's line to other sites, as its pings to a relay there show it. */
+export interface Line {
+  /** `lossy`: 5 % of the pings are lost. `congested`: a round trip takes 1.5 s. Either has lasted for 30 s. */
+  readonly condition: "ok" | "lossy" | "congested";
+  /** Share of roughly the last 200 pings that got no answer, 0 … 1. Null: there were too few. */
+  readonly lossRatio: number | null;
+  /** The smoothed round trip, including the time in queues. */
+  readonly roundTripMs: number;
+  /** The IP address at which the relay sees the host. Null: they have no direct UDP path. */
+  readonly publicAddress: string | null;
+  /** `tcp` if the host tunnels packets over TCP. Otherwise `relayed` if a path with traffic uses a relay. */
+  readonly path: "direct" | "relayed" | "tcp";
+}
+
+/** The part of a {@linkcode Line} that pings measure. */
+export type LineMeasurement = Omit<Line, "path">;
+
 /** `translated`: the joining host has seen the probe come from a different address, so a NAT is in between. */
 export type ProbeResult = "answered" | "silent" | "translated";
 

@@ -2,6 +2,8 @@
 import type { Id } from "../base/mod.ts";
 import type {
   CheckedPath,
+  Line,
+  LineMeasurement,
   Node,
   PeerPath,
   ProjectedSites,
@@ -84,7 +86,7 @@ export function checkedPathOf({ way, relayId, roundTripMs, isByTcp }: CheckedPat
 }
 
 /** Minimum round trip of a path that is too slow for checks and traces. A geostationary satellite stays below it. */
-const SLOW_PATH_MS = 1_000;
+export const SLOW_PATH_MS = 1_000;
 
 /** What follows "the line" in a message, if either end has measured such a round trip; otherwise null. */
 export function congestionOf(
@@ -141,3 +143,16 @@ export function reachIn({ sites, node }: Pick<Projection, "sites" | "node">): Re
 
 /** What the transit keys are called where a network's name stands. No network can have it. */
 export const TRANSIT_NAME = "transit keys";
+
+/** Orders lines from the best to the worst. */
+export function compareLines(a: LineMeasurement, b: LineMeasurement): number {
+  return Number(a.condition !== "ok") - Number(b.condition !== "ok") ||
+    (a.lossRatio ?? 0) - (b.lossRatio ?? 0) || a.roundTripMs - b.roundTripMs;
+}
+
+/** The line of a site is the worst that one of its hosts reports. */
+export function lineOfSite(
+  hosts: readonly { readonly line?: Line | undefined }[],
+): Line | undefined {
+  return hosts.flatMap(({ line }) => line ?? []).sort(compareLines).at(-1);
+}

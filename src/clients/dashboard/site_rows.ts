@@ -1,3 +1,4 @@
+import { formatLine } from "../../health/mod.ts";
 import type { SiteSummary } from "../../protocol/schema/mod.ts";
 import type { Sight } from "./lookout.ts";
 import type { Matcher } from "./search.ts";
@@ -24,17 +25,23 @@ export function siteRows(
       WORST_FIRST.indexOf(a.state.tone) - WORST_FIRST.indexOf(b.state.tone) ||
       compareNames(a.site.name, b.site.name)
     );
-  return excerptOf(found, MAX_ROWS, ({ site: { name, aliveCount, lastSeenAt }, kind, state }) => ({
-    name,
-    kind,
-    state,
-    lastContact: aliveCount > 0 || lastSeenAt === null ? null : pastTime(lastSeenAt, nowMs),
-  }));
+  return excerptOf(
+    found,
+    MAX_ROWS,
+    ({ site: { name, aliveCount, lastSeenAt, line }, kind, state }) => ({
+      name,
+      kind,
+      state,
+      lastContact: aliveCount > 0 || lastSeenAt === null ? null : pastTime(lastSeenAt, nowMs),
+      ...(line && { line: formatLine(line) }),
+    }),
+  );
 }
 
-function stateOf({ nodeCount, aliveCount, confirmation }: SiteSummary): Remark {
+function stateOf({ nodeCount, aliveCount, confirmation, line }: SiteSummary): Remark {
   if (nodeCount === 0) return { tone: "neutral", text: "no hosts" };
   const text = `${aliveCount} of ${counted(nodeCount, "host")} alive`;
   if (aliveCount < nodeCount) return { tone: "bad", text };
+  if (line !== undefined && line.condition !== "ok") return { tone: "warn", text };
   return confirmation === "wanted" ? { tone: "warn", text: "not confirmed" } : { tone: "ok", text };
 }

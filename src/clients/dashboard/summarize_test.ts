@@ -259,3 +259,21 @@ Deno.test("summary: of 2,000 sites, the one that is down comes first, with its l
   assert.deepEqual([summary.sites.items.length, summary.sites.total], [12, 2000]);
   assert.match(summary.lead, /Awaiting approval: 2 hosts/);
 });
+
+Deno.test("summary: a site with a lossy line comes before healthy ones, with its figures", () => {
+  const site = { name: "a", isSpoke: true, nodeCount: 1, aliveCount: 1, lastSeenAt: null };
+  const line = {
+    condition: "lossy",
+    lossRatio: 0.08,
+    roundTripMs: 612.3,
+    publicAddress: "192.0.2.7",
+    path: "direct",
+  };
+  const [first] =
+    summarize({ ...crowd(3, 1), sites: [site, { ...site, name: "b", line }] }, "").sites.items;
+  assert.deepEqual([first.name, first.state.tone, first.line], [
+    "b",
+    "warn",
+    "lossy, 8% loss, 612 ms, direct, from 192.0.2.7",
+  ]);
+});

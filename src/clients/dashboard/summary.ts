@@ -119,6 +119,8 @@ export interface SiteRow {
   readonly state: Remark;
   /** Null while one of its hosts answers, and when it is not known. */
   readonly lastContact: ShownTime | null;
+  /** `0% loss, 23 ms, direct, from 192.0.2.7`. Absent: it is not measured. */
+  readonly line?: string;
 }
 
 /** The path between two hosts of different sites. */

@@ -68,6 +68,28 @@ export const PACKET_FAULTS = {
         "`agent network check NETWORK` to find out which.",
     }),
   },
+  "line-lossy": {
+    notice: ({ host }) => ({
+      subject: "peers",
+      tone: "warn",
+      title: `The line from ${host} to other sites is losing packets`,
+      text:
+        "Connections are slower, and calls may break up. Check the site's modem, signal and provider. " +
+        "If all sites show loss, check the relays' line instead.",
+      command: "agent site ls",
+    }),
+  },
+  "line-congested": {
+    notice: ({ host }) => ({
+      subject: "peers",
+      tone: "warn",
+      title: `The line from ${host} to other sites is congested`,
+      text:
+        "Round trips take more than a second, usually because a transfer fills the router's queue. " +
+        "Limit the transfer's rate, or enable queue management such as CAKE on the router.",
+      command: "agent site ls",
+    }),
+  },
   "no-pieces": {
     notice: ({ host, subject, reason }) => ({
       subject: "mtu",

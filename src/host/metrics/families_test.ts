@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { host, node, vault } from "../../health/testing/observation.ts";
 import { formatMetrics, MAX_NETWORKS } from "./mod.ts";
-import { OF_LEADER } from "./testing/measurements.ts";
+import { LINE, OF_LEADER } from "./testing/measurements.ts";
 
 Deno.test("the guard has series before it drops a packet", () => {
   assert.deepEqual(formatMetrics(OF_LEADER).match(/^agent_refused.*/gm), [
@@ -13,7 +13,7 @@ Deno.test("the guard has series before it drops a packet", () => {
 });
 
 Deno.test("the series of a large cluster are bounded, and include the network with a fault", () => {
-  const nodes = Array.from({ length: 1000 }, (_, at) => node(at + 1));
+  const nodes = Array.from({ length: 1000 }, (_, at) => ({ ...node(at + 1), line: LINE }));
   const well = Array.from({ length: 8000 }, (_, at) => ({ ...vault(), name: `net${at}` }));
   const observation = { ...OF_LEADER.observation, nodes, networks: [...well, vault(0, ["id2"])] };
   const text = formatMetrics({ ...OF_LEADER, observation });

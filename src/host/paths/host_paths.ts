@@ -2,13 +2,20 @@ import { type Clock, type Id, type Logger, RepeatingTask } from "../../base/mod.
 import type { BootKeyPair } from "../../lib/esp/mod.ts";
 import { type FoundPath, PACKET_PROTOCOL } from "../../lib/paths/mod.ts";
 import type { ByteStream } from "../../lib/tls/mod.ts";
-import type { KnownFault, PeerPath, Projection, SiteHost } from "../../model/mod.ts";
+import type {
+  KnownFault,
+  LineMeasurement,
+  PeerPath,
+  Projection,
+  SiteHost,
+} from "../../model/mod.ts";
 import { faultIf } from "../../protocol/mod.ts";
 import type { FarPaths, PathFacts, RunFiles } from "../mod.ts";
 import { CarrierDatagrams } from "./carrier_datagrams.ts";
 import { FloorsFile } from "./floors_file.ts";
+import { LineMeter } from "./line_meter.ts";
 import { pathMembersOf } from "./members.ts";
-import { pathFaults, PATIENCE_MS } from "./path_faults.ts";
+import { lineFaults, pathFaults, PATIENCE_MS } from "./path_faults.ts";
 import { ipsAmong, PublicNames } from "./public_names.ts";
 import { RunningPaths, type RunningPathsOptions } from "./running_paths.ts";
 
@@ -58,6 +65,9 @@ export class HostPaths implements FarPaths {
   readonly #floors: FloorsFile;
   readonly #names: PublicNames;
   readonly #doubts: RepeatingTask;
+  readonly #meter = new LineMeter();
+  /** Node indexes of the relays in other sites. */
+  #farRelays: readonly number[] = [];
   #running: RunningPaths | null = null;
   /** What the members were last made of. */
   #taken: { readonly projection: Projection; readonly pair: BootKeyPair | null } | null = null;
@@ -103,6 +113,12 @@ export class HostPaths implements FarPaths {
     return this.#running?.relayPaths() ?? [];
   }
 
+  /** This host's line to other sites; null while no relay there answers. */
+  line(): LineMeasurement | null {
+    const paths = this.#running?.paths(this.#farRelays) ?? [];
+    return this.#meter.measure(paths, this.#options.clock.monotonicMs());
+  }
+
   /** Takes a connection that a member has made to this manager for its packets. */
   accept(stream: ByteStream): void {
     if (this.#running === null) stream.close();
@@ -141,7 +157,10 @@ export class HostPaths implements FarPaths {
     const hasLeader = this.#options.agent().connected;
     const unanswered = running.unanswered(PATIENCE_MS);
     const byTcp = running.relaysByTcp();
-    return pathFaults({ sites, members, paths: running.paths(), unanswered, byTcp, hasLeader });
+    return [
+      ...pathFaults({ sites, members, paths: running.paths(), unanswered, byTcp, hasLeader }),
+      ...lineFaults(this.line()),
+    ];
   }
 
   /** Stops; the kernel goes on with the paths that it has. */
@@ -162,6 +181,9 @@ export class HostPaths implements FarPaths {
       return reached === undefined ? named : [...ipsAmong([reached]).map(String), ...named];
     };
     const members = pathMembersOf(projection, pair, addressesOf);
+    const { sites } = projection;
+    this.#farRelays = sites?.hosts.filter(({ isRelay, site }) => isRelay && site !== sites.own)
+      .map(({ index }) => index) ?? [];
     if (members === null) {
       this.#running?.end();
       this.#running = null;

@@ -1,6 +1,6 @@
 import type { Id } from "../../base/mod.ts";
 import { familyOfPlace, type FoundPath, type PathMembers } from "../../lib/paths/mod.ts";
-import type { KnownFault, ProjectedSites } from "../../model/mod.ts";
+import type { KnownFault, LineMeasurement, ProjectedSites } from "../../model/mod.ts";
 import { siteHostsById } from "../../protocol/mod.ts";
 
 /** How long a path is lost before that is a fault. An agent that restarts is back sooner. */
@@ -41,6 +41,12 @@ export function pathFaults(condition: PathCondition): readonly KnownFault[] {
       : [{ code: "by-tcp", subject: null, arguments: { relays } } as const],
     ...silenceFaults({ ...condition, paths: others }),
   ];
+}
+
+/** The fault has no figures, because each change of them would cost a full report on a line that is already bad. */
+export function lineFaults(line: LineMeasurement | null): readonly KnownFault[] {
+  if (line === null || line.condition === "ok") return [];
+  return [{ code: `line-${line.condition}`, subject: null, arguments: {} }];
 }
 
 function silenceFaults({ sites, members, paths }: PathCondition): readonly KnownFault[] {

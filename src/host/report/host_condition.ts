@@ -82,7 +82,11 @@ export class HostCondition {
     this.#options = options;
     this.#parts = parts;
     this.#lag = new KernelLag(options.clock);
-    this.#pathNews = new PathNews(options.clock, () => options.paths?.() ?? null);
+    this.#pathNews = new PathNews(
+      options.clock,
+      () => options.paths?.() ?? null,
+      () => this.#parts.level() >= Level.unattended ? options.line?.() ?? null : null,
+    );
     this.#ciphers = options.probeChacha && new HostCiphers({
       clock: options.clock,
       projection: () => parts.desired.leader.value,

@@ -45,3 +45,21 @@ Deno.test("of more paths than a report takes, the busy ones are reported", () =>
   const refusals = nodeReport.safeParse({ paths }).error?.issues ?? [];
   assert.deepEqual(refusals.filter(({ path }) => path[0] === "paths"), []);
 });
+
+Deno.test("a line's new address or condition is reported at once, and its figures with the paths", () => {
+  let line = { condition: "ok", lossRatio: 0, roundTripMs: 20, publicAddress: "192.0.2.1" };
+  let path = IDLE;
+  const news = new PathNews(new HandClock(), () => [path], () => line);
+  const report = (change = {}, pathChange = {}) => {
+    [line, path] = [{ ...line, ...change }, { ...path, ...pathChange }];
+    const next = news.next();
+    news.taken(next);
+    return next.line;
+  };
+  assert.deepEqual(report(), { ...line, path: "direct" });
+  assert.equal(report({ lossRatio: 0.01, roundTripMs: 30 }), undefined);
+  assert.equal(report({ publicAddress: "192.0.2.2" })?.publicAddress, "192.0.2.2");
+  assert.equal(report({ condition: "lossy" })?.condition, "lossy");
+  assert.equal(report({}, { isIdle: false })?.path, "relayed");
+  assert.equal(report({}, { way: "direct", isByTcp: true })?.path, "tcp");
+});

@@ -261,7 +261,7 @@ interface Delivery {
 
 /** All of a report that an unchanged one does not repeat. Without paths, the leader keeps the earlier ones. */
 function contentOf(report: NodeReport): string {
-  return JSON.stringify({ ...report, number: 0, nowMs: 0, paths: undefined });
+  return JSON.stringify({ ...report, number: 0, nowMs: 0, paths: undefined, line: undefined });
 }
 
 function refusalOf(problem: unknown): string {

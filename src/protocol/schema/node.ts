@@ -43,7 +43,7 @@ import {
   timestamp,
   wholeNumber,
 } from "./parts.ts";
-import { peerPath } from "./path.ts";
+import { line, peerPath } from "./path.ts";
 import { reportedUpgrade, upgradeOrder } from "./releases/rollout.ts";
 import { workloadVerdict } from "./service.ts";
 import { modelShape, named, shape } from "./shape.ts";
@@ -271,6 +271,10 @@ export const nodeView = named(
       z.number().exactOptional(),
       "Maximum time between two of its reports, in a large cluster or on a metered link. Absent: 3 s.",
     ],
+    line: [
+      line.optional(),
+      "Its line to other sites. Absent: it is not alive, or reaches no relay of a different site.",
+    ],
     lastSeenAt: [
       timestamp.nullable(),
       "Time of its last report. Null when it has never reported, or has not reported " +
@@ -462,6 +466,7 @@ export const nodeReport: z.ZodType<NodeReport> = named(
       16,
     ).optional(),
     paths: listOf(peerPath, 0, MAX_REPORTED_PATHS).optional(),
+    line: line.optional(),
     upgrade: reportedUpgrade.optional(),
     credentials: modelShape("ReportedCredentials", {
       serial: lineOfText(0, 64),

@@ -1,6 +1,6 @@
 import * as z from "zod";
-import type { CheckedPath, NamedPath, PeerPath } from "../../model/mod.ts";
-import { id, wholeNumber } from "./parts.ts";
+import type { CheckedPath, Line, NamedPath, PeerPath } from "../../model/mod.ts";
+import { addressText, id, wholeNumber } from "./parts.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
 const pathFields = {
@@ -29,6 +29,18 @@ export const namedPath: z.ZodType<NamedPath> = modelShape("PeerPath", {
   relayHostname: [z.string().nullable(), "The relay's name; null unless the way is `relayed`."],
   isIdle: z.boolean(),
 });
+
+/** A host's line to other sites. */
+export const line: z.ZodType<Line> = named(
+  "Line",
+  modelShape("Line", {
+    condition: z.enum(["ok", "lossy", "congested"]),
+    lossRatio: z.number().min(0).max(1).nullable(),
+    roundTripMs: z.number().min(0).max(60_000),
+    publicAddress: addressText.nullable(),
+    path: z.enum(["direct", "relayed", "tcp"]),
+  }),
+);
 
 /** The paths between sites, as the hosts have reported them. */
 export const pathsView = named(

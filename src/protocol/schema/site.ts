@@ -1,6 +1,7 @@
 import * as z from "zod";
 import { machineFields, site } from "./node.ts";
 import { common, id, labels, name, pageFields, timestamp, wholeNumber } from "./parts.ts";
+import { line } from "./path.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
 const IS_SPOKE = "A spoke knows only itself and the hubs, which are all other sites.";
@@ -61,6 +62,7 @@ const siteFields = {
   nodeCount: [wholeNumber, "Number of its nodes."],
   aliveCount: [wholeNumber, "Number of those that report to the leader now."],
   lastSeenAt: [timestamp.nullable(), "The latest `lastSeenAt` of its nodes."],
+  line: [line.optional(), "The worst `line` of its nodes. Absent: none of them has one."],
   createdAt: common.createdAt,
   revision: common.revision,
 } as const;

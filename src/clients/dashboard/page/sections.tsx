@@ -101,13 +101,14 @@ export function Sites(sites: Excerpt<SiteRow>) {
   return (
     <Section title="Sites" total={sites.total} empty="No sites to show.">
       <ul class="card rows">
-        {sites.items.map(({ name, kind, state, lastContact }) => (
+        {sites.items.map(({ name, kind, state, lastContact, line }) => (
           <li key={name} class="dotted">
             <Dot kind={state.tone} />
             <span class="split">
               <Name name={name} />{" "}
               <small>
                 {`${kind}, ${state.text}`}
+                {line && `; line: ${line}`}
                 {lastContact && ", last seen "}
                 {lastContact && <When {...lastContact} />}
               </small>

@@ -3,11 +3,20 @@ import type { Measurements } from "../measurements.ts";
 
 const COUNTS = { sentPackets: 1, sentBytes: 100, receivedPackets: 2, receivedBytes: 200 };
 const FAULTS = { replays: 3, integrityFailures: 4, faulty: [] };
+/** The line of each node. */
+export const LINE = {
+  condition: "ok",
+  lossRatio: 0.01,
+  roundTripMs: 20,
+  publicAddress: "192.0.2.7",
+  path: "direct",
+} as const;
 
 /** A leader on an encrypted network: it has every family. */
 export const OF_LEADER: Measurements = {
   observation: {
     ...WELL,
+    nodes: WELL.nodes?.map((node) => ({ ...node, line: LINE })),
     networks: [vault(0, ["id2"])],
     host: host({
       role: "manager",

@@ -288,7 +288,9 @@ function answerOf(node: Node, view: View): Answer<NodeView> {
 
 function viewOf(node: Node, view: View): NodeView {
   const { id, index, role, labels, facts, certificates, joinedAtMs, revision } = node;
-  const { alive, lastSeenAtMs, hostFaults, ipsec, unguarded, clockAheadMs } = view.liveness(id);
+  const { alive, line, lastSeenAtMs, hostFaults, ipsec, unguarded, clockAheadMs } = view.liveness(
+    id,
+  );
   const { reportMs } = view.pace(id);
   const unservedPorts = view.state.unservedPortsOf(node);
   const ruleCount = view.state.ruleCountOfNode(node.id);
@@ -329,6 +331,7 @@ function viewOf(node: Node, view: View): NodeView {
     alive,
     ...(clockAheadMs !== undefined && { clockAheadMs }),
     ...(reportMs > QUICK_PACE.reportMs && { reportIntervalMs: reportMs }),
+    ...(line && { line }),
     lastSeenAt: lastSeenAtMs === null ? null : formatTime(lastSeenAtMs),
     lastError: lastErrorOf(hostFaults),
     hostFaults,

@@ -1,7 +1,7 @@
 import { present } from "../../../base/mod.ts";
 import type { Site } from "../../../model/mod.ts";
 import type { Route } from "../../../protocol/http/mod.ts";
-import { formatRule, spellRule } from "../../../protocol/mod.ts";
+import { formatRule, lineOfSite, spellRule } from "../../../protocol/mod.ts";
 import type { SiteSummary } from "../../../protocol/schema/mod.ts";
 import { formatTime, noQuery, nothing } from "../../../protocol/schema/parts.ts";
 import {
@@ -215,6 +215,7 @@ function summaryOf(site: Site, { state, liveness }: View): SiteSummary {
     nodeCount: nodes.length,
     aliveCount: nodes.filter(({ alive }) => alive).length,
     lastSeenAt: seen.length === 0 ? null : formatTime(Math.max(...seen)),
+    line: lineOfSite(nodes),
     createdAt: formatTime(createdAtMs),
     revision,
   };

@@ -2,6 +2,7 @@ import type { Clock, Id } from "../../../base/mod.ts";
 import type {
   ClockSkew,
   Endpoint,
+  Line,
   Liveness,
   Node,
   NodeContact,
@@ -22,6 +23,8 @@ interface Sighting {
   readonly attached: ReadonlySet<Id>;
   /** From the newest report that had them. */
   readonly paths: readonly PeerPath[];
+  /** From the same report. */
+  readonly line: Line | undefined;
   readonly seenAtMs: number;
   readonly seenAtMonotonicMs: number;
   /** When its last silence ended. */
@@ -69,6 +72,7 @@ export class Presence {
       report,
       attached: new Set(report.attached),
       paths: report.paths ?? this.#sightings.get(nodeId)?.paths ?? [],
+      line: report.paths === undefined ? this.#sightings.get(nodeId)?.line : report.line,
       seenAtMs: this.#clock.nowMs(),
       seenAtMonotonicMs: this.#clock.monotonicMs(),
     });
@@ -93,8 +97,10 @@ export class Presence {
     const silentForMs = this.#clock.monotonicMs() - sighting.seenAtMonotonicMs;
     // This leader's clock may have been set since.
     const { clockAheadMs = 0 } = clockSkew(sighting.seenAtMs + silentForMs, this.#clock.nowMs());
+    const alive = connected && silentForMs < this.#silenceMs(nodeId);
     return {
-      alive: connected && silentForMs < this.#silenceMs(nodeId),
+      alive,
+      ...(alive && sighting.line && { line: sighting.line }),
       ...this.skewOf(nodeId),
       lastSeenAtMs: sighting.seenAtMs - clockAheadMs,
       hostFaults: reportedFaults(sighting.report),

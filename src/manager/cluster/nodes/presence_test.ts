@@ -100,3 +100,16 @@ Deno.test("a node on a slow line gets the time that it asks for, up to 30 s in a
     assert.deepEqual([presence.of("a", true).alive, presence.isSilent("a")], [false, true]);
   }
 });
+
+Deno.test("a line holds until the next report with paths, and only while its node is alive", () => {
+  const presence = new Presence(new HandClock());
+  const line = { condition: "ok", lossRatio: 0, roundTripMs: 9, publicAddress: null, path: "tcp" };
+  const after = (news, isConnected = true) => {
+    presence.record("a", { ...reportOf(factsOf("a")), ...news });
+    return presence.of("a", isConnected).line;
+  };
+  assert.deepEqual(
+    [after({ paths: [], line }), after({}), after({}, false), after({ paths: [] })],
+    [line, line, undefined, undefined],
+  );
+});

@@ -1,15 +1,27 @@
+import { formatLine, lineWords } from "../../../../health/mod.ts";
 import type { SiteDetails, SiteSummary, WaitingHostView } from "../../../../protocol/schema/mod.ts";
 import { formatFacts, formatTable } from "../../table.ts";
 
 export function formatSites(sites: readonly SiteSummary[]): string {
   return formatTable(
-    ["SITE", "KIND", "HOSTS", "ALIVE", "LAST CONTACT"],
+    [
+      "SITE",
+      "KIND",
+      "HOSTS",
+      "ALIVE",
+      "LAST CONTACT",
+      "LOSS",
+      "ROUND TRIP",
+      "PATH",
+      "PUBLIC ADDRESS",
+    ],
     sites.map((site) => [
       site.name,
       kindOf(site),
       String(site.nodeCount),
       String(site.aliveCount),
       contactOf(site),
+      ...lineCells(site),
     ]),
   );
 }
@@ -22,6 +34,7 @@ export function formatSite(site: SiteDetails): string {
     ["Hosts", listed(site.nodes)],
     ["Alive", `${site.aliveCount} of ${site.nodeCount}`],
     ["Last contact", contactOf(site)],
+    ["Line", site.line === undefined ? "-" : formatLine(site.line)],
     ["Tokens", listed(site.tokens)],
     ["Routes", listed(site.routes)],
     ["Created", site.createdAt],
@@ -59,4 +72,9 @@ function kindOf({ isSpoke, confirmation }: SiteSummary): string {
 
 function contactOf({ aliveCount, lastSeenAt }: SiteSummary): string {
   return aliveCount > 0 ? "now" : lastSeenAt ?? "-";
+}
+
+function lineCells({ line }: SiteSummary): readonly string[] {
+  const { loss, roundTrip, path, address } = lineWords(line);
+  return [loss, roundTrip, path, address].map((cell) => cell ?? "-");
 }
