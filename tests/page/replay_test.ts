@@ -11,7 +11,7 @@ import { readRecording, type Recording, replay } from "./recording.ts";
 Deno.test("the page of a recorded cluster", (t) =>
   withHosts(1, async (_lab, hosts) => {
     const host = present(hosts[0], "a host");
-    assert.match((await host.agent("dashboard")).stderr, /No agent runs here/);
+    assert.match((await host.agent("dashboard")).stderr, /The agent is not running/);
     let recording = readRecording("well");
     await using _agent = replay(host, () => recording);
     using dashboard = await startDashboard(host);

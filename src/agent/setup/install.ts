@@ -37,7 +37,7 @@ export async function installProgram(prefix: string, say: Say): Promise<readonly
 export function uninstallProgram(prefix: string): readonly string[] {
   const installation = ownInstallation(prefix);
   if (isInUnit(installation)) {
-    throw new Error(`The service runs ${installation.program}: run \`agent leave\` first`);
+    throw new Error(`The service is using ${installation.program}. Run \`agent leave\` first`);
   }
   return installation.remove();
 }
@@ -55,7 +55,7 @@ export function lastingCommand(say: Say): readonly string[] {
     say(`Installed this program as ${installed}`);
     return installed;
   } catch (error) {
-    say(`Keep ${path} where it is, because it could not be installed: ${messageOf(error)}`);
+    say(`Do not move or delete ${path}, because it could not be installed: ${messageOf(error)}`);
     return command;
   }
 }
@@ -64,7 +64,7 @@ export function lastingCommand(say: Say): readonly string[] {
 export function ownProgram(): string {
   const [path, ...args] = ownCommand();
   if (args.length === 0) return path;
-  throw new Error("Only the built program can be installed: run scripts/build");
+  throw new Error("Only a built binary can be installed. Run scripts/build");
 }
 
 /** The files below a prefix; null when the program there may be a different one. */
@@ -80,7 +80,7 @@ function ownInstallation(prefix: string): ProgramFiles {
   const installation = findInstallation(prefix);
   if (installation !== null) return installation;
   throw new Error(
-    `${prefix}/bin/agent may be a different program: remove it, or give a different --prefix`,
+    `${prefix}/bin/agent may be a different program. Remove it, or use a different --prefix`,
   );
 }
 

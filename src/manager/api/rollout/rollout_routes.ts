@@ -54,7 +54,7 @@ const startRollout = clusterRoute({
     if (view.state.level < Level.fleets) {
       throw new ApiProblem(
         "upgrade-needed",
-        "A rollout needs 0.6.0 on all managers: see agent node ls",
+        "A rollout needs 0.6.0 on all managers. See agent node ls",
       );
     }
     requireStartable(view, rollout);
@@ -102,7 +102,8 @@ const replaceReleaseKeys = clusterRoute({
     if (number === 0 || keys.size === 0) {
       throw new ApiProblem(
         "invalid-value",
-        'A statement is a line such as "agent-release-keys 1", and then at least one public key',
+        'A key statement must start with a line such as "agent-release-keys 1", followed by at ' +
+          "least one public key",
       );
     }
     const isKnown = view.state.rollouts.statements.some(({ text }) => text === body.text);
@@ -111,7 +112,8 @@ const replaceReleaseKeys = clusterRoute({
     if (!isKnown && !isTaken) {
       throw new ApiProblem(
         "invalid-value",
-        `No host would take this statement: none has the release key ${signer} and a number below ${number}`,
+        `No host would accept this key statement: none both trusts the release key ${signer} and ` +
+          `has a statement number below ${number}`,
       );
     }
     await submit(call, { kind: "release-keys.add", body: { ...body, number, signer } });
@@ -188,15 +190,19 @@ function rolloutOf(control: Control, request: RolloutRequest): NewRollout {
   const programs = [...new Set(request.architectures ?? listed.keys())].map((architecture) => {
     const { name, sha256 } = listed.get(architecture) ?? {};
     if (sha256 === undefined) {
-      throw new ApiProblem("invalid-value", `The list has no program for ${architecture}`, {
-        field: "/architectures",
-      });
+      throw new ApiProblem(
+        "invalid-value",
+        `The checksum list has no program for ${architecture}`,
+        {
+          field: "/architectures",
+        },
+      );
     }
     const sizeBytes = control.programs?.sizeOf(sha256) ?? 0;
     if (sizeBytes > 0 || request.dryRun) return { architecture, sha256, sizeBytes };
     throw new ApiProblem(
       "not-found",
-      `The leader does not have ${name}: upload it, and start again`,
+      `The leader does not have ${name}. Upload it and try again`,
     );
   });
   return {

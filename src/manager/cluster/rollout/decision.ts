@@ -261,19 +261,19 @@ function restartBlocker(node: Node, context: RolloutContext): Status | null {
     ? mayLose() === 0
     : !managers.filter(isOther).every(isReachable);
   if (breaksQuorum) {
-    return ["held", "Its restart would cost the quorum: a different manager does not answer"];
+    return ["held", "Restarting it would cost the quorum, because another manager is unreachable"];
   }
   const routers = state.routesOfNode(node.id)
     .map((route) => routersOf(route).map(({ nodeId }) => nodeId).filter(isOther));
   if (routers.some((others) => others.length > 0 && !others.some(isReachable))) {
-    return ["held", "No other router of its route answers"];
+    return ["held", "No other router for its route is reachable"];
   }
   const busy = [...managers.filter(isOther), ...routers.flat()].find((id) =>
     (showsTrial(reports.get(id)) && isReachable(id)) || (hasOpenTurn(id) && !hasOpenTurn(node.id))
   );
   return busy === undefined
     ? null
-    : ["waiting", `It goes after ${state.nodes.get(busy)?.facts.hostname}`];
+    : ["waiting", `It upgrades after ${state.nodes.get(busy)?.facts.hostname}`];
 }
 
 /** A trial of an earlier rollout counts, too. */

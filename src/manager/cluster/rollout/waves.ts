@@ -89,7 +89,7 @@ export function obstacleOf(
     return "Its agent is older than 0.6.0: upgrade it by hand";
   }
   if (node.role === "manager" && hasAutolock) {
-    return "A manager with autolock needs a person after each restart: upgrade it by hand";
+    return "A manager with autolock must be unlocked after each restart: upgrade it by hand";
   }
   if (said === undefined) return null;
   if (said?.obstacle) return said.obstacle;
@@ -98,7 +98,7 @@ export function obstacleOf(
   }
   if (said.withdrawn?.includes(rollout.version)) return `Version ${rollout.version} was withdrawn`;
   if (!said.keys.includes(rollout.signer)) {
-    return `${rollout.signer} is none of its release keys: sign the release with a current key, and start it again`;
+    return `${rollout.signer} is not one of its release keys: sign the release with a current key, and start it again`;
   }
   return rollout.programs.some(({ architecture }) => architecture === said.architecture)
     ? null

@@ -21,7 +21,7 @@ export const updateRollout: Decide<"rollout.update"> = ({ rollouts }, { state, v
     reject(
       "not-found",
       version === undefined
-        ? "There is no rollout: agent upgrade start begins one"
+        ? "There is no rollout. Start one with `agent upgrade start`"
         : `There is no rollout of version ${version}: see agent upgrade status`,
     );
   }
@@ -97,7 +97,7 @@ export const addKeyStatement: Decide<"release-keys.add"> = ({ rollouts: { statem
   if (twin !== undefined) {
     reject(
       "name-taken",
-      `This key has signed a different statement ${body.number}: raise the number`,
+      `This key has already signed a different statement numbered ${body.number}. Use a higher number`,
     );
   }
   return change(() => {

@@ -4,9 +4,10 @@ import { modelShape, named, shape } from "../shape.ts";
 
 const word = lineOfText(1, 64);
 const file = z.string().min(1).max(16_384);
-const trialMs = z.int({ error: "A trial lasts from 10 seconds to one day" }).min(10_000).max(
-  86_400_000,
-);
+const trialMs = z.int({ error: "A trial must last between 10 seconds and one day" }).min(10_000)
+  .max(
+    86_400_000,
+  );
 const maxWave = z.int().min(1).max(1000);
 
 export const signedText = named(

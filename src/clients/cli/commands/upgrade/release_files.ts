@@ -42,7 +42,9 @@ function readSigned(path: string): SignedText {
   return about(path, () => {
     const text = read(path);
     if (!existsSync(`${path}.sig`)) {
-      throw new ReleaseError(`It is not signed. Run: ssh-keygen -Y sign -n agent -f KEY ${path}`);
+      throw new ReleaseError(
+        `The file is not signed. Run: ssh-keygen -Y sign -n agent -f KEY ${path}`,
+      );
     }
     const signed = { text, signature: read(`${path}.sig`) };
     signerOf(signed);
@@ -81,7 +83,7 @@ export function readRelease(
     return about(path, () => {
       const bytes = readUpTo(path, MAX_PROGRAM_BYTES);
       if (encodeHex(sha256(bytes)) === program.sha256) return { ...program, architecture, bytes };
-      throw new ReleaseError("It does not have the hash of the signed list");
+      throw new ReleaseError("The file's hash does not match the signed checksum list");
     });
   });
   return { release, programs };
@@ -114,7 +116,7 @@ export function readKeys(ports: Ports, path: string): KeyList {
   return about(path, () => {
     const list = parseKeyList(text);
     if (list.keys.size > 0) return list;
-    throw new ReleaseError("It has no key");
+    throw new ReleaseError("The file contains no key");
   });
 }
 
@@ -136,7 +138,7 @@ export async function pinKeys({ stateDir, runDir }: Directories, list: KeyList):
 function readUpTo(path: string, maxBytes: number): Bytes {
   if (!existsSync(path)) throw new ReleaseError("There is no such file");
   if (Deno.statSync(path).size <= maxBytes) return Deno.readFileSync(path);
-  throw new ReleaseError(`It is larger than ${plainBytes(maxBytes)}`);
+  throw new ReleaseError(`The file is larger than ${plainBytes(maxBytes)}`);
 }
 
 function about<Result>(path: string, work: () => Result): Result {

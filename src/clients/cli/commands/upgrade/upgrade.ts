@@ -103,7 +103,7 @@ const start = command("start", {
     const planned = await agent.startRollout({ ...request, dryRun: true });
     const { rollout, earlier: kept = [] } = planned;
     if (rollout === null || rollout.hosts.length === 0) {
-      throw new CommandError(EXIT_CODES.failed, "No host has these labels: see agent node ls");
+      throw new CommandError(EXIT_CODES.failed, "No host has these labels. See agent node ls");
     }
     const { hosts } = rollout;
     const managerIds = (await agent.managers()).items.map(({ id }) => id);
@@ -161,7 +161,7 @@ const trust = command("trust", {
   },
   run: async (ports, { format, path, none, ...directories }) => {
     if (none && path !== undefined) {
-      throw new CommandError(EXIT_CODES.usage, "Give either a file or --none");
+      throw new CommandError(EXIT_CODES.usage, "Specify either a file or --none");
     }
     const { pinKeys, pinnedKeys, readKeys } = await import("./release_files.ts");
     if (path !== undefined) await pinKeys(directories, readKeys(ports, path));
@@ -170,7 +170,7 @@ const trust = command("trust", {
     const keys = [...pinned?.keys.keys() ?? []];
     const line = keys.length === 0
       ? "This host has no release key"
-      : `This host runs releases of ${keys.join(" and ")}`;
+      : `This host trusts releases signed by ${keys.join(" and ")}`;
     print(ports, format, { keys, number: pinned?.number ?? 0 }, () => `${line}\n`);
     return EXIT_CODES.ok;
   },
@@ -192,11 +192,13 @@ const rekey = command("rekey", {
       ports,
       format,
       view,
-      () => "Each host takes the keys with its next report: see agent upgrade status\n",
+      () =>
+        "Each host receives the keys when it next reports to the leader. See agent upgrade status\n",
     );
     note(
       ports,
-      `Give new hosts ${path} as --release-key. With a bare key, they would take earlier statements, too.`,
+      `Pass ${path} as --release-key on new hosts. ` +
+        "With only a public key, they would also accept older key statements.",
     );
     return EXIT_CODES.ok;
   },
@@ -285,7 +287,7 @@ function announce(ports: Ports, plan: StartPlan): boolean {
     if (reason !== null && omissions.length > 0) {
       throw new CommandError(
         EXIT_CODES.failed,
-        "No host can take this release, so nothing was changed",
+        "No host can install this release, so nothing was changed",
       );
     }
     if (reason !== null) {
@@ -349,7 +351,7 @@ async function follow(
       view !== null && calmLooks > 0 &&
       (isSure || isRolloutBusy(view.rollout) || view.rollout.state !== "running")
     ) return view;
-    const line = view === null ? "No manager answers now." : progressOf(view.rollout);
+    const line = view === null ? "No manager is reachable." : progressOf(view.rollout);
     if (line !== said) note(ports, line);
     said = line;
   }
