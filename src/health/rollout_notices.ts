@@ -78,7 +78,7 @@ function* noticesOfRollout(rollout: RolloutView | undefined, resume: string): It
   for (
     const [kind, what] of [["failed", "went back from"], ["held", "must wait for"], [
       "unable",
-      "cannot take",
+      "cannot install",
     ]]
   ) {
     const some = hosts.filter((host) => host.state === kind);
@@ -89,7 +89,7 @@ function* noticesOfRollout(rollout: RolloutView | undefined, resume: string): It
   }
   if (state !== "running") {
     const text =
-      `No further host is upgraded. Run \`${resume}\`, cancel the rollout, or start a different release.`;
+      `No more hosts will be upgraded. Run \`${resume}\`, cancel the rollout, or start a different release.`;
     yield { ...COMMON, title: `The rollout of ${version} is ${state}`, text };
   } else if (isRolloutBusy(rollout)) {
     yield { ...COMMON, title: `The rollout of ${version} is under way`, text: progressOf(rollout) };

@@ -236,7 +236,7 @@ export class Upgrades {
     } catch (error) {
       const reason = shortened(messageOf(error));
       if (reason !== this.#refusal) {
-        logger.warn("This host does not follow the rollout", { reason });
+        logger.warn("This host is not following the rollout", { reason });
       }
       this.#refusal = reason;
       // A line that is down costs no traffic, and a resumed download repeats none.
@@ -323,7 +323,7 @@ export class Upgrades {
     this.#tell(
       rolloutId,
       "fetched",
-      last?.rolloutId === rolloutId ? `It tries again. ${last.reason}` : "",
+      last?.rolloutId === rolloutId ? `The host will retry. ${last.reason}` : "",
     );
     if (!mayTry || !wasThere) return;
     const trialMs = Math.min(Math.max(askedMs, TRIAL_MS.least), TRIAL_MS.most);

@@ -47,6 +47,6 @@ export function parseRelease(text: string): Release {
     );
   }
   throw new ReleaseError(
-    "The list has no line of sha256sum for a file such as agent-0.7.0-linux-x86_64",
+    "The list has no sha256sum line for a file such as agent-0.7.0-linux-x86_64",
   );
 }

@@ -72,7 +72,7 @@ Deno.test("a list has one version, and may have packages, directories and the li
     sha256: hashOf("b"),
   }]]);
   assert.throws(() => parseRelease(text + listOf("c", "0.8.0")), /several versions/);
-  assert.throws(() => parseRelease("agent-release-keys 1\n"), /has no line/);
+  assert.throws(() => parseRelease("agent-release-keys 1\n"), /has no sha256sum line/);
   const versions = [
     "0.6.9",
     "0.7.0-beta",
