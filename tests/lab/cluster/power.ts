@@ -16,7 +16,11 @@ export async function powerCycle(
   const isInSite = options.bridge !== undefined;
   host.lab = await lab.addHost(host.name, isInSite ? options : { address: `${host.address}/24` });
   await Promise.all(copies.map(({ path, copyTo }) => copyTo(host.lab.path(path))));
-  // All hosts of the lab share a kernel, which does not restart. So the boot id is replaced.
+  await replaceBootId(host);
+}
+
+/** Gives a host a new boot id. All hosts of the lab share a kernel, which does not restart. */
+export async function replaceBootId(host: ClusterHost): Promise<void> {
   await host.sh(`cat /proc/sys/kernel/random/uuid >/run/boot_id
     mount --bind /run/boot_id /proc/sys/kernel/random/boot_id`);
 }
