@@ -28,3 +28,14 @@ Deno.test("the status names each host that still runs a withdrawn release, and w
   assert.match(statusOf({ keys: ["other"] }), /unable: .* not trust the key/);
   assert.match(statusOf({ withdrawalNumber: 5 }), /unable: .* above 5/);
 });
+
+Deno.test("a host lacks a key if others have one, unless it opted out or has not reported", () => {
+  const lacking = (reports) => {
+    const nodes = new Map(Object.keys(reports).map((id) => [id, { id, facts: { hostname: id } }]));
+    const state = { nodes, rollouts: { runs: [], withdrawals: [] } };
+    return viewOf({ state, upgrade: (id) => reports[id] }).hostsWithoutKey;
+  };
+  const keyless = { forgotten: null, optedOut: { keys: [] }, silent: undefined };
+  assert.equal(lacking(keyless), undefined);
+  assert.deepEqual(lacking({ ...keyless, pinned: { keys: ["key"] } }), ["forgotten"]);
+});
