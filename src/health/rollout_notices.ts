@@ -52,9 +52,16 @@ export function* rolloutNotices(
   { rollout, earlierRollouts = [], withdrawals = [] }: Observation,
 ): Iterable<Notice> {
   for (const one of withdrawals) yield* noticesOfWithdrawal(one);
-  yield* noticesOfRollout(rollout, "agent upgrade resume");
-  for (const one of earlierRollouts) {
-    yield* noticesOfRollout(one, `agent upgrade resume ${one.version}`);
+  yield* noticesOfRollout(
+    rollout,
+    "No more hosts will be upgraded. Run `agent upgrade resume`, cancel the rollout, or start a different release.",
+  );
+  // An earlier rollout has no hosts once newer ones have taken them all over.
+  for (const one of earlierRollouts.filter(({ hosts }) => hosts.length > 0)) {
+    yield* noticesOfRollout(
+      one,
+      `Late hosts will not get this version. Run \`agent upgrade resume ${one.version}\` or \`agent upgrade cancel ${one.version}\`.`,
+    );
   }
 }
 
@@ -72,7 +79,7 @@ function* noticesOfWithdrawal({ version, hosts }: WithdrawalView): Iterable<Noti
   };
 }
 
-function* noticesOfRollout(rollout: RolloutView | undefined, resume: string): Iterable<Notice> {
+function* noticesOfRollout(rollout: RolloutView | undefined, haltedText: string): Iterable<Notice> {
   if (rollout === undefined || rollout.state === "cancelled") return;
   const { version, state, hosts } = rollout;
   for (
@@ -88,9 +95,7 @@ function* noticesOfRollout(rollout: RolloutView | undefined, resume: string): It
     yield { ...COMMON, title, text: `On ${first.hostname}: ${sentence(first.detail)}` };
   }
   if (state !== "running") {
-    const text =
-      `No more hosts will be upgraded. Run \`${resume}\`, cancel the rollout, or start a different release.`;
-    yield { ...COMMON, title: `The rollout of ${version} is ${state}`, text };
+    yield { ...COMMON, title: `The rollout of ${version} is ${state}`, text: haltedText };
   } else if (isRolloutBusy(rollout)) {
     yield { ...COMMON, title: `The rollout of ${version} is under way`, text: progressOf(rollout) };
   }

@@ -115,6 +115,7 @@ export const Level = {
    * - A host never sends cleartext on a network that it has encrypted, even after a restore. An ingress port can name its network.
    * - A switchover can be cancelled, and the network then remembers its last epoch.
    * - A release can be withdrawn. A rollout can have a window, and can keep earlier rollouts. A passed turn can be revised.
+   * - A rollout inherits the passed turns of its version. An earlier rollout can be paused together with the newest one.
    * - A host reports its UTC offset, its withdrawals and its last fallback.
    */
   unattended: 13,

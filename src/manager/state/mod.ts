@@ -67,6 +67,7 @@ export { mergeNetworkUpdate, mergeNodeUpdate } from "./patches.ts";
 export { clusterPrefixOf } from "./networks/ipv6.ts";
 export { refusalOfToken } from "./nodes/tokens.ts";
 export type { RolloutFacts, RolloutRun } from "./rollout/rollout_table.ts";
+export { coversRollout, isChosen } from "./rollout/selection.ts";
 export type { SwitchoverHosts } from "./networks/switchover.ts";
 export type { AddressUsage } from "./networks/address_usage.ts";
 export type { SizedNetwork } from "./nodes/underlay.ts";

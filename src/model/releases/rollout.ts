@@ -69,13 +69,15 @@ export interface Rollout extends NewRollout {
   readonly wave: number;
   /** Number of failed trials since it was started, or was resumed after a stop. */
   readonly failures: number;
+  /** The newer rollout with which it was paused, and with which it resumes. */
+  readonly pausedWith?: Id;
 }
 
 /** The permission for one host to try the release, and its result. */
 export interface RolloutTurn {
   /** The node. */
   readonly id: Id;
-  /** The wave that it belongs to. */
+  /** The wave that it belongs to; 0: inherited from an earlier rollout of the same version. */
   readonly wave: number;
   /** Steady time of the permission. */
   readonly sinceMs: number;
@@ -83,13 +85,15 @@ export interface RolloutTurn {
   readonly result: "open" | "passed" | "failed";
   /** Why it has failed, in the host's words. */
   readonly reason?: string;
+  /** The operator started the same rollout again, so the host's silence no longer holds the waves. */
+  readonly isExcused?: boolean;
 }
 
 /** The commands of rollouts. */
 export interface RolloutCommands {
   /** Replaces all rollouts but those in `keeps`. */
   readonly "rollout.start": NewRollout & { readonly keeps?: readonly Id[] };
-  /** Pauses, resumes or cancels the rollouts of a version; by default, the newest rollout. */
+  /** Pauses, resumes or cancels the rollouts of a version. Without one, pauses or cancels all, or resumes the newest and those paused with it. */
   readonly "rollout.update": {
     readonly state: Exclude<Rollout["state"], "stopped">;
     readonly version?: string | undefined;
@@ -195,7 +199,7 @@ export interface RolloutHost {
     | "held"
     | "unable"
     | "unreachable";
-  /** The wave of its trial, or null. */
+  /** The wave of its trial, or null. 0: it passed in an earlier rollout of this version. */
   readonly wave: number | null;
   /** For people; it may be empty. */
   readonly detail: string;

@@ -33,7 +33,7 @@ function rolloutViewOf(
   rollout: Rollout,
   copyingManagers: readonly string[],
 ): RolloutView {
-  const { release: _, ...shown } = rollout;
+  const { release: _, pausedWith: __, ...shown } = rollout;
   return { ...shown, copyingManagers, hosts: view.rolloutHosts(rollout) };
 }
 

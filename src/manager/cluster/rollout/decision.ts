@@ -11,9 +11,9 @@ import type {
   UpgradeProgress,
 } from "../../../model/mod.ts";
 import { Level, routersOf } from "../../../protocol/mod.ts";
-import type { RolloutRun } from "../../state/mod.ts";
+import { isChosen, type RolloutRun } from "../../state/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
-import { hasReached, holdOf, isChosen, isLive, isOverdue, obstacleOf, openWave } from "./waves.ts";
+import { hasReached, holdOf, isLive, isOverdue, obstacleOf, openWave } from "./waves.ts";
 
 /** Maximum number of hosts that download at once. */
 const MAX_DOWNLOADS = 32;
@@ -72,7 +72,6 @@ interface Host {
   readonly node: Node;
   /** Undefined: the rollout has not started. */
   readonly run: RolloutRun | undefined;
-  /** Pausing the newest rollout pauses the earlier ones, too. */
   readonly isRunning: boolean;
   readonly isInWindow: boolean;
   /** Why the host gave the release up, in its trial or later. */
@@ -102,7 +101,7 @@ export function decide(rollout: NewRollout, node: Node, context: RolloutContext)
     detail,
     isSilent,
     awaitsWindow,
-    wave: host.turn?.wave ?? null,
+    wave: host.turn === undefined || host.turn.isExcused ? null : host.turn.wave,
     action: actionOf(host, context),
   };
 }
@@ -116,9 +115,11 @@ export function rolloutFor(node: Node, context: RolloutContext): Rollout | null 
   });
   const live = all.filter(({ rollout }) => isLive(rollout));
   const found = all.find(({ turn, settlement }) => turn !== undefined && settlement !== null) ??
-    live.find(({ turn }) => turn?.result === "open") ??
+    live.find(({ turn, isRunning, isOnTrial }) =>
+      turn?.result === "open" && (isRunning || isOnTrial)
+    ) ??
     live.find(({ turn, hasReverted, settlement }) =>
-      (turn === undefined || hasReverted) && settlement === null
+      (turn === undefined || turn.result === "open" || hasReverted) && settlement === null
     );
   return found?.rollout ?? current;
 }
@@ -135,7 +136,7 @@ function hostOf(rollout: NewRollout, node: Node, { state, reports, timeMs }: Rol
   return {
     node,
     run,
-    isRunning: run?.rollout.state === "running" && state.rollouts.current?.state !== "paused",
+    isRunning: run?.rollout.state === "running",
     isInWindow: window === undefined || fitsWindow(window, localMs, trialMs),
     failure: fallback?.reason ?? (progress?.phase === "failed" ? progress.detail : null),
     turn,
@@ -161,7 +162,7 @@ function statusOf(rollout: NewRollout, host: Host, context: RolloutContext): Sta
       return [isLate ? "unreachable" : "trial", "It has not answered since its trial began"];
     }
     if (!isOnTrial && !host.isInWindow) return windowStatus(rollout, node, context);
-    return [host.isRunning || isOnTrial ? "trial" : "waiting", progress?.detail];
+    return host.isRunning || isOnTrial ? ["trial", progress?.detail] : waitingStatus(host);
   }
   if (hasVersion && !isOnTrial) {
     return ["upgraded", hasGoneSilent(host, context) ? "It went silent after its upgrade" : ""];
@@ -177,7 +178,13 @@ function statusOf(rollout: NewRollout, host: Host, context: RolloutContext): Sta
   if (progress?.phase === "downloading") return ["downloading", progress.detail];
   if (!host.isInWindow) return windowStatus(rollout, node, context);
   const hold = run === undefined ? null : holdOf(run, nowMs, isReachable);
-  return hold !== null ? ["held", hold] : restartBlocker(node, context) ?? ["waiting"];
+  return hold !== null ? ["held", hold] : restartBlocker(node, context) ?? waitingStatus(host);
+}
+
+function waitingStatus({ run, isRunning }: Host): Status {
+  return run === undefined || isRunning
+    ? ["waiting"]
+    : ["waiting", `The rollout is ${run.rollout.state}`];
 }
 
 function windowStatus({ id, window }: NewRollout, node: Node, context: RolloutContext): Status {

@@ -11,10 +11,10 @@ import type {
   UpgradeOffer,
   UpgradeOrder,
 } from "../../../model/mod.ts";
-import type { RolloutFacts } from "../../state/mod.ts";
+import { isChosen, type RolloutFacts } from "../../state/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { decide, type RolloutContext, rolloutFor, type WindowWait } from "./decision.ts";
-import { isChosen, isLive } from "./waves.ts";
+import { isLive } from "./waves.ts";
 
 /** What {@linkcode Rollouts} needs. */
 export interface RolloutsOptions extends Pick<RolloutContext, "isReachable" | "mayLose"> {

@@ -144,9 +144,7 @@ Deno.test("a late host gets the fleet's release while a ring tries the next one,
   assert.equal(talk.state.rollouts.run(ID).ofWave(2)[0].result, "passed");
   const { mirror, retained } = await orderFor("cloud1", {}, "9.0.0");
   assert.deepEqual([mirror, retained], [NEXT.programs, START.programs]);
-  apply("rollout.update", { state: "paused" });
-  assert.deepEqual(await report(["box2"], "fetched"), []);
-  apply("rollout.update", { state: "cancelled" });
+  apply("rollout.update", { state: "cancelled", version: "9.0.1" });
   assert.deepEqual(await report(["box2"], "fetched"), ["box2"]);
   apply("rollout.update", { state: "cancelled", version: "9.0.0" });
   assert.deepEqual(await report(["box3"], "fetched"), []);
@@ -210,4 +208,68 @@ Deno.test("a restore cancels all rollouts, and keeps the withdrawals", async () 
   sayAll(talk, "recover again keep=cloud1 secrets=new");
   const { rolloutId, offer, withdrawals } = await orderFor("box0", { withdrawalNumber: 0 });
   assert.deepEqual([rolloutId, offer, withdrawals.length], [null, undefined, 1]);
+});
+
+Deno.test("pause and cancel stop all rollouts, and resume undoes only that pause", async () => {
+  const { apply, elect, report, rowOf, talk } = setScene();
+  apply("rollout.start", NEXT);
+  const after = (state, version) => {
+    apply("rollout.update", { state, ...(version && { version }) });
+    elect();
+    return talk.state.rollouts.runs.map(({ rollout }) => rollout.state).join(" ");
+  };
+  assert.equal(after("paused"), "paused paused");
+  assert.equal(rowOf("box0").detail, "The rollout is paused");
+  assert.equal(after("running"), "running running");
+  assert.equal(after("paused", "9.0.0"), "running paused");
+  assert.equal(after("paused"), "paused paused");
+  assert.equal(after("running"), "running paused");
+  assert.equal(after("running", "9.0.0"), "running running");
+  assert.equal(after("paused"), "paused paused");
+  assert.equal(after("cancelled", "9.0.1"), "cancelled paused");
+  assert.equal(after("running"), "cancelled running");
+  assert.equal(after("cancelled"), "cancelled cancelled");
+  assert.deepEqual(await report(BOXES, "fetched"), []);
+});
+
+/** The first ring, box0, has passed, and the same release has started for all hosts. */
+function afterFirstRing() {
+  const scene = setScene();
+  const { apply, elect, talk } = scene;
+  const turn = { rolloutId: NEXT.id, nodeId: talk.state.nodeByName("box0").id };
+  apply("rollout.start", { ...START, id: NEXT.id, labels: { ring: "first" } });
+  apply("rollout.admit", { ...turn, wave: 1 });
+  apply("rollout.settle", { ...turn, result: "passed" });
+  apply("rollout.start", START);
+  elect();
+  return scene;
+}
+
+Deno.test("a fallback in the first ring stops the fleet's rollout", async () => {
+  const { orderFor, report, talk } = afterFirstRing();
+  assert.deepEqual(await report(["box1", "box2"], "fetched"), ["box1"]);
+  await orderFor("box0", { fallback: { version: "9.0.0", reason: "crashes" } });
+  assert.equal(talk.state.rollouts.current.state, "stopped");
+});
+
+Deno.test("a silent first ring holds the fleet's rollout until it is started again", async () => {
+  const { apply, elect, off, report, rowOf, talk } = afterFirstRing();
+  off.add("box0");
+  assert.deepEqual(await report(["box1"], "fetched"), []);
+  assert.deepEqual([rowOf("box0").wave, rowOf("box1").state], [0, "held"]);
+  apply("rollout.start", START);
+  elect();
+  assert.deepEqual(await report(["box1"], "fetched"), ["box1"]);
+  await report(["box0"], "failed");
+  assert.equal(talk.state.rollouts.current.state, "stopped");
+});
+
+Deno.test("an interrupted trial of a paused rollout does not keep its host from a newer one", async () => {
+  const { apply, orderFor, report } = setScene();
+  await report(["box0"], "fetched");
+  apply("rollout.update", { state: "paused" });
+  apply("rollout.start", NEXT);
+  const onTrial = { progress: { rolloutId: ID, phase: "trial" } };
+  assert.equal((await orderFor("box0", onTrial, "9.0.0")).rolloutId, ID);
+  assert.equal((await orderFor("box0")).rolloutId, NEXT.id);
 });

@@ -41,8 +41,10 @@ export function holdOf(
     return "Too many hosts have gone silent in their trials";
   }
   const passed: RolloutTurn[] = [];
-  for (let wave = rollout.wave; wave > 0 && passed.length < SILENCE_SAMPLE; wave--) {
-    passed.push(...run.ofWave(wave).filter(({ result }) => result === "passed"));
+  for (let wave = rollout.wave; wave >= 0 && passed.length < SILENCE_SAMPLE; wave--) {
+    // Wave 0 is inherited, and can be as large as the fleet.
+    const turns = run.ofWave(wave, wave === 0 ? SILENCE_SAMPLE : Infinity);
+    passed.push(...turns.filter(({ result, isExcused }) => result === "passed" && !isExcused));
   }
   return 2 * passed.filter(({ id }) => !isReachable(id)).length > passed.length
     ? "Most upgraded hosts have gone silent. If the release is not the cause, start the rollout again"
@@ -62,11 +64,6 @@ export function openWave(run: RolloutRun, nowMs: number): number | "full" {
 /** Whether a rollout's trials may continue. */
 export function isLive({ state }: Rollout): boolean {
   return state === "running" || state === "paused";
-}
-
-/** Whether a node has the labels of a rollout. */
-export function isChosen({ labels }: NewRollout, node: Node): boolean {
-  return Object.entries(labels).every(([key, value]) => node.labels[key] === value);
 }
 
 /** Whether a version is that of a rollout, or a later one. */

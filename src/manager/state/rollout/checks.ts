@@ -5,7 +5,7 @@ import type {
   RolloutTurn,
   Withdrawal,
 } from "../../../model/mod.ts";
-import { array, type Check, integer, object, oneOf, pattern, text } from "../check.ts";
+import { array, type Check, flag, integer, object, oneOf, pattern, text } from "../check.ts";
 import { id, labels, revision as count, time } from "../validate.ts";
 
 const signed = { text: text(1, 16_384), signature: text(1, 16_384) };
@@ -43,11 +43,11 @@ export const savedRollout: Check<Rollout> = object({
   state: oneOf("running", "paused", "stopped", "cancelled"),
   wave: count,
   failures: count,
-}, { window });
+}, { window, pausedWith: id });
 
 export const savedTurn: Check<RolloutTurn> = object(
   { id, wave: count, sinceMs: time, result: oneOf("open", "passed", "failed") },
-  { reason },
+  { reason, isExcused: flag },
 );
 
 export const savedRun: Check<{ rollout: Rollout; turns: readonly RolloutTurn[] }> = object(

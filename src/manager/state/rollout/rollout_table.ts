@@ -9,8 +9,8 @@ export interface RolloutRun {
   readonly turns: ReadonlyMap<Id, RolloutTurn>;
   /** The turns without a result, by node. */
   readonly open: ReadonlyMap<Id, RolloutTurn>;
-  /** The turns of one wave. */
-  ofWave(wave: number): readonly RolloutTurn[];
+  /** The turns of one wave, up to a limit. */
+  ofWave(wave: number, limit?: number): readonly RolloutTurn[];
 }
 
 /** What the state has about upgrades. */
@@ -48,9 +48,9 @@ export class RolloutTable implements RolloutFacts {
     return this.withdrawals.some((one) => one.version === version);
   }
 
-  begin(rollout: Rollout, keeps: readonly Id[] = []): void {
+  begin(rollout: Rollout, inherited: readonly RolloutTurn[], keeps: readonly Id[] = []): void {
     this.runs = [
-      new StoredRun(rollout),
+      new StoredRun(rollout, inherited),
       ...this.runs.filter(({ rollout: { id } }) => keeps.includes(id)),
     ];
   }
@@ -81,8 +81,9 @@ export class StoredRun implements RolloutRun {
     for (const turn of turns) this.putTurn(turn);
   }
 
-  ofWave(wave: number): readonly RolloutTurn[] {
-    return [...this.#waves.get(wave) ?? []].flatMap((id) => this.turns.get(id) ?? []);
+  ofWave(wave: number, limit = Infinity): readonly RolloutTurn[] {
+    const ids = this.#waves.get(wave)?.values().take(limit) ?? [];
+    return [...ids].flatMap((id) => this.turns.get(id) ?? []);
   }
 
   putTurn(turn: RolloutTurn): void {

@@ -1,21 +1,55 @@
 /** The commands of a rollout. The leader chooses the hosts, because only it knows which of them answer. */
+import type { NewRollout, Rollout, RolloutTurn } from "../../../model/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
 import type { Decide, Decision } from "../decision.ts";
 import { reject } from "../rejected.ts";
+import type { Tables } from "../tables.ts";
+import { coversRollout, isChosen } from "./selection.ts";
 
 /** Maximum number of statements that the state keeps. A host that has missed older ones needs its key from root. */
 const MAX_STATEMENTS = 64;
 
-export const startRollout: Decide<"rollout.start"> = ({ rollouts }, { keeps, ...body }) => {
+export const startRollout: Decide<"rollout.start"> = (tables, { keeps, ...body }) => {
+  const { rollouts } = tables;
   if (rollouts.isWithdrawn(body.version)) {
     reject("invalid-value", `Version ${body.version} was withdrawn`);
   }
-  return change(() => rollouts.begin({ ...body, state: "running", wave: 1, failures: 0 }, keeps));
+  const rollout: Rollout = { ...body, state: "running", wave: 1, failures: 0 };
+  return change(() => rollouts.begin(rollout, inheritedTurns(tables, body), keeps));
 };
 
+/** Hosts that already passed this version, such as a first ring, form wave 0, so that their fallbacks and silence still count. */
+function inheritedTurns(
+  { rollouts, nodes, level }: Tables,
+  next: NewRollout,
+): readonly RolloutTurn[] {
+  if (level < Level.unattended) return [];
+  const runs = rollouts.runs.filter(({ rollout }) => rollout.version === next.version);
+  const isExcused = runs.some(({ rollout }) =>
+    coversRollout(next, rollout) && coversRollout(rollout, next)
+  );
+  return runs.flatMap(({ turns }) => [...turns.values()]).filter(({ id, result }) => {
+    const node = nodes.get(id);
+    return result === "passed" && node !== undefined && isChosen(next, node);
+  }).map(({ id, sinceMs, result }) => ({
+    id,
+    wave: 0,
+    sinceMs,
+    result,
+    ...(isExcused && { isExcused }),
+  }));
+}
+
+/** Without a version, pausing or cancelling stops all upgrading. Resuming leaves alone what was paused separately. */
 export const updateRollout: Decide<"rollout.update"> = ({ rollouts }, { state, version }) => {
+  const newestId = rollouts.current?.id;
+  const isMeant = (rollout: Rollout): boolean =>
+    version !== undefined
+      ? rollout.version === version
+      : state !== "running" || rollout.id === newestId ||
+        (rollout.state === "paused" && rollout.pausedWith === newestId);
   const runs = rollouts.runs
-    .filter(({ rollout }, at) => version === undefined ? at === 0 : rollout.version === version)
+    .filter(({ rollout }) => isMeant(rollout))
     .filter(({ rollout }) => rollout.state !== "cancelled" || state === "cancelled");
   if (runs.length === 0) {
     reject(
@@ -26,14 +60,17 @@ export const updateRollout: Decide<"rollout.update"> = ({ rollouts }, { state, v
     );
   }
   const changed = runs.filter(({ rollout }) =>
-    rollout.state !== state && !(rollout.state === "stopped" && state === "paused")
+    (rollout.state !== state || (version !== undefined && rollout.pausedWith !== undefined)) &&
+    !(rollout.state === "stopped" && state === "paused")
   );
   if (changed.length === 0) return { value: {} };
   return change(() => {
     for (const run of changed) {
-      const { rollout } = run;
+      const { pausedWith: _, ...rollout } = run.rollout;
+      const followsNewest = state === "paused" && version === undefined && newestId !== undefined &&
+        rollout.id !== newestId;
       const failures = rollout.state === "stopped" && state === "running" ? 0 : rollout.failures;
-      run.rollout = { ...rollout, state, failures };
+      run.rollout = { ...rollout, state, failures, ...(followsNewest && { pausedWith: newestId }) };
     }
   });
 };

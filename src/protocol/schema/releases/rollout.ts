@@ -80,7 +80,10 @@ export const rolloutPatch = named(
       z.enum(["running", "paused", "cancelled"]),
       "`running` also resumes a rollout that has stopped.",
     ],
-    version: [word.optional(), "Change the rollouts of this version, instead of the newest one."],
+    version: [
+      word.optional(),
+      "Change only the rollouts of this version. By default, all are paused or cancelled, and the newest resumes with those that were paused with it.",
+    ],
   }),
 );
 export type RolloutPatch = z.output<typeof rolloutPatch>;

@@ -23,6 +23,12 @@ export function omissionsOf({ rollout }: StartPlan): readonly string[] {
     .map(([detail, some]) => `Left out: ${namesOf(some)}. ${detail}.`);
 }
 
+/** Whether hosts need the release, but none of them can install it. The command then fails, even if it stores the release. */
+export function isBlocked({ hosts }: RolloutView): boolean {
+  const outdated = hosts.filter(({ state }) => state !== "upgraded");
+  return outdated.length > 0 && outdated.every(({ state }) => state === "unable");
+}
+
 /** What an operator must know before the rollout starts. */
 export function* warningsOf(plan: StartPlan): Iterable<string> {
   const { rollout: { hosts, window, version }, kept, managerIds } = plan;
@@ -38,11 +44,22 @@ export function* warningsOf(plan: StartPlan): Iterable<string> {
   if (plan.level < Level.unattended) {
     yield "Until all managers run 0.7.0, you cannot withdraw a release, and a fallback does not stop the rollout.";
   }
-  const zoneless = pending.filter(({ agentVersion }) => agentVersion.startsWith("0.6."));
-  if (window !== undefined && zoneless.length > 0) {
-    yield `The window is in UTC for ${namesOf(zoneless)}, because 0.6 reports no time zone.`;
+  const oldHosts = pending.filter(({ agentVersion }) => agentVersion.startsWith("0.6."));
+  if (oldHosts.length > 0) {
+    yield `The trial has no probes on ${
+      namesOf(oldHosts)
+    }, because 0.6 runs it. Check DNS and traffic there after the upgrade.`;
   }
-  for (const one of kept) yield `Version ${one.version} stays available for ${lateHostsOf(one)}.`;
+  if (window !== undefined && oldHosts.length > 0) {
+    yield `The window is in UTC for ${namesOf(oldHosts)}, because 0.6 reports no time zone.`;
+  }
+  for (const one of kept) {
+    yield one.state === "running"
+      ? `Version ${one.version} stays available for ${lateHostsOf(one)}.`
+      : `The rollout of ${one.version} stays ${one.state}. To resume it for ${
+        lateHostsOf(one)
+      }, run agent upgrade resume ${one.version}.`;
+  }
   for (const one of endedBy(plan)) {
     if (one.version !== version) yield `This replaces the rollout of ${one.version}.`;
   }

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { reasonNotToStore, warningsOf } from "./start_plan.ts";
+import { isBlocked, reasonNotToStore, warningsOf } from "./start_plan.ts";
 import { formatUpgrade } from "./upgrade_text.ts";
 
 const host = (hostname, state, agentVersion = "9.0.1") => ({
@@ -38,10 +38,10 @@ Deno.test("a release that no host needs now is stored, unless that would displac
   assert.match(reasonNotToStore(planOf({ labels: { ring: "first" } }, busy)), /would replace/);
 });
 
-Deno.test("a start first names hosts without a fallback or a time zone", () => {
+Deno.test("a start first names hosts without a fallback, probes or a time zone", () => {
   const hosts = [host("cloud", "waiting", "0.7.0"), host("box", "unreachable", "0.6.0")];
   const text = [...warningsOf(planOf({ hosts, window: "02:00-05:00" }, null))].join("\n");
-  assert.match(text, /^No fallback .*: cloud\.[^]*in UTC for box,/);
+  assert.match(text, /^No fallback .*: cloud\.[^]*no probes on box,[^]*in UTC for box,/);
 });
 
 Deno.test("a start warns that managers of 0.6.0 cannot withdraw the release", () => {
@@ -55,4 +55,16 @@ Deno.test("a rollout whose hosts went silent names them, and is not done", () =>
     formatUpgrade({ rollout, keys: [] }),
     /to come back: 1 upgraded \(1 silent\)[^]*\nbox /,
   );
+});
+
+Deno.test("a start says how to resume a stopped rollout that it keeps", () => {
+  const plan = { ...planOf({ version: "9.0.2" }, {}), kept: [{ ...ROLLOUT, state: "stopped" }] };
+  assert.match([...warningsOf(plan)].join(), /stays stopped.* upgrade resume 9.0.1\.$/);
+});
+
+Deno.test("a start is blocked if every host that needs the release is unable", () => {
+  const blocked = (...states) => isBlocked({ hosts: states.map((state) => ({ state })) });
+  assert(blocked("upgraded", "unable"));
+  assert(!blocked("upgraded"));
+  assert(!blocked("unable", "unreachable"));
 });

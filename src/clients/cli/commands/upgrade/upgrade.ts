@@ -34,7 +34,13 @@ import {
 } from "../../options.ts";
 import type { Ports } from "../../ports.ts";
 import { note, print } from "../../print.ts";
-import { omissionsOf, reasonNotToStore, type StartPlan, warningsOf } from "./start_plan.ts";
+import {
+  isBlocked,
+  omissionsOf,
+  reasonNotToStore,
+  type StartPlan,
+  warningsOf,
+} from "./start_plan.ts";
 import { formatHosts, formatUpgrade, formatWithdrawal } from "./upgrade_text.ts";
 
 /** Time between two looks at a rollout. */
@@ -108,7 +114,7 @@ const start = command("start", {
     const { hosts } = rollout;
     const managerIds = (await agent.managers()).items.map(({ id }) => id);
     const [before, { level = 0 }] = await Promise.all([agent.upgrade(), agent.cluster()]);
-    const goesAhead = announce(ports, { rollout, kept, managerIds, before, level });
+    const goesAhead = announce(ports, { rollout, kept, managerIds, before, level }, { dryRun });
     if (dryRun || !goesAhead) {
       print(ports, format, planned, () => formatHosts(hosts));
       return EXIT_CODES.ok;
@@ -124,6 +130,12 @@ const start = command("start", {
     );
     if (view.rollout?.id !== begun?.id) {
       throw new CommandError(EXIT_CODES.failed, "A different rollout has replaced this one");
+    }
+    if (isBlocked(rollout)) {
+      throw new CommandError(
+        EXIT_CODES.failed,
+        "No host can install this release now. It was stored for hosts that come later",
+      );
     }
     const unable = (all: RolloutView["hosts"] = []): number =>
       all.filter(({ state }) => state === "unable").length;
@@ -238,7 +250,7 @@ export const upgrade = group("upgrade", {
   commands: [
     start,
     status,
-    switchTo("paused", "pause", "Pause the rollout, so that no new trials or downloads start."),
+    switchTo("paused", "pause", "Pause all rollouts, so that no new trials or downloads start."),
     switchTo(
       "running",
       "resume",
@@ -247,7 +259,7 @@ export const upgrade = group("upgrade", {
     switchTo(
       "cancelled",
       "cancel",
-      "Cancel the rollout. Hosts in a trial roll back; upgraded hosts do not.",
+      "Cancel all rollouts. Hosts in a trial roll back; upgraded hosts do not.",
     ),
     trust,
     rekey,
@@ -263,7 +275,7 @@ function switchTo(state: RolloutPatch["state"], name: string, brief: string): Co
       ...client,
       version: optionalArgument(
         text("VERSION"),
-        "Version of an earlier rollout (default: the newest rollout).",
+        "Change only the rollouts of this version.",
       ),
     },
     run: async (ports, { runDir, format, version }) =>
@@ -279,12 +291,15 @@ function switchTo(state: RolloutPatch["state"], name: string, brief: string): Co
 }
 
 /** Prints what a start would do. Returns whether it would change anything. @throws {CommandError} */
-function announce(ports: Ports, plan: StartPlan): boolean {
-  const omissions = omissionsOf(plan);
-  for (const line of omissions) note(ports, line);
+function announce(
+  ports: Ports,
+  plan: StartPlan,
+  { dryRun }: { readonly dryRun: boolean },
+): boolean {
+  for (const line of omissionsOf(plan)) note(ports, line);
   if (plan.rollout.hosts.every(({ state }) => state === "unable" || state === "upgraded")) {
     const reason = reasonNotToStore(plan);
-    if (reason !== null && omissions.length > 0) {
+    if (isBlocked(plan.rollout) && (dryRun || reason !== null)) {
       throw new CommandError(
         EXIT_CODES.failed,
         "No host can install this release, so nothing was changed",
