@@ -2,6 +2,7 @@
 import type { Id } from "../../../base/mod.ts";
 import type { Attachment, ProjectedNetwork, Projection } from "../../../model/mod.ts";
 import { BY_NODE, hostsOf } from "../../../protocol/mod.ts";
+import { CONTAINER_PREFIX } from "../../docker/mod.ts";
 
 /** Maximum number of networks that a trial probes. */
 const MAX_NETWORKS = 4;
@@ -12,7 +13,13 @@ const MAX_SAMPLES = 3;
 export type TrialProbe =
   | { readonly kind: "docker" }
   | { readonly kind: "attach"; readonly network: string }
-  | { readonly kind: "dns"; readonly network: string; readonly workloads: readonly Id[] }
+  | {
+    readonly kind: "dns";
+    readonly network: string;
+    readonly workloads: readonly Id[];
+    /** Whether any of the workloads resolves through dockerd. The others may end during the trial. */
+    readonly viaDockerd: boolean;
+  }
   | {
     readonly kind: "peer";
     readonly network: string;
@@ -43,7 +50,8 @@ export function planProbes(
   for (const network of networks) {
     const workloads = workloadsOn(network);
     if (workloads.length === 0) continue;
-    probes.push({ kind: "dns", network: network.name, workloads });
+    const viaDockerd = attachments.some((one) => workloads.includes(one.id) && usesDockerd(one));
+    probes.push({ kind: "dns", network: network.name, workloads, viaDockerd });
     // Rules would count the pings, and suggest allowing them. The leader's checks cover such a network.
     const peers = network.rules === undefined ? peersOn(network, here) : [];
     if (peers.length > 0) probes.push({ kind: "peer", network: network.name, workloads, peers });
@@ -54,6 +62,11 @@ export function planProbes(
   );
   if (attachable !== undefined) probes.push({ kind: "attach", network: attachable.name });
   return probes;
+}
+
+/** Whether a workload sends its DNS queries to dockerd's embedded resolver. */
+export function usesDockerd({ container }: Attachment): boolean {
+  return container?.startsWith(CONTAINER_PREFIX) ?? false;
 }
 
 /** Addresses of running workloads, each on a different host. */

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { tableOf } from "../../../base/mod.ts";
+import { CONTAINER_PREFIX } from "../../docker/mod.ts";
 import { planProbes } from "./probe.ts";
-import { probeName } from "./probe_watch.ts";
+import { probeName, ProbeWatch } from "./probe_watch.ts";
 
 const [HERE, PEER] = [{ nodeId: "here" }, { nodeId: "peer" }];
 const network = (name, endpoints, more) => ({
@@ -31,6 +32,20 @@ Deno.test("a trial probes four networks, encrypted ones first, and joins none", 
     names([network("other", [PEER]), ...plain, network("z", [HERE], { encryption: {} })]),
     ["dns z", "dns a", "dns b", "dns c", "attach z"],
   );
+});
+
+Deno.test("a DNS failure that dockerd may have caused gets a second trial", () => {
+  const outcomeWith = (...containers) => {
+    const probes = planProbes(
+      { node: { id: "here" }, networks: [network("a", [HERE])] },
+      containers.map((container, id) => ({ id, container, interfaces: [{ networkId: "a" }] })),
+      { hasDocker: true },
+    );
+    return new ProbeWatch(probes, {}).failures.get("dns a").kind;
+  };
+  assert.equal(outcomeWith(`${CONTAINER_PREFIX}1`), "doubtful");
+  assert.equal(outcomeWith(undefined, `${CONTAINER_PREFIX}1`), "doubtful");
+  assert.equal(outcomeWith(undefined, "pod"), "failed");
 });
 
 Deno.test("a probe never takes the address of a stopped workload in a spoke", () => {

@@ -106,7 +106,8 @@ async function attempt(
 }
 
 /**
- * Only DNS depends on nothing but the program. A peer can go down, a subnet can fill up, and root can disable Docker.
+ * Only a direct DNS query depends on nothing but the program. A peer can go down, a subnet can fill up, root can disable
+ * Docker, and with live-restore, containers keep running while dockerd and its resolver are down.
  * The trial is then repeated, and the new baseline shows whether the old program does any better.
  */
 function outcomeOf(probe: TrialProbe, cause: string): Regression {
@@ -115,7 +116,7 @@ function outcomeOf(probe: TrialProbe, cause: string): Regression {
   );
   switch (probe.kind) {
     case "dns":
-      return outcome("failed", `resolve names on ${probe.network}`);
+      return outcome(probe.viaDockerd ? "doubtful" : "failed", `resolve names on ${probe.network}`);
     case "attach":
       return outcome("doubtful", `attach a workload to ${probe.network}`);
     case "peer":

@@ -11,11 +11,11 @@ import {
 } from "../../../lib/sys/mod.ts";
 import type { Attachment } from "../../../model/mod.ts";
 import { WORKLOAD_DOMAIN } from "../../../protocol/mod.ts";
-import { CONTAINER_PREFIX, DOCKERD, PLUGIN_SOCKET } from "../../docker/mod.ts";
+import { DOCKERD, PLUGIN_SOCKET } from "../../docker/mod.ts";
 import { isThere } from "../../files/mod.ts";
 import { namespaceOf } from "../verdict.ts";
 import { ping, resolve } from "./packets.ts";
-import type { RunProbe } from "./probe.ts";
+import { type RunProbe, usesDockerd } from "./probe.ts";
 
 /** The namespace of the temporary workload. The name is fixed, so that the next probe removes what a crash left behind. */
 const NAMESPACE = "upgrade-trial-probe";
@@ -63,14 +63,15 @@ function anyOf(attempts: readonly Promise<void>[]): Promise<void> {
 /** A workload's own name resolves whether or not it is ready, and needs no other host. */
 async function resolveOwnName(
   namespace: NetworkNamespace,
-  { name, container, dns, interfaces }: Attachment,
+  workload: Attachment,
   network: string,
   signal: AbortSignal,
 ): Promise<void> {
+  const { name, dns, interfaces } = workload;
   const { ip } = interfaces.find(({ networkName }) => networkName === network) ?? {};
   // The workload has left this network.
   if (ip === undefined) return;
-  const server = container?.startsWith(CONTAINER_PREFIX) ? DOCKERD : dns.nameservers[0];
+  const server = usesDockerd(workload) ? DOCKERD : dns.nameservers[0];
   const fullName = `${name ?? ip.replaceAll(".", "-")}.${network}.${WORKLOAD_DOMAIN}`;
   await resolve(namespace, fullName, present(server, "The workload's name server"), signal);
 }
