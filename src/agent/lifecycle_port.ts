@@ -67,14 +67,15 @@ async function runAndTell({ mayBegin, ...options }: RunOptions): Promise<number>
       // The node works without it. A service manager that gets no message ends the start by itself.
     }
   };
-  const timer = setTimeout(
-    () => tell("READY=1\nSTATUS=Running, waiting for a manager"),
-    READY_AT_LATEST_MS,
-  );
+  const readyAtMs = performance.now() + READY_AT_LATEST_MS;
+  let timer: ReturnType<typeof setTimeout> | undefined;
   try {
     raiseOpenFileLimit();
     seedTlsEarly();
     const { runAgentOrJudge } = await import("./supervised.ts");
+    // Not earlier: READY=1 ends the start timeout, and no watchdog runs while the code loads.
+    const leftMs = Math.max(readyAtMs - performance.now(), 0);
+    timer = setTimeout(() => tell("READY=1\nSTATUS=Running, waiting for a manager"), leftMs);
     if (await mayBegin() === "never") return 0;
     return await runAgentOrJudge({
       ...options,

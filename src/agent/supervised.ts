@@ -12,7 +12,7 @@ export async function runAgentOrJudge(
 ): Promise<number> {
   const client = new AgentClient(options.runDir);
   const logger = createLogger({ level: options.logLevel, files: pathsOf(options) });
-  const host = { ...options, version: AGENT_VERSION, logger };
+  const host = { ...options, version: AGENT_VERSION, logger, notify: tell };
   const verdict = await judge({
     ...host,
     socket: pathsOf(options).socket,

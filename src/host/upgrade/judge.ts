@@ -9,8 +9,10 @@ import {
   onStopSignal,
   systemClock,
 } from "../../lib/sys/mod.ts";
+import type { Directories } from "../../model/mod.ts";
 import { StateFiles } from "../files/mod.ts";
 import { CandidateProcess, signalGroup } from "./candidate_process.ts";
+import { watchFirstStart } from "./fallback/startup.ts";
 import { installedProgram, stagedProgram } from "./machine.ts";
 import { probeName } from "./probes/probe_watch.ts";
 import { candidateIn, type OpenTrial, RESTART_CODE, TrialLog, trialOfProcess } from "./trial.ts";
@@ -21,8 +23,9 @@ import { watchCandidate, type WatchOptions } from "./watch.ts";
 const START_FACTOR = 10;
 
 /** What {@linkcode judge} needs. */
-export interface JudgeOptions extends WatchOptions {
-  readonly stateDir: string;
+export interface JudgeOptions extends WatchOptions, Directories {
+  /** sd_notify(3). Never throws. */
+  readonly notify: (state: string) => void;
   /** That of this program. */
   readonly version: string;
   readonly onBegin: (version: string) => void;
@@ -54,6 +57,7 @@ export async function judge(options: JudgeOptions): Promise<number | null> {
   ));
   if (end === "passed") {
     logger.info("The new program has passed, and is installed", { version: trial.version });
+    watchFirstStart(options, trial.version);
   } else {
     logger.warn("This host goes back to its program", {
       version: trial.version,

@@ -8,7 +8,7 @@ import { StateFiles } from "../../files/mod.ts";
 import { RESTART_CODE, TrialLog } from "../trial.ts";
 import { Fallback } from "./fallback.ts";
 import { keepPrevious } from "./keep.ts";
-import { startInstalled, startOnTrial } from "./startup.ts";
+import { startInstalled, startOnTrial, watchFirstStart } from "./startup.ts";
 
 const HOUR_MS = 3_600_000;
 const [read, write] = [Deno.readTextFileSync, Deno.writeTextFileSync];
@@ -271,6 +271,25 @@ Deno.test("the watchdog is fed only once the agent has started, and not by the n
   probation.close();
   assert.match(box.told.at(-1), /^WATCHDOG_USEC=\d{16}$/);
   assert.equal(box.clock.timers, 0);
+});
+
+Deno.test("the judge starts the watchdog only for a program that will feed it", async () => {
+  const cases = [
+    ["a worker", ["WATCHDOG_USEC=120000000"], () => {}],
+    ["promoted during the trial", [], (box) => Deno.mkdirSync(`${box.stateDir}/store`)],
+    ["previous program discarded", [], (box) => box.fallback.requirePins()],
+    ["no restore point", [], (box) => rmSync(`${box.stateDir}/fallback`, { recursive: true })],
+  ];
+  for (const [name, expected, happen] of cases) {
+    using box = await Box.upgraded();
+    await box.fallback.prepareFor(termsOf("0.7.1"), box.program);
+    happen(box);
+    box.install("0.7.1");
+    box.told.length = 0;
+    watchFirstStart(box, "0.7.1");
+    assert.deepEqual(box.told, expected, name);
+    assert.equal(await box.start() !== null, expected.length > 0, name);
+  }
 });
 
 Deno.test("probation lasts for a boot and a week, and the previous program stays after it", async () => {

@@ -34,13 +34,17 @@ export class Probation {
     this.#options = options;
     this.#task = new RepeatingTask(options.clock, () => this.#keepAlive());
     this.#countedUntilMs = options.clock.monotonicMs();
-    this.#setWatchdog(WATCHDOG_MS);
+    setWatchdog(options, WATCHDOG_MS);
   }
 
   /** Starts the watchdog. Null: the probation is over. */
   static resume(point: RestorePoint, options: ProbationOptions): Probation | null {
-    point.probationHours.tryRead(Number);
-    return point.probationHours.isPresent ? new Probation(point, options) : null;
+    return isOnProbation(point) ? new Probation(point, options) : null;
+  }
+
+  /** Starts the watchdog for the next program in this process, if that will resume the probation and so feed it. */
+  static arm(point: RestorePoint, options: Pick<ProbationOptions, "notify">): void {
+    if (isOnProbation(point)) setWatchdog(options, WATCHDOG_MS);
   }
 
   /** The agent answers on its socket. It needs no leader for that. */
@@ -51,7 +55,7 @@ export class Probation {
   /** Stops the watchdog, which would otherwise apply to the next program in this process. */
   close(): void {
     this.#task.close();
-    this.#setWatchdog(NEVER_MS);
+    setWatchdog(this.#options, NEVER_MS);
   }
 
   #keepAlive(): void {
@@ -69,8 +73,14 @@ export class Probation {
     if (hours < PROBATION_HOURS) file.tryWrite(hours);
     else if (record.bootId !== this.#options.bootId && file.tryWrite(null)) this.close();
   }
+}
 
-  #setWatchdog(timeoutMs: number): void {
-    this.#options.notify(`WATCHDOG_USEC=${timeoutMs * 1000}`);
-  }
+function isOnProbation({ probationHours }: RestorePoint): boolean {
+  probationHours.tryRead(Number);
+  return probationHours.isPresent;
+}
+
+/** This also restarts the countdown. systemd forgets the timeout when it starts the service again. */
+function setWatchdog({ notify }: Pick<ProbationOptions, "notify">, timeoutMs: number): void {
+  notify(`WATCHDOG_USEC=${timeoutMs * 1000}`);
 }

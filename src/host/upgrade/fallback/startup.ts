@@ -1,5 +1,6 @@
 /** What a program does about fallbacks before it becomes the agent. */
 import { messageOf, present } from "../../../base/mod.ts";
+import type { Directories } from "../../../model/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
 import { StateFiles } from "../../files/mod.ts";
 import { InstalledService } from "../../service/mod.ts";
@@ -22,6 +23,18 @@ export async function startOnTrial(host: FallbackHost, judgeLevel: number): Prom
   }
 }
 
+/**
+ * The judge calls this before it execs the program that it has installed. The service is already active, so no start timeout
+ * would end an early hang.
+ */
+export function watchFirstStart(
+  host: Directories & Pick<ProbationOptions, "notify">,
+  version: string,
+): void {
+  const point = restorePointOf(host, version);
+  if (point !== undefined) Probation.arm(point, host);
+}
+
 /** The installed program drops what failed trials have left, and writes its unit after a rollout. Never rejects. */
 export async function startInstalled(
   host: FallbackHost & ProbationOptions,
@@ -30,7 +43,7 @@ export async function startInstalled(
   const { stateDir, systemd, logger } = host;
   let probation: Probation | null = null;
   try {
-    const point = hasStore(host) ? undefined : RestorePoint.find(stateDir, version);
+    const point = restorePointOf(host, version);
     if (point !== undefined) probation = Probation.resume(point, host);
     RestorePoint.prune(stateDir, point);
     // A passed trial stays open until the new agent has heard from the leader.
@@ -41,6 +54,10 @@ export async function startInstalled(
     logger.warn("Cannot complete the last upgrade", { reason: messageOf(error) });
   }
   return probation;
+}
+
+function restorePointOf(host: Directories, version: string): RestorePoint | undefined {
+  return hasStore(host) ? undefined : RestorePoint.find(host.stateDir, version);
 }
 
 /** A judge has inherited this variable from the agent that it replaced. */
