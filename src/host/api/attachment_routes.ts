@@ -10,8 +10,8 @@ const createAttachment = hostRoute({
   method: "POST",
   path: "/v1/attachments",
   operationId: "createAttachment",
-  summary: "Attach a local workload to networks atomically; with lease: true, the open response " +
-    "holds the lease",
+  summary: "Attach a local workload to networks atomically. " +
+    "With lease: true, the lease lasts as long as the response stays open",
   access: "local-root",
   status: 201,
   problems: [

@@ -90,7 +90,7 @@ const follow = hostRoute({
   path: "/v1/self/managers",
   operationId: "followManager",
   repeats: "by-content",
-  summary: "Switch to the given manager, when none of the known managers is reachable",
+  summary: "Switch to the given manager when no known manager is reachable",
   access: "local-root",
   status: 200,
   problems: [],

@@ -35,41 +35,46 @@ const WRITE_PROBLEMS: readonly ProblemCode[] = [
 
 /** What the parameters of paths are. */
 const PATH_PARAMETERS: Readonly<Record<string, string>> = {
-  attachment: "Id of the attachment.",
-  endpoint: "Id of the endpoint.",
-  network: "Id or name of the network.",
-  host: "Fingerprint of the waiting host, or its `site`.",
-  node: "Id or hostname of the node.",
-  operator: "Id or name of the operator.",
+  attachment: "ID of the attachment.",
+  endpoint: "ID of the endpoint.",
+  network: "ID or name of the network.",
+  host: "Fingerprint of the waiting host, or the `site` listed for it.",
+  node: "ID or hostname of the node.",
+  operator: "ID or name of the operator.",
   sha256: "SHA-256 of the program, in hexadecimal.",
   site: "Name of the site.",
-  token: "Id of the token.",
+  token: "ID of the token.",
 };
 
 const SOCKET = {
   url: "http://agent",
-  description:
-    "The unix socket `/run/agent/agent.sock` of a member. Only root can open it, and needs no credentials.",
+  description: "The Unix socket `/run/agent/agent.sock` on a cluster member. " +
+    "Only root can open it, and no credentials are required.",
 };
 
 const CONTROL_PORT = {
   url: "https://{serverName}:{port}",
   description:
-    "The leader. Connect to its address, and verify this name. Other managers answer 421 with `Agent-Leader`.",
+    "The leader. Connect to its address, and verify its certificate against this name. " +
+    "Other managers return 421 with an `Agent-Leader` header.",
   variables: {
-    serverName: { default: "SERVER_NAME", description: "As `agent login --json` prints it." },
+    serverName: {
+      default: "SERVER_NAME",
+      description: "The value printed by `agent login --json`.",
+    },
     port: { default: "7443", description: "The cluster's setting `controlPort`." },
   },
 };
 
 const CERTIFICATE = {
   type: "mutualTLS",
-  description: `A client certificate of this cluster. ${HOW_TO_GET_ACCESS}. ` +
-    "That writes `certificate.pem`, `key.pem` and `roots.pem` into `~/.config/agent/default`.",
+  description: `A client certificate issued by this cluster. ${HOW_TO_GET_ACCESS}. ` +
+    "The command writes `certificate.pem`, `key.pem` and `roots.pem` to " +
+    "`~/.config/agent/default`.",
 };
 
 const ETAG = {
-  description: "Send it as `If-Match` when you update the same path.",
+  description: "Send this value as `If-Match` when you update the same path.",
   schema: { type: "string" },
 };
 

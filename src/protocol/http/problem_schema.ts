@@ -10,9 +10,12 @@ export const problemDocument = named(
   "Problem",
   shape({
     type: [z.string(), "`urn:agent:problem:<code>`."],
-    title: [z.string(), "What `code` means; always the same text for a code."],
+    title: [z.string(), "Short summary of the problem. It is always the same for a given `code`."],
     status: [z.int(), "The HTTP status code."],
-    detail: [z.string(), "What happened, to which object, why, and what to do next."],
+    detail: [
+      z.string(),
+      "Human-readable explanation of the problem: the affected object, the cause and the next step.",
+    ],
     code: [code, "Machine-readable error code."],
     field: [
       z.string().optional(),
@@ -20,7 +23,7 @@ export const problemDocument = named(
     ],
     in: [
       z.enum(["path", "query", "header"]).optional(),
-      "Where the field is; absent for the body.",
+      "The part of the request that contains the field. Omitted if the field is in the body.",
     ],
     details: [jsonObject.optional(), "Additional machine-readable data."],
   }),

@@ -5,8 +5,8 @@ import { modelShape, named, shape } from "./shape.ts";
 /** A member that has yet to replace its certificate. */
 const pendingRenewal = shape({
   id: [id, "The node."],
-  hostname: [z.string(), "Its name."],
-  alive: [z.boolean(), "Whether it reports to the leader."],
+  hostname: [z.string(), "Node name."],
+  alive: [z.boolean(), "Whether the node is reporting to the leader."],
   reason: [
     z.enum(["rotation", "given-up", "asked"]),
     "`rotation`: the rotation is waiting for this node. `given-up`: the rotation skips " +
@@ -16,7 +16,7 @@ const pendingRenewal = shape({
 export type PendingRenewal = z.output<typeof pendingRenewal>;
 
 const root = shape({
-  pin: [z.string(), "SHA-256 of its public key in base32, as in a join token."],
+  pin: [z.string(), "Base32 SHA-256 hash of the root CA's public key, as used in join tokens."],
   notAfter: [timestamp, "When it expires."],
 });
 
@@ -27,12 +27,12 @@ export const authorityView = named(
       wholeNumber,
       "Number of the active root CA. Starts at 0 and increases with each rotation.",
     ],
-    since: [timestamp, "When that root CA became active."],
+    since: [timestamp, "When the current root CA became active."],
     roots: [z.array(root), "The trusted root CAs; the first is the active one."],
     rotation: [
       z.enum(["none", "due", "under-way"]),
-      "`due`: a manager has departed or has locked its disk, and the new root CA has not " +
-      "been created yet.",
+      "The value `due` means that a manager has left or has locked its data, and the new " +
+      "root CA has not been created yet.",
     ],
     knownTo: [
       z.array(z.string()),
@@ -41,7 +41,7 @@ export const authorityView = named(
     nodes: [wholeNumber, "Number of members."],
     pending: [
       z.array(pendingRenewal),
-      "The members that have yet to replace their certificate, ordered by hostname.",
+      "Members that still need a new certificate, ordered by hostname.",
     ],
   }),
 );
@@ -65,18 +65,20 @@ export const rootRotationBegun = shape({ rootNumber: [wholeNumber, "Number of th
 const node = z.string().min(1).max(253);
 
 export const renewalRequest = shape({
-  node: [node.optional(), "Id or hostname. Absent: all members."],
+  node: [node.optional(), "Node ID or hostname (default: all members)."],
 });
 
-export const renewalAsked = shape({ nodes: [wholeNumber, "Number of members that were asked."] });
+export const renewalAsked = shape({
+  nodes: [wholeNumber, "Number of members asked to renew their certificate."],
+});
 
 export const giveUpRequest = shape({
-  node: [node, "Id or hostname of the member that the rotation no longer waits for."],
+  node: [node, "ID or hostname of the member that the rotation should skip."],
 });
 
 export const departureQuery = shape({
   rotate: [
     z.enum(["true", "false"]).optional(),
-    "`false`: do not rotate the root CA when a manager leaves.",
+    "If false, do not rotate the root CA when a manager leaves.",
   ],
 });

@@ -67,13 +67,13 @@ const direction: z.ZodType<DirectionVerdict> = modelShape("DirectionVerdict", {
 });
 
 const summary = {
-  networkId: [id, "The network that is checked."],
+  networkId: [id, "The network being checked."],
   finishedAt: [timestamp.nullable(), "When the check ended; null while it is running."],
   directions: [
     wholeNumber,
     "Number of checked directions, two for each pair; 0 when the network has fewer than two hosts.",
   ],
-  passed: [wholeNumber, "Number of directions in which both sizes arrived."],
+  passed: [wholeNumber, "Number of directions in which both small and MTU-sized frames arrived."],
 } as const;
 
 /** A check of a network: its hosts send each other small frames, and frames as large as its MTU allows. */
@@ -84,17 +84,16 @@ export const networkCheck = named(
     ...summary,
     cause: [
       z.enum(["asked", "new-pair", "changed", "fault", "turn"]),
-      "What triggered the check. Unless a client requested it, it covers only the " +
-      "affected pairs.",
+      "What triggered the check. Automatic checks cover only the affected host pairs.",
     ],
-    startedAt: [timestamp, "When it began, by the leader's clock."],
+    startedAt: [timestamp, "When the check started, according to the leader's clock."],
     verdicts: [
       z.array(direction),
-      "The checked directions, those with a fault first; at most 1,000.",
+      "Results for up to 1,000 directions, with failures first.",
     ],
     faults: [
       z.array(direction),
-      "Directions with a fault in their last check, which may be an earlier one; at most 1,000.",
+      "Up to 1,000 directions that failed their most recent check, which may predate this one.",
     ],
   }),
 );
@@ -107,9 +106,9 @@ export const checkDigest = named(
     ...summary,
     faultCount: [
       wholeNumber,
-      "Number of directions with a fault in their last check; at most 1,000.",
+      "Number of directions that failed their most recent check, capped at 1,000.",
     ],
-    faults: [z.array(direction), "The first four of them."],
+    faults: [z.array(direction), "The first four failed directions."],
   }),
 );
 export type CheckDigestView = z.output<typeof checkDigest>;

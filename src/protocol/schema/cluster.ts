@@ -44,7 +44,7 @@ export const clusterPatch = named(
   shape({
     settings: [
       modelShape("Settings", z.object(settingFields).partial().shape).optional(),
-      "Only the settings to change.",
+      "The settings to change. Omitted settings keep their values.",
     ],
   }),
 );
@@ -54,13 +54,14 @@ export const clusterView = named(
   "Cluster",
   shape({
     id: common.id,
-    incarnation: [id, "Changes with each recovery and each restore."],
+    incarnation: [id, "Changes whenever the cluster is recovered or restored."],
     level: [
       wholeNumber.optional(),
-      "Format level: it rises when all managers are upgraded. A level 2 leader omits it.",
+      "The cluster's format level, which increases once all managers are upgraded. " +
+      "Omitted by leaders at level 2.",
     ],
     settings: [settings, "Current settings."],
-    revision: [wholeNumber, "Revision of the last change of settings."],
+    revision: [wholeNumber, "Revision at which the settings last changed."],
   }),
 );
 export type ClusterView = z.output<typeof clusterView>;
@@ -70,11 +71,11 @@ export const backupView = named(
   shape({
     key: [
       z.string().regex(/^AGTBAK-1-/),
-      "The only key that opens the backup. The cluster does not keep it.",
+      "The only key that can decrypt the backup. The cluster does not store it.",
     ],
-    clusterId: [id, "Its cluster."],
-    revision: [wholeNumber, "Revision of the state in it."],
-    writtenAt: [timestamp, "When the last entry in it was written."],
+    clusterId: [id, "Cluster ID."],
+    revision: [wholeNumber, "Revision of the cluster state in the backup."],
+    writtenAt: [timestamp, "When the last entry in the backup was written."],
     file: [z.string().regex(/^[A-Za-z0-9_-]+$/), "The file, base64url."],
   }),
 );
@@ -91,22 +92,22 @@ const root = bytesText(16384);
 export const caReply = shape({
   v: [z.literal(1), "Version of the format."],
   clusterId: [id, "The cluster."],
-  roots: [z.array(root).max(16), "DER of each trusted root CA, base64url."],
+  roots: [z.array(root).max(16), "The trusted root CA certificates, as base64url-encoded DER."],
   keyLinks: [
     z.array(z.string()),
-    "The keys of the manager that answers, each signed by the one before it.",
+    "The responding manager's keys, each signed by the previous one.",
   ],
   replaced: [
     z.array(modelShape("ReplacedRoot", { root, crossCertificate: root })).optional(),
-    "The root CAs that no longer sign, oldest first. Absent before the first rotation.",
+    "Retired root CAs, oldest first. Omitted before the first rotation.",
   ],
   plainVxlanPort: [
     wholeNumber,
-    "UDP port at which a joining host has to answer the probe of its address.",
+    "UDP port on which a joining host must answer the reachability probe.",
   ],
   level: [
     wholeNumber.optional(),
-    "The cluster's format level. A joining host sends nothing newer. Absent: 2.",
+    "The cluster's format level (2 if omitted). A joining host does not use newer formats.",
   ],
   incarnation: [
     incarnation.optional(),
@@ -130,25 +131,25 @@ export type AutolockView = z.output<typeof autolockView>;
 /** A manager, as the leader knows it. */
 const managerView = shape({
   id: [id, "The node."],
-  hostname: [z.string(), "Its name in the cluster."],
-  controlAddress: [z.string(), "Address and port that it listens on."],
+  hostname: [z.string(), "The manager's name in the cluster."],
+  controlAddress: [z.string(), "Address and port that the manager listens on."],
   publicAddresses: [
     z.array(z.string()).optional(),
-    "Where hosts of other sites reach it. Absent: none.",
+    "Public addresses that other sites use to reach the manager, if any.",
   ],
   standing: [
     z.enum(["leader", "voter", "learner", "joining"]),
-    "`voter`: votes, like the leader; `learner`: receives the log but does not vote yet; " +
-    "`joining`: the leader does not replicate to it yet.",
+    "A `voter` votes, as the leader does. A `learner` receives the log but does not vote " +
+    "yet. A `joining` manager does not receive the log yet.",
   ],
-  heard: [z.boolean(), "Whether the leader still receives messages from it."],
+  heard: [z.boolean(), "Whether the leader is receiving messages from the manager."],
   silentMs: [
     wholeNumber.nullable(),
-    "Time since its last message; null when the leader has received none.",
+    "Time since the manager's last message, or null if the leader has not received any.",
   ],
   lag: [
     wholeNumber.nullable(),
-    "How many log entries it is behind the leader; null while it is `joining`.",
+    "Number of log entries by which the manager lags the leader, or null while it is `joining`.",
   ],
 });
 export type ManagerView = z.output<typeof managerView>;
@@ -158,36 +159,37 @@ export const managersView = named(
   shape({
     term: [wholeNumber, "The leader's term; each election begins a new one."],
     leaderId: [id, "The leader, which serves this response."],
-    commitIndex: [wholeNumber, "Index up to which log entries are committed."],
+    commitIndex: [wholeNumber, "Index of the last committed log entry."],
     mayLose: [
       wholeNumber,
-      "How many of the reachable managers may fail without losing the quorum.",
+      "Number of reachable managers that can fail without loss of quorum.",
     ],
     autolock: [
       autolockView.optional(),
-      "Whether managers lock their disks. Absent if it was never set.",
+      "Whether autolock is enabled. Omitted if it has never been set.",
     ],
-    items: [z.array(managerView), "All managers, ordered by id."],
+    items: [z.array(managerView), "All managers, ordered by ID."],
   }),
 );
 export type ManagersView = z.output<typeof managersView>;
 
 export const healthView = shape({
-  status: [z.literal("ok"), "Always `ok`: otherwise the response is a problem document."],
+  status: [z.literal("ok"), "Always `ok`. Failures return a problem document instead."],
 });
 
 const tokenGrants = {
   labels: [
     labels.optional(),
-    "The token's nodes get these labels, which rules and `allowedNodes` trust. Absent: none.",
+    "Optional labels for nodes that join with this token. Rules and `allowedNodes` trust these labels.",
   ],
   site: [
     site.optional(),
-    "The token's nodes join this site, and no other. Only root on a manager may set it.",
+    "Restricts the token to this site. Only root on a manager can set this field.",
   ],
   isSpoke: [
     z.boolean().optional(),
-    "True when that site is a spoke; a token for a spoke always has it. Without `site`, each node becomes a spoke of its own.",
+    "True if the site is a spoke, and always set on spoke tokens. " +
+    "Without `site`, each node becomes a separate spoke.",
   ],
   needsApproval: [
     z.boolean().optional(),
@@ -199,21 +201,21 @@ const tokenGrants = {
 export const tokenRequest = named(
   "TokenRequest",
   shape({
-    role: [role.optional(), "Role of the nodes that join with it; `worker` by default."],
+    role: [role.optional(), "Role of the nodes that join with this token (default: `worker`)."],
     lifetimeMs: [
       duration("lifetime").optional(),
-      "How long nodes can join with it; 24 hours by default, and 5 years with `needsApproval`.",
+      "How long the token is valid (default: 24 hours, or 5 years with `needsApproval`).",
     ],
     uses: [
       z.int().min(1).max(100_000).optional(),
-      "How many nodes may join with it; 1 by default.",
+      "Maximum number of nodes that can join with this token (default: 1).",
     ],
     ...tokenGrants,
     replacesNode: [
       reference.optional(),
-      "Id or hostname of a worker to replace. The joining node inherits its name, site, " +
-      "labels, routes and rules, and the worker is removed. The join is refused while the " +
-      "worker is still reporting.",
+      "ID or hostname of a worker to replace. The joining node inherits its name, site, " +
+      "labels, routes and rules, and the worker is removed. " +
+      "The join is refused while the worker is still reporting.",
     ],
   }),
 );
@@ -221,13 +223,16 @@ export type TokenRequest = z.output<typeof tokenRequest>;
 
 const tokenFields = {
   id: common.id,
-  role: [role, "Role of the nodes that join with it."],
-  usesLeft: [wholeNumber, "How many more nodes may join with it."],
+  role: [role, "Role of the nodes that join with this token."],
+  usesLeft: [wholeNumber, "Number of nodes that can still join with this token."],
   ...tokenGrants,
-  replacesNode: [common.id[0].optional(), "Id of the worker that its node replaces. Absent: none."],
+  replacesNode: [
+    common.id[0].optional(),
+    "ID of the worker that the joining node replaces, if any.",
+  ],
   dead: [
     z.literal(true).optional(),
-    "True when its root CA was replaced: no node can join with it. Otherwise absent.",
+    "True if the token can no longer be used because its root CA was replaced. Omitted otherwise.",
   ],
   createdAt: common.createdAt,
   expiresAt: [timestamp, "When the token expires."],
@@ -242,7 +247,7 @@ export const tokenCreated = named(
   "TokenCreated",
   shape({
     ...tokenFields,
-    token: [z.string(), "`AGTKN-1-…`. Returned only in this response."],
+    token: [z.string(), "The join token (`AGTKN-1-…`). Returned only in this response."],
   }),
 );
 export type TokenCreated = z.output<typeof tokenCreated>;

@@ -4,13 +4,13 @@ import { alias, reference } from "./parts.ts";
 import { named, shape } from "./shape.ts";
 
 export const targetQuery = shape({
-  network: [reference.optional(), "Only the workloads of this network, by its id or name."],
-  name: [alias.optional(), "Only those with this name or alias."],
+  network: [reference.optional(), "Return only workloads on the network with this ID or name."],
+  name: [alias.optional(), "Return only workloads with this name or alias."],
   port: [
     z.string().regex(/^[1-9]\d{0,4}$/, { error: "A port must be a number from 1 to 65535" })
       .refine((text) => Number(text) <= 65535, { error: "A port must be a number from 1 to 65535" })
       .optional(),
-    "The port of each target. Absent: the address alone, so the scheme decides.",
+    "Port to add to each target's address. If omitted, the scheme's default port applies.",
   ],
 });
 

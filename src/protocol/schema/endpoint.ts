@@ -58,43 +58,47 @@ export const aliases: z.ZodType<readonly string[]> = listOf(alias, 0, MAX_ALIASE
 const IS_HOST = "True if the endpoint is the host's own interface.";
 const HAS_PODS = "True if the node's pod prefix is routed to this endpoint.";
 
-const IS_SPARE = "True while its host may give it to a workload without asking a leader.";
+const IS_SPARE =
+  "True if the endpoint is a spare, which its host can assign to a workload without " +
+  "contacting a leader.";
 
 const chosen = {
-  node: [reference.optional(), "Id or hostname; by default the calling node."],
+  node: [reference.optional(), "Node ID or hostname (default: the calling node)."],
   name: [
     endpointName.optional(),
-    "Unique in its network, or just on its host if it is also listed in `aliases`.",
+    "Endpoint name. Must be unique within the network, or only within the host if it is also " +
+    "listed in `aliases`.",
   ],
   aliases: [aliases.optional(), "Additional names. Several endpoints can have the same alias."],
-  publish: [publishRequests.optional(), "Ports of the node that forward to the endpoint."],
+  publish: [publishRequests.optional(), "Host ports that forward to the endpoint."],
   ip: [
     addressText.optional(),
-    "The endpoint's address; by default the lowest free one of the network.",
+    "The endpoint's address (default: the network's lowest free address).",
   ],
   mac: [
     addressText.optional(),
-    "The endpoint's MAC address; by default derived from network and address.",
+    "The endpoint's MAC address (default: derived from the network and IP address).",
   ],
-  isHost: [z.boolean().optional(), `${IS_HOST} A node has at most one on a network.`],
-  hasPods: [z.boolean().optional(), `${HAS_PODS} Only with \`isHost\`, on a pod network.`],
+  isHost: [z.boolean().optional(), `${IS_HOST} A node can have only one per network.`],
+  hasPods: [z.boolean().optional(), `${HAS_PODS} Requires \`isHost\` and a pod network.`],
 } as const;
 
 export const endpointRequest = named("EndpointRequest", shape(chosen));
 export type EndpointRequest = z.output<typeof endpointRequest>;
 
 const networkEndpointRequest = shape({
-  network: [reference, "Id or name of its network."],
+  network: [reference, "ID or name of the endpoint's network."],
   id: [
     id.optional(),
     "128 random bits chosen by the caller, so that it can delete the endpoint even if the " +
     "response is lost.",
   ],
   ...chosen,
-  isSpare: [z.boolean().optional(), `${IS_SPARE} Hosts ask for these themselves.`],
+  isSpare: [z.boolean().optional(), `${IS_SPARE} Hosts request spares automatically.`],
   resumes: [
     z.boolean().optional(),
-    "True: the endpoint replaces the kept endpoint with this `id`, and has its addresses. Hosts ask for that themselves.",
+    "If true, replace the kept endpoint that has this `id`, and reuse its addresses. " +
+    "Hosts set this automatically.",
   ],
 });
 
@@ -112,14 +116,17 @@ export const endpointsRequest = named(
 export const endpointPatch = named(
   "EndpointPatch",
   shape({
-    name: [endpointName.nullish(), "Unique in its network. Null removes the name."],
+    name: [
+      endpointName.nullish(),
+      "Endpoint name, unique within the network. Set to null to remove the name.",
+    ],
     aliases: [aliases.nullish(), "Replaces all aliases."],
     hasPods: [
       z.boolean().optional(),
-      `${HAS_PODS} With false, the node keeps its prefix, which is blocked.`,
+      `${HAS_PODS} If set to false, the node keeps its prefix, but traffic to it is blocked.`,
     ],
     claim: [
-      shape({ publish: [publishRequests, "Ports of the node that forward to the endpoint."] })
+      shape({ publish: [publishRequests, "Host ports that forward to the endpoint."] })
         .optional(),
       "Converts a spare into an ordinary endpoint. Used by the spare's host. If the " +
       "endpoint is not a spare, nothing changes.",
@@ -135,20 +142,21 @@ export const endpointView = named(
     nodeId: [id, "The endpoint's host."],
     name: [
       endpointName.nullable(),
-      "Unique in its network, or just on its host if it is also listed in `aliases`.",
+      "Endpoint name. " +
+      "Unique within the network, or only within the host if it is also listed in `aliases`.",
     ],
     aliases: [aliases, "Additional names."],
-    ports: [publishedPorts, "Ports of its node that forward to the endpoint."],
-    ip: [addressText, "Its address, without a prefix length."],
-    ip6: [addressText.optional(), "Its IPv6 address. Absent: the network has only IPv4."],
-    mac: [addressText, "Its MAC address: six pairs of digits."],
+    ports: [publishedPorts, "Host ports that forward to the endpoint."],
+    ip: [addressText, "The endpoint's address, without a prefix length."],
+    ip6: [addressText.optional(), "The endpoint's IPv6 address. Omitted on IPv4-only networks."],
+    mac: [addressText, "The endpoint's MAC address, as six pairs of hex digits."],
     isHost: [z.boolean().optional(), IS_HOST],
     hasPods: [z.boolean().optional(), HAS_PODS],
     isSpare: [z.boolean().optional(), IS_SPARE],
     spoke: [
       site.optional(),
-      "The site of its node, if that is a spoke. Its names are valid only in that site. " +
-      "Otherwise absent.",
+      "The spoke that the endpoint's node belongs to, if any. " +
+      "The endpoint's names are valid only in that site.",
     ],
     isKept: [
       z.boolean().optional(),
@@ -168,7 +176,7 @@ export type EndpointView = z.output<typeof endpointView>;
 export const endpointsReply = shape({
   endpoints: [
     z.array(endpointView),
-    "One for each requested endpoint, in the order of the request.",
+    "One item per requested endpoint, in request order.",
   ],
 });
 
@@ -176,14 +184,14 @@ export const endpointsQuery = shape({
   ...pageFields,
   kept: [
     z.enum(["true", "false"]).optional(),
-    "`true`: list the kept endpoints of stopped workloads, instead of the other endpoints.",
+    "If true, list only the endpoints kept for stopped workloads, which are otherwise excluded.",
   ],
 });
 
 export const deletionQuery = shape({
   force: [
     z.enum(["true", "false"]).optional(),
-    "`true`: delete the endpoint even if it is a spare or a Kubernetes node, whose pods " +
-    "lose their interfaces.",
+    "If true, delete the endpoint even if it is a spare or belongs to a Kubernetes node. " +
+    "The node's pods lose their interfaces.",
   ],
 });

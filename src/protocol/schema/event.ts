@@ -3,10 +3,10 @@ import { id, inQuery, listLimit, timestamp, wholeNumber } from "./parts.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
 export const eventQuery = shape({
-  after: [inQuery(wholeNumber).optional(), "Only events with a higher revision."],
+  after: [inQuery(wholeNumber).optional(), "Return only events after this revision."],
   limit: [
     inQuery(listLimit).optional(),
-    "Maximum number of recent events to return; all by default.",
+    "Maximum number of recent events to return (default: all).",
   ],
 });
 export type EventQuery = z.output<typeof eventQuery>;
@@ -20,8 +20,8 @@ const eventView = named(
     at: [timestamp, "When it happened."],
     text: [
       z.string(),
-      "A human-readable line, without the time: " +
-      "`operator alice changed node host2: role worker → manager`.",
+      "Human-readable summary without a timestamp, such as `operator alice changed node " +
+      "host2: role worker → manager`.",
     ],
     actor: modelShape("Actor", {
       kind: z.enum(["node", "operator", "cluster"]),

@@ -115,7 +115,7 @@ export const attachment: z.ZodType<Attachment> = named(
   }),
 );
 
-export const attachments = shape({ items: [z.array(attachment), "All attachments of this host."] });
+export const attachments = shape({ items: [z.array(attachment), "All attachments on this host."] });
 
 export const planView = shape({
   operations: [
@@ -150,17 +150,17 @@ export const offlineOutlook: z.ZodType<OfflineOutlook> = named(
   shape({
     workloads: [
       z.array(z.string()),
-      "The running and the stopped workloads that have an endpoint on this host.",
+      "Running and stopped workloads that have an endpoint on this host.",
     ],
     risks: [
       z.array(shape({
-        code: [z.string(), "Its kind, such as `no-spares`. Later versions add codes."],
+        code: [z.string(), "Problem code, such as `no-spares`. Later versions may add codes."],
         items: [
           z.array(z.string()),
-          "The workloads, networks, ports, names or addresses that it concerns.",
+          "The affected workloads, networks, ports, names or addresses.",
         ],
       })),
-      "What would not work.",
+      "What would fail without the managers.",
     ],
   }),
 );
@@ -367,15 +367,16 @@ export const followRequest = named(
   shape({
     address: [
       z.string().min(1).max(260),
-      "A manager's address or name: `192.0.2.1`, `manager.example.com`, or with a port.",
+      "A manager's address or hostname with an optional port, such as `192.0.2.1` or " +
+      "`manager.example.com`.",
     ],
     force: [
       z.boolean().optional(),
-      "Whether to follow a manager of an earlier generation of the cluster, too.",
+      "Whether to follow the manager even if it belongs to an earlier cluster generation.",
     ],
     root: [
       pin.optional(),
-      "Pin of that manager's root CA, if this host does not trust it: 52 characters of base32.",
+      "Pin of the manager's root CA (52 base32 characters). Required if this host does not trust that CA.",
     ],
   }),
 );

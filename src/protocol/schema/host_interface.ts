@@ -44,5 +44,5 @@ export const hostInterface: z.ZodType<HostInterface> = named(
 );
 
 export const hostInterfaces = shape({
-  items: [z.array(hostInterface), "Ordered by the names of their networks."],
+  items: [z.array(hostInterface), "The host's interfaces, ordered by network name."],
 });

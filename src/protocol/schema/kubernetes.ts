@@ -30,5 +30,8 @@ export const kubernetesStatus: z.ZodType<KubernetesStatus> = named(
 );
 
 export const disableQuery = shape({
-  force: [z.enum(["true", "false"]).optional(), "`true`: running pods lose their interfaces."],
+  force: [
+    z.enum(["true", "false"]).optional(),
+    "If true, continue even if pods are running. They lose their interfaces.",
+  ],
 });

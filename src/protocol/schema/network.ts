@@ -30,10 +30,11 @@ const banned = z.array(addressText).max(MAX_RULES.bans).readonly();
 const rotationIntervalMs = duration("rotationInterval");
 const mtuBytes = z.int().min(576).max(65535);
 
-const BY_ID = "Nodes with one of these ids may attach.";
-const BY_NAME = "These nodes may attach: ids or hostnames.";
-const BY_LABELS = "Nodes that have all of these labels may attach, if there are any labels.";
-const UNGUARDED = "Nodes on which the network is allowed although their kernels cannot guard it.";
+const BY_ID = "IDs of the nodes that are allowed to attach.";
+const BY_NAME = "IDs or hostnames of the nodes that are allowed to attach.";
+const BY_LABELS = "If not empty, nodes that have all of these labels are allowed to attach.";
+const UNGUARDED =
+  "Nodes that may use the network even if their kernel cannot protect it with nftables.";
 
 const allowedNodesRequest = z.union([
   z.literal("any"),
@@ -54,7 +55,7 @@ const defaultAction = z.enum(["allow", "count", "deny"]);
 const multicastRequest = shape({
   packetsPerSecond: [
     packetsPerSecond.optional(),
-    `Maximum rate of such packets from one workload; ${usual} by default.`,
+    `Maximum rate of multicast and broadcast packets per workload (default: ${usual}).`,
   ],
 });
 
@@ -65,43 +66,49 @@ type OptionFields = Readonly<Record<keyof NetworkOptions, readonly [z.ZodType, s
 const askedOptions = {
   multicast: [
     multicastRequest.optional(),
-    "Enables multicast and broadcast. An empty object is enough.",
+    "Enables multicast and broadcast. Pass an empty object to use the defaults.",
   ],
   ipv6: [
     z.boolean().optional(),
     "Adds an IPv6 /64 from the cluster's unique local prefix, alongside IPv4. This cannot " +
     "be undone.",
   ],
-  subnet6: [addressText.optional(), "Uses this IPv6 /64 prefix instead."],
+  subnet6: [
+    addressText.optional(),
+    "IPv6 /64 prefix to use instead of an automatically allocated one.",
+  ],
   defaultAction: [
     defaultAction.optional(),
-    "What happens to a connection within the network that no rule allows; `allow` by " +
-    "default. `count` lets it pass, and counts it.",
+    "Action for connections within the network that no rule allows (default: `allow`). " +
+    "`count` allows and counts them.",
   ],
   spare: [
     spare.optional(),
-    "Number of endpoints that each of its hosts keeps for workloads that start without a " +
-    "leader; 0 by default.",
+    "Number of spare endpoints that each host reserves for workloads that start without a " +
+    "leader (default: 0).",
   ],
   egress: [
     defaultAction.optional(),
-    "What happens to a connection to the outside that no rule allows; `allow` by default.",
+    "Action for outbound connections that no rule allows (default: `allow`).",
   ],
-  ingress: [defaultAction.optional(), "The same for a connection to a published port."],
+  ingress: [
+    defaultAction.optional(),
+    "Action for connections to published ports that no rule allows (default: `allow`).",
+  ],
   ipRange: [
     addressText.nullish(),
-    "The part of the subnet from which the cluster allocates addresses. The rest is for " +
-    "fixed addresses. Null (the default): the whole subnet.",
+    "The part of the subnet used for automatic allocation, leaving the rest for fixed " +
+    "addresses. If null (the default), the whole subnet is used.",
   ],
   compose: [
     z.boolean().optional(),
-    "Whether Docker Compose, rather than the agent, creates the Docker network on each " +
-    "host. False by default.",
+    "Whether Docker Compose, rather than the agent, creates the Docker network on each host " +
+    "(default: false).",
   ],
   guardsBridges: [
     z.boolean().optional(),
     "Whether `egress` and `ingress` also apply to a container's ports on Docker's own " +
-    "bridges. It becomes true when the network gets its first border.",
+    "bridges. Set to true when the network first gets an egress or ingress policy.",
   ],
   banned: [
     banned.optional(),
@@ -118,70 +125,73 @@ const askedOptions = {
 const shownOptions = {
   addedSubnets: [
     addedSubnets.optional(),
-    "Subnets in addition to `subnet`, oldest first. Absent: none.",
+    "Subnets in addition to `subnet`, oldest first. Omitted if empty.",
   ],
   subnet6: [
     addressText.optional(),
-    "The IPv6 addresses of its workloads, a /64. Absent: it has only IPv4.",
+    "The network's IPv6 /64 prefix. Omitted on IPv4-only networks.",
   ],
   multicast: [
     modelShape("Multicast", { packetsPerSecond }).optional(),
-    "Absent if multicast and broadcast are disabled.",
+    "Omitted if multicast and broadcast are disabled.",
   ],
   defaultAction: [
     defaultAction.optional(),
-    "What happens to a connection within the network that no rule allows. Absent: `allow`.",
+    "Action for connections within the network that no rule allows (`allow` if omitted).",
   ],
   spare: [
     spare.optional(),
-    "Number of spare endpoints that each of its hosts keeps. Absent: none.",
+    "Number of spare endpoints that each host reserves. Omitted if zero.",
   ],
   egress: [
     defaultAction.optional(),
-    "What happens to a connection to the outside that no rule allows. Absent: `allow`.",
+    "Action for outbound connections that no rule allows (`allow` if omitted).",
   ],
-  ingress: [defaultAction.optional(), "The same for a connection to a published port."],
+  ingress: [
+    defaultAction.optional(),
+    "Action for connections to published ports that no rule allows (`allow` if omitted).",
+  ],
   ipRange: [
     addressText.optional(),
-    "The part of its subnet from which the cluster allocates addresses. Absent: all of it.",
+    "The part of the subnet used for automatic allocation. Omitted if the whole subnet is used.",
   ],
   compose: [
     z.boolean().optional(),
-    "Whether Docker Compose creates its Docker network on each host. Absent: the agent does.",
+    "Whether Docker Compose creates the Docker network on each host. If omitted, the agent creates it.",
   ],
   guardsBridges: [
     z.boolean().optional(),
-    "Whether `egress` and `ingress` also apply to Docker's own bridges. Absent: no.",
+    "Whether `egress` and `ingress` also apply to Docker's own bridges (false if omitted).",
   ],
   banned: [
     banned.optional(),
-    "External prefixes that are banned from all published ports. Absent: none.",
+    "External prefixes that are banned from all published ports. Omitted if empty.",
   ],
 } as const satisfies OptionFields;
 
 const changeable = {
-  labels: [labels.optional(), "Chosen by operators; none by default."],
+  labels: [labels.optional(), "User-defined labels (default: none)."],
   mtuBytes: [
     mtuBytes.nullish(),
-    "MTU of its workloads; by default the largest that every member's underlay supports.",
+    "MTU of the network (default: the largest that every member's underlay supports).",
   ],
-  allowedNodes: [allowedNodesRequest.optional(), "Nodes that may attach; `any` by default."],
-  unguardedNodes: [nodes.optional(), `${UNGUARDED} Ids or hostnames; none by default.`],
+  allowedNodes: [allowedNodesRequest.optional(), "Nodes that may attach (default: `any`)."],
+  unguardedNodes: [nodes.optional(), `${UNGUARDED} Accepts IDs or hostnames (default: none).`],
   rotationIntervalMs: [
     rotationIntervalMs.optional(),
-    "How often an encrypted network gets a new key; by default the cluster's `keyRotationIntervalMs`.",
+    "How often an encrypted network gets a new key (default: the cluster's `keyRotationIntervalMs`).",
   ],
 } as const;
 
 const kubernetesRequest = shape({
   podRange: [
     addressText.optional(),
-    "Each node gets a prefix from this range for its pods; by default " +
-    `\`${DEFAULT_KUBERNETES_RANGES.podRange}\`.`,
+    "Each node gets a prefix from this range for its pods (default: " +
+    `\`${DEFAULT_KUBERNETES_RANGES.podRange}\`).`,
   ],
   serviceRange: [
     addressText.optional(),
-    `The addresses of Services; by default \`${DEFAULT_KUBERNETES_RANGES.serviceRange}\`.`,
+    `Address range for Kubernetes Services (default: \`${DEFAULT_KUBERNETES_RANGES.serviceRange}\`).`,
   ],
 });
 
@@ -192,22 +202,25 @@ const kubernetesRanges = named(
 
 /** What a person says of a new network. */
 export const networkFields = {
-  name: [networkName, "A DNS label, which may have underscores, and does not look like an id."],
+  name: [
+    networkName,
+    "Network name. Must be a DNS label (underscores are allowed), and must not look like an ID.",
+  ],
   subnet: [
     addressText.optional(),
-    "`10.64.0.0/24`; by default the lowest free subnet of the cluster's pool.",
+    "IPv4 subnet, such as `10.64.0.0/24` (default: the lowest free subnet in the cluster's pool).",
   ],
   encrypted: [
     z.boolean().optional(),
-    "Whether its packets are encrypted between hosts. False by default.",
+    "Whether to encrypt traffic between hosts (default: false).",
   ],
   internal: [
     z.boolean().optional(),
-    "Whether the network's workloads have no egress. False by default.",
+    "Whether to block all egress from the network's workloads (default: false).",
   ],
   kubernetes: [
     kubernetesRequest.optional(),
-    "Makes this a Kubernetes pod network. An empty object is enough.",
+    "Makes this a Kubernetes pod network. Pass an empty object to use the defaults.",
   ],
   ...askedOptions,
   ...changeable,
@@ -232,37 +245,42 @@ export const networkPatch = named(
     ],
     mtuBytes: [
       mtuBytes.nullish(),
-      "MTU of its workloads. Null: the largest that the underlay supports.",
+      "MTU of the network. Set to null to use the largest that the underlay supports.",
     ],
-    allowedNodes: [allowedNodesPatch.optional(), "Nodes that may attach. Null: any."],
+    allowedNodes: [
+      allowedNodesPatch.optional(),
+      "Nodes that may attach. Set to null to allow all nodes.",
+    ],
     unguardedNodes: [
       nodes.nullish(),
-      `${UNGUARDED} Ids or hostnames. Replaces the whole list; null: none.`,
+      `${UNGUARDED} Accepts IDs or hostnames, and replaces the whole list. Set to null to clear it.`,
     ],
     rotationIntervalMs: [
       rotationIntervalMs.nullish(),
-      "How often an encrypted network gets a new key. Null: the cluster's `keyRotationIntervalMs`.",
+      "Key rotation interval of an encrypted network. " +
+      "Set to null to use the cluster's `keyRotationIntervalMs`.",
     ],
     encrypted: [
       z.boolean().optional(),
-      "True: encrypt it while it runs. Once hosts send encrypted traffic, this cannot be undone.",
+      "If true, encrypt the running network. Once hosts send encrypted traffic, this cannot be undone.",
     ],
     cancelEncryption: [
       z.boolean().optional(),
-      "True: cancel a switchover that has not reached the step `send`.",
+      "If true, cancel the switchover to encryption, provided it has not reached the `send` step.",
     ],
     giveUp: [
       nodes.optional(),
-      "Hosts that the switchover skips, by id or hostname. They may be cut off. A running host that fails the path test needs `force=true`.",
+      "Hosts that the switchover skips, by ID or hostname. " +
+      "They may be cut off. A running host that fails the path test needs `force=true`.",
     ],
     grow: [
       z.boolean().optional(),
-      "True: add a subnet from the pool, at least as large as the existing subnets combined.",
+      "If true, add a subnet from the pool that is at least as large as the existing subnets combined.",
     ],
     ...askedOptions,
     multicast: [
       multicastRequest.nullish(),
-      "Enables multicast and broadcast. An empty object is enough. Null disables them.",
+      "Enables multicast and broadcast. Pass an empty object to use the defaults, or null to disable both.",
     ],
   }),
 );
@@ -277,35 +295,39 @@ export const switchoverPreview = shape({
 
 const epochView = shape({
   epoch: [wholeNumber, "The epoch number, starting at 1."],
-  since: [timestamp, "When it began, by the leader's clock."],
-  installed: [z.array(id), "Nodes that have all its inbound SAs."],
+  since: [timestamp, "When the epoch began, according to the leader's clock."],
+  installed: [z.array(id), "Nodes that have installed all inbound SAs for this epoch."],
   missing: [
     z.array(id),
-    "Nodes with an endpoint that have reported their SAs, and lack those of this epoch.",
+    "Nodes with an endpoint on the network whose reports show missing SAs for this epoch.",
   ],
-  sending: [z.array(id), "Nodes that still send with this epoch, and with no older one."],
+  sending: [z.array(id), "Nodes for which this is the oldest epoch still used for sending."],
 });
 
 /** Encryption of a network, and the progress of its members. It never contains secrets. */
 const encryptionView = shape({
-  slot: [wholeNumber, "0 … 8191. It determines the UDP port, the reqid and a part of the SPIs."],
-  port: [wholeNumber, "UDP port of its packets inside ESP."],
+  slot: [
+    wholeNumber,
+    "The network's encryption slot, from 0 to 8191. " +
+    "It determines the UDP port, the IPsec reqid and part of each SPI.",
+  ],
+  port: [wholeNumber, "UDP port that the network uses inside ESP."],
   rotationIntervalMs: [
     rotationIntervalMs.nullable(),
-    "How often it gets a new key. Null: the cluster's `keyRotationIntervalMs`.",
+    "Key rotation interval, or null if the cluster's `keyRotationIntervalMs` applies.",
   ],
   rotation: [
     z.enum(["by-interval", "due"]),
-    "`due`: a node was removed, so the next epoch begins as soon as possible.",
+    "The value `due` means that a node was removed, so the key will be rotated as soon as possible.",
   ],
   epochs: [z.array(epochView), "Current epochs, newest first."],
   silent: [
     z.array(id),
-    "Nodes with an endpoint on it that are alive, but have not reported their SAs to this leader yet.",
+    "Live nodes with an endpoint on the network that have not yet reported their SAs to this leader.",
   ],
   away: [
     z.array(id),
-    "Nodes with an endpoint on it that do not report. They get new keys when they are back.",
+    "Unreachable nodes with an endpoint on the network. They get new keys when they reconnect.",
   ],
 });
 export type EncryptionView = z.output<typeof encryptionView>;
@@ -316,59 +338,62 @@ export const networkView = named(
     id: common.id,
     name: [networkName, "Unique among networks."],
     vni: [wholeNumber, "VXLAN network identifier."],
-    subnet: [addressText, "The addresses of its workloads: `10.64.0.0/24`."],
+    subnet: [addressText, "The network's IPv4 subnet, such as `10.64.0.0/24`."],
     labels: [labels, "Chosen by operators."],
     mtuBytes: [
       mtuBytes.nullable(),
-      "The MTU that an operator has chosen; null: the largest that the underlay supports.",
+      "The configured MTU, or null if the network uses the largest that the underlay supports.",
     ],
     effectiveMtuBytes: [
       wholeNumber.optional(),
-      "The current MTU of its workloads. Absent if no host has the network, and in " +
-      "responses to a `POST`.",
+      "The network's current MTU. Omitted if no host is on the network, and in responses to a `POST`.",
     ],
     allowedNodes: [allowedNodes, "Nodes that may attach."],
     unguardedNodes: [ids, UNGUARDED],
     internal: [
       z.boolean(),
-      "Whether the network's workloads have no egress: they reach each other, and nothing else.",
+      "Whether egress is blocked, so that the network's workloads can reach only each other.",
     ],
-    encrypted: [z.boolean(), "Whether its packets are encrypted between hosts."],
+    encrypted: [z.boolean(), "Whether traffic between hosts is encrypted."],
     encryption: [
       encryptionView.nullable(),
-      "Null when it is not encrypted. State at the time of the response; responses to a `POST` list no members.",
+      "Current encryption state, or null if the network is not encrypted. " +
+      "Responses to a `POST` list no members.",
     ],
-    kubernetes: [kubernetesRanges.optional(), "Absent unless this is a pod network."],
+    kubernetes: [kubernetesRanges.optional(), "Present only for pod networks."],
     ...shownOptions,
     set: [
       name.optional(),
-      "The `agent apply` set that created the network and may prune it. Absent: none.",
+      "Name of the `agent apply` set that created the network, if any. Only that set can prune it.",
     ],
     switchover: [
       shape({
-        step: [z.enum(SWITCHOVER_STEPS), "`encrypted` is false until the step `done`."],
-        waitsFor: [z.array(z.string()), "The names of the hosts that hold up the step."],
+        step: [
+          z.enum(SWITCHOVER_STEPS),
+          "Current step of the switchover. `encrypted` stays false until the step is `done`.",
+        ],
+        waitsFor: [z.array(z.string()), "Names of the hosts that the current step is waiting for."],
         givenUp: [
           z.array(z.string()),
-          "The names of the hosts that may still send cleartext. The others drop it.",
+          "Names of the hosts that may still send cleartext, which the other hosts drop.",
         ],
         cancelling: [
           z.boolean().optional(),
-          "True: the network becomes plain again after this step.",
+          "True if the network will revert to unencrypted after this step.",
         ],
       }).optional(),
       "Present while a plain network is being encrypted, and until all skipped hosts are back.",
     ],
     warnings: [
       z.array(z.string()).optional(),
-      "Only in the response to a `PATCH`: traffic that the change may interrupt.",
+      "Traffic that the change may interrupt. Present only in responses to a `PATCH`.",
     ],
     addresses: [
       shape({
         used: [wholeNumber, "Addresses used by running endpoints, spares and services."],
         total: [
           wholeNumber,
-          "The addresses that the cluster assigns automatically. `ipRange` limits those of the first subnet.",
+          "Addresses available for automatic allocation. In the first subnet, only those in `ipRange` count.",
         ],
       }).optional(),
       "Present only in responses to a `GET`, when at least 80 % of the addresses are in use.",
@@ -424,11 +449,12 @@ export const trafficView = named(
   shape({
     items: [
       z.array(pairRate),
-      "The busiest pairs on encrypted networks first, at most 1,000. The first ones appear about 15 s after the first request.",
+      "Up to 1,000 host pairs on encrypted networks, busiest first. " +
+      "Results start to appear about 15 s after the first request.",
     ],
     plainNetworks: [
       z.array(networkRate).optional(),
-      "The busiest plain networks first, at most 1,000. An older leader leaves this out.",
+      "Up to 1,000 plain networks, busiest first. Omitted by older leaders.",
     ],
   }),
 );

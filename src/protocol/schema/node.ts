@@ -82,12 +82,12 @@ export const machineFields = {
   serialNumber: lineOfText(1, 128).optional(),
 };
 
-const LABELS = "Chosen by operators. `allowedNodes` of a network can name them.";
-const ROLE = "A manager votes with the others, and keeps all of the cluster's state.";
-const SITE = "Hosts in the same site reach each other at their own addresses. Between sites " +
-  "everything is encrypted.";
-const PUBLIC = "Addresses or names, with a port, at which hosts of other sites reach it.";
-const RELAY = "Whether it relays traffic between hosts that have no direct path.";
+const LABELS = "User-defined labels, which a network's `allowedNodes` can match.";
+const ROLE = "The node's role. Managers vote and store the full cluster state.";
+const SITE = "The node's site. " +
+  "Hosts in a site reach each other directly, and all traffic between sites is encrypted.";
+const PUBLIC = "Public addresses or DNS names, with ports, that other sites use to reach the node.";
+const RELAY = "Whether the node relays traffic between hosts that have no direct path.";
 
 /** A JSON Merge Patch (RFC 7396). */
 export const nodePatch = named(
@@ -98,13 +98,16 @@ export const nodePatch = named(
       "Set a label to null to remove it, or the whole field to null to remove all labels.",
     ],
     role: [role.optional(), ROLE],
-    site: [site.optional(), `${SITE} It has to exist, unless \`newSite\` is true.`],
+    site: [site.optional(), `${SITE} The site must exist unless \`newSite\` is true.`],
     newSite: [z.boolean().optional(), "Whether `site` is a new site, with no other nodes."],
     publicAddresses: [
       publicAddresses.nullable().optional(),
-      `${PUBLIC} The default port is its own. Null removes all.`,
+      `${PUBLIC} The port defaults to the node's own. Set to null to remove all addresses.`,
     ],
-    relay: [z.boolean().nullable().optional(), `${RELAY} Null: it does while it is a manager.`],
+    relay: [
+      z.boolean().nullable().optional(),
+      `${RELAY} If null, it relays only while it is a manager.`,
+    ],
   }),
 );
 export type NodePatch = z.output<typeof nodePatch>;
@@ -173,7 +176,7 @@ export const ipsecView = named(
     ...ipsecFields,
     guardLack: [
       longText.nullable(),
-      "Why networks are on the host without a guard, or null. It is the first reason in `unguarded`.",
+      "Why the host has unguarded networks (the first reason in `unguarded`), or null if it has none.",
     ],
   }),
 );
@@ -208,7 +211,7 @@ export const peerFaults: z.ZodType<readonly PeerFault[]> = z.array(
 );
 
 const certificateView = shape({
-  serial: [z.string(), "Its serial number, hexadecimal."],
+  serial: [z.string(), "The certificate's serial number, in hexadecimal."],
   notAfter: [timestamp, "When it expires."],
 });
 
@@ -216,73 +219,79 @@ export const nodeView = named(
   "Node",
   modelShape("NodeFacts", {
     id: common.id,
-    index: [wholeNumber, "1 … 65535. It is a part of the SPIs of its packets."],
+    index: [
+      wholeNumber,
+      "The node's index, from 1 to 65535. It forms part of the SPI in the node's packets.",
+    ],
     role: [role, ROLE],
     labels: [labels, LABELS],
     claimedLabels: [
       z.array(z.string()).optional(),
-      "Keys of the labels that a worker gave itself when it joined. They grant no network " +
-      "access until a `PATCH` sets them. Absent: none.",
+      "Keys of any labels that a worker set on itself when it joined. " +
+      "They grant no network access until they are set with a `PATCH`.",
     ],
     ...factFields,
-    site: [z.string().optional(), `${SITE} An older leader leaves this and the next two out.`],
+    site: [z.string().optional(), `${SITE} Older leaders omit this field and the next two.`],
     publicAddresses: [z.array(z.string()).optional(), PUBLIC],
     relay: [z.boolean().optional(), RELAY],
-    isSpoke: [z.boolean().optional(), "True when its site is a spoke. Otherwise absent."],
+    isSpoke: [z.boolean().optional(), "True if the node's site is a spoke. Omitted otherwise."],
     unservedPorts: [
       z.array(shape({
         ports: [z.array(z.string()), "For instance `8443/tcp`."],
         reason: [z.string(), "Which host cannot encrypt, and why."],
       })).exactOptional(),
-      "Ingress ports at which the node does not answer, because their connections would pass in the clear, or an agent on an IPv6 underlay is too old. Absent: none.",
+      "Ingress ports that the node does not serve, because the traffic would be unencrypted or " +
+      "an agent on an IPv6 underlay is too old. Omitted if empty.",
     ],
     ruleCount: [
       wholeNumber.exactOptional(),
-      "Number of rules that name it, as a source, as a destination or as a trusted host. " +
-      "Absent: none.",
+      "Number of rules that refer to the node as a source, destination or trusted host. Omitted if zero.",
     ],
     contestedAddresses: [
       z.array(z.string()).optional(),
-      "Addresses that were reassigned from this node to other hosts without its " +
-      "confirmation. Absent: none.",
+      "Addresses that were reassigned from this node to other hosts without its confirmation. " +
+      "Omitted if empty.",
     ],
     withheldNetworks: [
       z.array(z.string()).exactOptional(),
-      "Names of networks that are withheld from the node, although it has endpoints on " +
-      "them, because its agent is too old. Absent: none.",
+      "Names of networks that the node has endpoints on, but cannot use because its agent is " +
+      "too old. Omitted if empty.",
     ],
-    certificates: [z.array(certificateView), "Its certificates, newest first."],
-    joinedAt: [timestamp, "When it joined, by the leader's clock."],
+    certificates: [z.array(certificateView), "The node's certificates, newest first."],
+    joinedAt: [timestamp, "When the node joined, according to the leader's clock."],
     tokenId: [
       id.optional(),
-      "The join token with which it joined. Absent if it created or restored the cluster.",
+      "The token that the node joined with. Omitted if the node created or restored the cluster.",
     ],
     machine: [
       modelShape("MachineClaims", machineFields).optional(),
-      "The details that the host claimed when it was approved. Absent if it needed no approval.",
+      "The host's self-reported details at the time of approval. Omitted if no approval was required.",
     ],
     revision: common.revision,
-    alive: [z.boolean(), "Whether it reports to the leader now."],
+    alive: [z.boolean(), "Whether the node is currently reporting to the leader."],
     clockAheadMs: [
       z.number().exactOptional(),
-      "How far its clock is ahead of the leader's. Absent: they agree to within 30 s, or have no contact.",
+      "How far the node's clock is ahead of the leader's. " +
+      "Omitted if the skew is within 30 s or the node is unreachable.",
     ],
     reportIntervalMs: [
       z.number().exactOptional(),
-      "Maximum time between two of its reports, in a large cluster or on a metered link. Absent: 3 s.",
+      "Maximum interval between the node's reports in a large cluster or on a metered link (3 " +
+      "s if omitted).",
     ],
     line: [
       line.optional(),
-      "Its line to other sites. Absent: it is not alive, or reaches no relay of a different site.",
+      "The node's line to other sites. " +
+      "Omitted if the node is not alive, or cannot reach a relay in another site.",
     ],
     lastSeenAt: [
       timestamp.nullable(),
-      "Time of its last report. Null when it has never reported, or has not reported " +
-      "since an election in the last two minutes.",
+      "Time of the node's last report. Null if it has never reported, or has not yet reported " +
+      "to a leader elected in the last two minutes.",
     ],
     hostFaults: [
       hostFaults.optional(),
-      "The faults in its last report, and the leader's objections to it. An older leader leaves this out.",
+      "Faults from the node's last report, plus any that the leader detected. Omitted by older leaders.",
     ],
     lastError: [
       longText.nullable(),
@@ -290,15 +299,16 @@ export const nodeView = named(
     ],
     faults: [
       peerFaults,
-      "Faults that checks have found between it and other hosts, one line each.",
+      "Faults that network checks found between this node and others, one line each.",
     ],
     ipsec: [
       ipsecView.nullable(),
-      "Packets that its IPsec has carried and refused; null when it is on no encrypted network, or has not reported.",
+      "Counts of packets that IPsec carried and rejected. " +
+      "Null if the node is not on an encrypted network or has not reported.",
     ],
     unguarded: [
       unguardedNetworks,
-      "Networks that are on the node although its kernel cannot guard them, because an operator has allowed it.",
+      "Networks that an operator has allowed on the node even though its kernel cannot protect them.",
     ],
   }),
 );
@@ -429,8 +439,8 @@ export const nodeReport: z.ZodType<NodeReport> = named(
     attached: ids,
     unready: listOf(
       shape({
-        id: [id, "An endpoint of the node."],
-        reason: [z.enum(WORKLOAD_TROUBLES), "What its host has found."],
+        id: [id, "ID of an endpoint on the node."],
+        reason: [z.enum(WORKLOAD_TROUBLES), "The problem that the endpoint's host detected."],
       }),
       0,
       MAX_IDS,

@@ -10,10 +10,10 @@ export const operatorRequest = named(
   "OperatorRequest",
   shape({
     name: [name, "Unique among operators."],
-    role: [role.optional(), "The operator's rights; `viewer` by default."],
+    role: [role.optional(), "The operator's access level (default: `viewer`)."],
     lifetimeMs: [
       duration("lifetime").optional(),
-      "How long its rights last, 1 s … 10 years; 90 days by default.",
+      "Time until access expires, from 1 second to 10 years (default: 90 days).",
     ],
   }),
 );
@@ -25,7 +25,8 @@ const fields = {
   role,
   state: [
     z.enum(["invited", "active", "expired"]),
-    "`invited`: it has not logged in yet. `expired`: its access or its unused token has expired.",
+    "`invited` means that the operator has not logged in yet. " +
+    "`expired` means that their access or unused token has expired.",
   ],
   createdAt: common.createdAt,
   expiresAt: [timestamp, "When the operator's access expires."],
@@ -39,7 +40,7 @@ export const operatorCreated = modelShape("Operator", {
   ...fields,
   token: [
     z.string(),
-    "`AGTOP-1-…`: valid for one machine and 24 hours. Returned only in this response.",
+    "The login token (`AGTOP-1-…`), valid on one machine for 24 hours. Returned only in this response.",
   ],
 });
 export type OperatorCreated = z.output<typeof operatorCreated>;

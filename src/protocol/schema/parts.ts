@@ -168,7 +168,7 @@ export const listLimit = z.int({ error: "The limit must be a whole number from 1
 /** `?limit` and `?after` of a list. */
 export const pageFields = {
   limit: [inQuery(listLimit.default(100)), "Maximum number of items in the response."],
-  after: [id.optional(), "Return only items with a higher id. Use `next` from the previous page."],
+  after: [id.optional(), "Return only items with a higher ID. Use `next` from the previous page."],
 } as const;
 
 export const pageQuery = shape(pageFields);
@@ -176,7 +176,7 @@ export const pageQuery = shape(pageFields);
 /** One page of a list, ordered by id. */
 export function pageOf<Item>(item: z.ZodType<Item>) {
   return shape({
-    items: [z.array(item), "At most `?limit` items, ordered by id."],
+    items: [z.array(item), "At most `?limit` items, ordered by ID."],
     next: [id.nullable(), "Value of `?after` for the next page; null when this is the last one."],
   });
 }
@@ -185,8 +185,8 @@ export type Page<Item> = z.output<ReturnType<typeof pageOf<Item>>>;
 /** Fields that most objects have. */
 export const common = {
   id: [id, "Never changes."],
-  createdAt: [timestamp, "When it was created, by the leader's clock."],
-  revision: [wholeNumber, "Revision of its last change, and its `ETag`."],
+  createdAt: [timestamp, "Creation time, according to the leader's clock."],
+  revision: [wholeNumber, "Revision at which the object last changed. Also used as its `ETag`."],
 } as const;
 
 /** Any JSON object. */

@@ -26,7 +26,10 @@ export const namedPath: z.ZodType<NamedPath> = modelShape("PeerPath", {
   hostname: [z.string(), "The peer's name."],
   site: [z.string(), "The peer's site."],
   ...pathFields,
-  relayHostname: [z.string().nullable(), "The relay's name; null unless the way is `relayed`."],
+  relayHostname: [
+    z.string().nullable(),
+    "Name of the relay, or null if the path is not `relayed`.",
+  ],
   isIdle: z.boolean(),
 });
 
@@ -56,7 +59,7 @@ export const pathsView = named(
       "One entry per direction, at most 1,000, in this order: no path, TCP, relayed, " +
       "direct, idle.",
     ],
-    total: [wholeNumber, "Total number of directions. An unreachable host has none."],
+    total: [wholeNumber, "Total number of directions, excluding those of unreachable hosts."],
   }),
 );
 export type PathsView = z.output<typeof pathsView>;

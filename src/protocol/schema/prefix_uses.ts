@@ -33,7 +33,7 @@ const closingPrefix: z.ZodType<ClosingPrefix> = shape({
   prefix: [prefix, "IPv4."],
   role: [
     z.enum(CLOSING_ROLES),
-    "How the node uses it. `own-lan`: a route via the node's own interface.",
+    "How the node uses the prefix. `own-lan` means a route via the node's own interface.",
   ],
 });
 
@@ -44,10 +44,13 @@ export const closingPrefixes = shape({
 export const closingQuery = shape({
   force: [
     z.enum(["true", "false"]).optional(),
-    "`true`: continue even if hosts would lose access to addresses that they use.",
+    "If true, continue even if hosts would lose access to addresses that they use.",
   ],
 });
 
 export const closingSubject = shape({
-  network: [z.string().max(256).optional(), "Id or name. Absent: the response is empty."],
+  network: [
+    z.string().max(256).optional(),
+    "Network ID or name. If omitted, the response is empty.",
+  ],
 });

@@ -2,11 +2,11 @@ import * as z from "zod";
 import { addressText, endpointName, id, inQuery, listLimit, reference } from "./parts.ts";
 import { named, shape } from "./shape.ts";
 
-const PREFIX = "The addresses behind the endpoint: `192.168.7.0/24`.";
+const PREFIX = "The prefix behind the endpoint, such as `192.168.7.0/24`.";
 const KEEPS_SOURCE =
   "Whether connections into a LAN keep their source address instead of using the host's.";
-const TO =
-  "The real prefix of a host's LAN, to which the host maps `prefix` one to one: `192.168.1.0/24`.";
+const TO = "Actual prefix of the host's LAN, such as `192.168.1.0/24`. " +
+  "The host maps `prefix` to it one-to-one.";
 
 export const routeRequest = named(
   "RouteRequest",
@@ -14,13 +14,13 @@ export const routeRequest = named(
     prefix: [addressText, PREFIX],
     via: [
       reference.nullish(),
-      "Name, alias, address or id of an endpoint, or the name of a host. By default the own interface of `node`.",
+      "An endpoint's name, alias, address or ID, or a hostname (default: the host interface of `node`).",
     ],
     node: [
       reference.optional(),
-      "Id or hostname of the endpoint's node. With it, the endpoint need not exist yet.",
+      "ID or hostname of the endpoint's node. If set, the endpoint does not have to exist yet.",
     ],
-    nodeId: [reference.optional(), "The same field, under the name that responses use."],
+    nodeId: [reference.optional(), "Alias for `node`, matching the field name in responses."],
     keepsSource: [z.boolean().optional(), `${KEEPS_SOURCE} False by default.`],
     to: [addressText.optional(), `${TO} By default the route is not mapped.`],
     standby: [
@@ -32,22 +32,23 @@ export const routeRequest = named(
 export type RouteRequest = z.output<typeof routeRequest>;
 
 const routerFields = {
-  nodeId: [id, "Host of its endpoint."],
+  nodeId: [id, "The host that the router runs on."],
   via: [
     endpointName.nullable(),
-    "Name of its endpoint on that host; null: the host's own interface.",
+    "Name of the router's endpoint, or null for the host's own interface.",
   ],
-  endpointId: [id.nullable(), "Null while there is no such endpoint."],
+  endpointId: [id.nullable(), "ID of the router's endpoint, or null while it does not exist."],
   state: [
     z.enum(["open", "unattached", "closed"]),
-    "`closed`: the route is down, because it has no endpoint. `unattached`: its host has not reported an interface for the endpoint.",
+    "`closed` means that the route is down because it has no endpoint. " +
+    "`unattached` means that the host has not reported an interface for the endpoint.",
   ],
 } as const;
 
 export const routeView = named(
   "Route",
   shape({
-    prefix: [addressText, `${PREFIX} No other route of the cluster overlaps it.`],
+    prefix: [addressText, `${PREFIX} It never overlaps another route in the cluster.`],
     networkId: [id, "The network whose members use the route."],
     kind: [
       z.enum(["workload", "lan", "pods"]),
@@ -55,15 +56,18 @@ export const routeView = named(
     ],
     ...routerFields,
     keepsSource: [z.boolean(), KEEPS_SOURCE],
-    to: [addressText.optional(), `${TO} Absent: the route is not mapped.`],
+    to: [addressText.optional(), `${TO} Omitted if the route is not mapped.`],
     standbys: [
       z.array(
         shape({
           ...routerFields,
-          tookOver: [z.boolean(), "Whether its host reports that it has taken the route over."],
+          tookOver: [
+            z.boolean(),
+            "Whether this standby has taken over the route, as reported by its host.",
+          ],
         }),
       ).optional(),
-      "The routers that take over when the one above fails, in their order. Absent: none.",
+      "Standby routers, in failover order. Omitted if empty.",
     ],
   }),
 );
@@ -90,6 +94,7 @@ export const routeQuery = shape({
   prefix: [addressText, "The route's prefix: `192.168.7.0/24`."],
   node: [
     reference.optional(),
-    "Id or hostname. Removes only the router on that node, and the others move up.",
+    "Node ID or hostname. " +
+    "Removes only the router on that node. The remaining routers move up in priority.",
   ],
 });

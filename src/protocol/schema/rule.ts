@@ -34,21 +34,22 @@ const ports = listOf(portRange, 0, MAX_RULES.portRanges, TOO_MANY_PORTS);
 
 const FROM =
   "The source of the connection: a workload's name or alias, `host:HOSTNAME`, a subnet, " +
-  "an address, or `any`. Beyond the border: `outside:` and an address, a prefix or `any`.";
-const TO = "The destination, in the same format. `outside:` also accepts a DNS name, or `*.` " +
-  "followed by a domain.";
-const DEFAULT_ACTION = "What happens to a connection that no rule allows.";
+  "an address, or `any`. " +
+  "For external clients, use `outside:` followed by an address, a prefix or `any`.";
+const TO = "The destination, in the same format as `from`. " +
+  "`outside:` also accepts a DNS name, or `*.` followed by a domain.";
+const DEFAULT_ACTION = "Action for connections that no rule allows.";
 
 /** @param absent what it means if one of them is */
 function borderFields(absent: string) {
   return {
     egress: [
       defaultAction.optional(),
-      `The same for connections to the outside. Absent: ${absent}.`,
+      `Action for outbound connections that no rule allows (default: ${absent}).`,
     ],
     ingress: [
       defaultAction.optional(),
-      `The same for connections to published ports. Absent: ${absent}.`,
+      `Action for connections to published ports that no rule allows (default: ${absent}).`,
     ],
   } as const;
 }
@@ -57,12 +58,15 @@ function borderFields(absent: string) {
 export const ruleFields = {
   from: [end, FROM],
   to: [end, TO],
-  protocol: [protocol.optional(), "By default `tcp` with ports, and `any` without."],
+  protocol: [
+    protocol.optional(),
+    "Protocol to match (default: `tcp` if ports are given, otherwise `any`).",
+  ],
   ports: [
     listOf(z.union([rulePort, portText, portRange]), 0, MAX_RULES.portRanges, TOO_MANY_PORTS)
       .optional(),
-    'Destination ports: `5432`, `"8000-8100"`, `{"first": 8000, "last": 8100}`. ' +
-    "Absent or empty: all.",
+    'Destination ports, such as `5432`, `"8000-8100"` or `{"first": 8000, "last": ' +
+    "8100}`. If omitted or empty, all ports match.",
   ],
   nodes: [
     listOf(
@@ -71,10 +75,11 @@ export const ruleFields = {
       MAX_RULES.hosts,
       `A rule can list at most ${MAX_RULES.hosts} hosts. Use a label instead`,
     ).optional(),
-    "Ids or hostnames. The rule's names match only on these hosts and those selected by " +
-    "`nodeLabels`. If both are absent or both are empty, they match on all hosts.",
+    "IDs or hostnames of trusted hosts. Workload names match only on these hosts and those " +
+    "selected by `nodeLabels`. " +
+    "If both are omitted or both are empty, names match on all hosts.",
   ],
-  nodeLabels: [labels.optional(), "A host is trusted if a manager has given it all of these."],
+  nodeLabels: [labels.optional(), "Trust hosts on which a manager has set all of these labels."],
 } as const;
 
 const ruleRequest = named("RuleRequest", shape(ruleFields));
@@ -83,7 +88,7 @@ export type RuleRequest = z.output<typeof ruleRequest>;
 const ruleView = named(
   "Rule",
   modelShape("SpelledRule", {
-    id: [ruleId, "Derived from the rule's content."],
+    id: [ruleId, "Rule ID, derived from the rule's content."],
     from: end,
     to: end,
     protocol,
@@ -112,9 +117,12 @@ export const ruleReplacement = shape({
     ruleRequests.optional(),
     "The network's complete new rule set. Required unless `items` is given.",
   ],
-  items: [ruleRequests.optional(), "The same field, under the name that `GET` uses."],
-  defaultAction: [defaultAction.optional(), `${DEFAULT_ACTION} Absent: it does not change.`],
-  ...borderFields("it does not change"),
+  items: [
+    ruleRequests.optional(),
+    "Alias for `rules`, matching the field name in `GET` responses.",
+  ],
+  defaultAction: [defaultAction.optional(), `${DEFAULT_ACTION} Unchanged if omitted.`],
+  ...borderFields("unchanged"),
 });
 export type RuleReplacement = Omit<z.output<typeof ruleReplacement>, "rules" | "items"> & {
   readonly rules: readonly RuleRequest[];
@@ -129,7 +137,7 @@ export const ruleQuery = shape({ id: [ruleId, "The rule's id."] });
 export const rulesView = shape({
   defaultAction: [defaultAction, DEFAULT_ACTION],
   ...borderFields("`allow`"),
-  items: [z.array(ruleView), "All rules, ordered by id."],
+  items: [z.array(ruleView), "All rules, ordered by ID."],
 });
 export type RulesView = z.output<typeof rulesView>;
 
@@ -138,7 +146,7 @@ export const ruleChangeView = named(
   shape({
     defaultAction: [defaultAction, DEFAULT_ACTION],
     ...borderFields("`allow`"),
-    items: [z.array(ruleView), "The rules of the request, in its order."],
+    items: [z.array(ruleView), "The requested rules, in request order."],
     added: [z.array(ruleId), "The rules that were added."],
     removed: [z.array(ruleId), "The rules that were removed."],
   }),
@@ -150,13 +158,14 @@ const refusedView = named(
   shape({
     from: [
       z.string(),
-      "The source: the name of the workload that has the address, or had it last, or its " +
-      "service's alias; otherwise `host:HOSTNAME`, or the address.",
+      "Name or service alias of the workload that has, or last had, the source address. " +
+      "Falls back to `host:HOSTNAME` or the address itself.",
     ],
     to: [z.string(), TO],
     protocol: [
       z.string(),
-      "`tcp`, `udp`, `icmp`, or the number of a different protocol. `dns`: the query for the name was refused, or would be.",
+      "`tcp`, `udp`, `icmp` or a protocol number. " +
+      "`dns` means that a DNS query for the name was or would be refused.",
     ],
     port: [wholeNumber.nullable(), "The destination port; null if the protocol has no ports."],
     lastPort: [
@@ -165,18 +174,21 @@ const refusedView = named(
       "replies to a client do.",
     ],
     count: [wholeNumber, "Number of initial packets, including retransmissions."],
-    command: [z.string().nullable(), "Adds the rule that would allow them. Null: see `advice`."],
+    command: [
+      z.string().nullable(),
+      "Command that adds a rule to allow these connections. If null, see `advice`.",
+    ],
     advice: [
       z.string().nullable(),
       "A human-readable reason why no command is offered; null if there is one.",
     ],
     direction: [
       direction.optional(),
-      "Which way they crossed the border. Absent: they stayed inside.",
+      "Whether the connections were egress or ingress. Omitted for connections within the network.",
     ],
     isOld: [
       z.literal(true).optional(),
-      "Present if this leader saw the same count 15 minutes ago, or earlier.",
+      "Present if this leader has seen no change in the count for at least 15 minutes.",
     ],
   }),
 );
@@ -186,25 +198,26 @@ export const ruleCountsView = shape({
   networkId: [id, "The network."],
   allowed: [
     z.record(z.string(), wholeNumber),
-    "Connections that each rule has let through, by its id.",
+    "Number of connections that each rule allowed, keyed by rule ID.",
   ],
   refused: [
     z.array(refusedView),
-    "The 100 most frequent kinds that no rule allows. With the default `count`, they have passed.",
+    "The 100 most frequent kinds of connection that no rule allows. " +
+    "If the default action is `count`, they were not blocked.",
   ],
-  refusedCount: [wholeNumber, "The total for all kinds, including those not listed."],
+  refusedCount: [wholeNumber, "Total for all kinds of connection, including unlisted ones."],
   uncountedNodes: [
     z.array(z.string()),
-    "Hostnames of the network's hosts that have sent no counts.",
+    "Names of the network's hosts that did not report counters.",
   ],
   banned: [
     z.array(z.string()).readonly().optional(),
-    "The prefixes of banned clients, whose attempts are not counted. Absent: none.",
+    "The prefixes of banned clients, whose attempts are not counted. Omitted if empty.",
   ],
   countedSince: [
     z.array(shape({
-      node: [z.string(), "Its hostname."],
-      since: [timestamp.nullable(), "Null: its agent is older than 0.6.0."],
+      node: [z.string(), "Node hostname."],
+      since: [timestamp.nullable(), "Null if the host's agent is older than 0.6.0."],
     })).optional(),
     "When each host started counting, latest first. A reboot resets a host's counters.",
   ],

@@ -28,7 +28,8 @@ const path = [
   z.string().regex(CHECK_PATH, {
     error: "A path must start with /, and have at most 256 characters and no spaces",
   }).optional(),
-  "The check sends a GET for it, and expects a status of 200 to 399. Absent: a connection is enough.",
+  "Path for an HTTP GET check, which expects a status from 200 to 399. " +
+  "If omitted, the check only opens a connection.",
 ] as const;
 
 const CHECK_RANGE = { error: "Must be between 250 ms and 10 minutes" };
@@ -37,16 +38,16 @@ const checkOptions = {
   path,
   isHttps: [
     z.boolean().optional(),
-    "True: the request uses TLS. The certificate is not checked.",
+    "If true, the request uses TLS. The certificate is not verified.",
   ],
   host: [
     z.string().regex(CHECK_HOST, {
       error: "Expected a host name, such as shop.example.com or shop.example.com:8443",
     }).optional(),
-    "The host name for the request and the TLS handshake. Absent: the replica's address.",
+    "Hostname for the request and the TLS handshake (default: the replica's address).",
   ],
-  intervalMs: [checkMs, "How often it runs. Absent: every 2 s."],
-  timeoutMs: [checkMs, "How long it waits for the answer. Absent: 2 s."],
+  intervalMs: [checkMs, "Time between health checks (default: 2 s)."],
+  timeoutMs: [checkMs, "Timeout for each health check (default: 2 s)."],
 } as const;
 const affinity = z.literal("client-ip").nullable();
 
@@ -56,14 +57,17 @@ const ports = z.array(
     port: [port, "The port on the virtual IP."],
     lastPort: [
       port.optional(),
-      "The end of a range that begins at `port`. Absent: it is one port.",
+      "Last port of a range that starts at `port`. Omitted for a single port.",
     ],
-    targetPort: [port.optional(), "Where the replicas listen. Absent: on the same port."],
+    targetPort: [port.optional(), "Port that the replicas listen on (default: the service port)."],
   }),
 ).min(1).max(MAX_SERVICE_ITEMS);
 const published = z.array(shape({
   protocol,
-  hostAddress: [z.literal("::").optional(), "`::`: for IPv6 clients. Absent: for IPv4 clients."],
+  hostAddress: [
+    z.literal("::").optional(),
+    "Set to `::` to serve IPv6 clients, or omit to serve IPv4 clients.",
+  ],
   hostPort: [port, "The port that each host opens."],
   port: [port, "One of the service's ports."],
 })).max(MAX_SERVICE_ITEMS);
@@ -72,39 +76,43 @@ const addresses = z.array(addressText).max(MAX_SERVICE_ITEMS);
 
 /** What a person says of a service. */
 export const serviceFields = {
-  name: [alias, "The endpoints with this alias or name are its replicas."],
-  ports: [ports, "Connections to any other port are refused."],
+  name: [alias, "Service name. Endpoints with this name or alias are the service's replicas."],
+  ports: [ports, "The service's ports. Connections to any other port are refused."],
   published: [published.optional(), "Ingress ports that forward to the service."],
   check: [
-    shape({ port: [port.optional(), "By default the replicas' first TCP port."], ...checkOptions })
+    shape({
+      port: [port.optional(), "Port to check (default: the replicas' first TCP port)."],
+      ...checkOptions,
+    })
       .nullable()
       .optional(),
-    "The health check that each replica's host runs periodically. Null: no check.",
+    "The health check that each replica's host runs periodically, or null for none.",
   ],
   prefer: [
     prefer.optional(),
-    "Clients use the replicas of their own host or site while one is ready. Null: they use all.",
+    "Prefer ready replicas on the client's own host or site. If null, clients use all replicas.",
   ],
   failsClosed: [
     z.boolean().optional(),
-    "Whether only replicas that pass their checks get connections, and keep them.",
+    "Whether replicas must pass their health checks to receive and keep connections.",
   ],
   affinity: [
     affinity.optional(),
-    "`client-ip`: all connections from one address go to the same replica. Null: each is " +
-    "balanced separately.",
+    "With `client-ip`, all connections from one address go to the same replica. " +
+    "If null, each connection is balanced separately.",
   ],
   keepsSource: [
     z.boolean().optional(),
-    "Whether replicas see the client's address at a published TCP port, and not the virtual IP.",
+    "Whether replicas see the client's address instead of the virtual IP on connections to " +
+    "published TCP ports.",
   ],
   addresses: [
     addresses.optional(),
-    "IPv4 addresses behind routes, which serve in place of replicas.",
+    "Routed IPv4 addresses to use as backends instead of replicas.",
   ],
   ip: [
     addressText.optional(),
-    "Its virtual IP, which never changes. By default the highest free address of the subnet.",
+    "The service's virtual IP, which never changes (default: the highest free address in the subnet).",
   ],
 } as const;
 
@@ -114,18 +122,19 @@ export type ServiceRequest = z.output<typeof serviceRequest>;
 const replicaView = named(
   "Replica",
   shape({
-    endpointId: [id, "Its endpoint."],
+    endpointId: [id, "ID of the replica's endpoint."],
     name: [endpointName.nullable(), "The endpoint's name."],
-    nodeId: [id, "Its host."],
-    ip: [addressText, "Its own address."],
+    nodeId: [id, "ID of the replica's host."],
+    ip: [addressText, "The replica's own address."],
     state: [
       z.enum(["ready", ...WORKLOAD_TROUBLES, "unchecked", "drained", "silent", "unreachable"]),
-      "The replica's state in this service, as the leader knows it. `unhealthy`: its runtime says so. `unchecked`: the check has no result yet. `silent`: its host does not report.",
+      "The replica's state in this service, as seen by the leader. " +
+      "It is `unhealthy` if its runtime reports a failure, `unchecked` until the first " +
+      "check result, and `silent` if its host is not reporting.",
     ],
     isBackend: [
       z.boolean(),
-      "Whether it receives new connections. A replica that is not ready may receive them " +
-      "if no other is ready.",
+      "Whether the replica receives new connections. If no replica is ready, unready ones may receive them.",
     ],
   }),
 );
@@ -135,13 +144,16 @@ export const serviceView = named(
   "Service",
   shape({
     name: serviceFields.name,
-    networkId: [id, "Its network."],
-    ip: [addressText, "Its virtual IP."],
-    ip6: [addressText.nullable(), "Its virtual IPv6 address. Null if it has only IPv4."],
+    networkId: [id, "Network ID."],
+    ip: [addressText, "The service's virtual IP."],
+    ip6: [
+      addressText.nullable(),
+      "The service's virtual IPv6 address, or null if it is IPv4-only.",
+    ],
     ports: serviceFields.ports,
     published: [published, serviceFields.published[1]],
     check: [
-      shape({ port: [port, "The TCP port of the check."], ...checkOptions }).nullable(),
+      shape({ port: [port, "TCP port used for the health check."], ...checkOptions }).nullable(),
       serviceFields.check[1],
     ],
     prefer: [prefer, serviceFields.prefer[1]],
@@ -176,39 +188,38 @@ export const serviceQuery = shape({ name: [alias, "The service's name."] });
 
 /** A part of a node's report. */
 export const workloadVerdict = shape({
-  id: [id, "An endpoint of the node."],
+  id: [id, "ID of an endpoint on the node."],
   reason: [
     z.enum(WORKLOAD_TROUBLES).optional(),
-    "Why it is excluded from all services. Absent if it is not.",
+    "Why the endpoint is excluded from all services. Omitted if it is not excluded.",
   ],
   checks: [
     listOf(
       shape({
         check: [lineOfText(1, MAX_CHECKS.keyLength), "The check, such as `http:80/healthz`."],
-        state: [z.enum(CHECK_STATES), "Its result."],
+        state: [z.enum(CHECK_STATES), "Result of the check."],
       }),
       0,
       MAX_CHECKS.count,
     ).optional(),
-    "The checks that have a result. Absent: none.",
+    "The checks that have a result. Omitted if empty.",
   ],
 });
 
 export const drainRequest = named(
   "DrainRequest",
   shape({
-    isDrained: [z.boolean(), "False gives the replica new connections again."],
+    isDrained: [z.boolean(), "Set to false to put the replica back into service."],
     resets: [
       z.boolean().optional(),
-      "True also resets the TCP connections that virtual IPs have forwarded to a drained " +
-      "replica.",
+      "If true, also reset the TCP connections that virtual IPs forwarded to the drained replica.",
     ],
   }),
 );
 
 const use = shape({
-  isChosen: [z.boolean(), "Whether the host may give the replica new connections."],
-  connections: [wholeNumber, "Open TCP connections that the host has passed to the replica."],
+  isChosen: [z.boolean(), "Whether the host may still send new connections to the replica."],
+  connections: [wholeNumber, "Open TCP connections that the host has forwarded to the replica."],
 }).nullable();
 
 export const drainView = named(
@@ -218,16 +229,16 @@ export const drainView = named(
     hosts: [
       z.array(
         shape({
-          nodeId: [id, "A host of its network."],
+          nodeId: [id, "A host on the replica's network."],
           use: [use, "Null if the host has not reported."],
         }),
       ),
-      "The hosts that still use it, or may. A drain is complete when there is none.",
+      "Hosts that may still be using the replica. The drain is complete when this list is empty.",
     ],
     silentNodes: [
       z.array(id).optional(),
-      "Hosts that were not asked, because the leader has not heard from them for a long " +
-      "time. Absent: none.",
+      "Hosts that were not asked, because the leader has not heard from them for a long time. " +
+      "Omitted if empty.",
     ],
   }),
 );
@@ -237,7 +248,7 @@ export const drainReport: z.ZodType<DrainReport> = named(
   "DrainReport",
   shape({
     v: [z.literal(1), "Version of the format."],
-    orderId: [id, "The id of the leader's request."],
-    use: [use, "Null: the host cannot tell now."],
+    orderId: [id, "The ID of the leader's request."],
+    use: [use, "Null if the host cannot currently determine this."],
   }),
 );

@@ -4,7 +4,7 @@ import { common, id, labels, name, pageFields, timestamp, wholeNumber } from "./
 import { line } from "./path.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
-const IS_SPOKE = "A spoke knows only itself and the hubs, which are all other sites.";
+const IS_SPOKE = "A spoke sees only itself and the hubs. Every site that is not a spoke is a hub.";
 
 /** A change of a site. */
 export const siteConversion = named(
@@ -22,7 +22,10 @@ export type SiteConversion = z.output<typeof siteConversion>;
 /** A site after a change. */
 export const siteView = named(
   "Site",
-  shape({ name: [z.string(), "The `site` of its nodes."], isSpoke: [z.boolean(), IS_SPOKE] }),
+  shape({
+    name: [z.string(), "Site name, as used in a node's `site` field."],
+    isSpoke: [z.boolean(), IS_SPOKE],
+  }),
 );
 export type SiteView = z.output<typeof siteView>;
 
@@ -34,14 +37,16 @@ export type SiteRequest = z.output<typeof siteRequest>;
 
 export const sitePatch = named(
   "SitePatch",
-  shape({ name: [site, "The new name. The site's nodes, tokens and rules follow."] }),
+  shape({
+    name: [site, "New name of the site. Its nodes, tokens and rules are updated to match."],
+  }),
 );
 
 export const siteRemovalQuery = shape({
   force: [
     z.enum(["true", "false"]).optional(),
-    "`true`: remove its workers, routes, tokens and rules, too. Otherwise they block the " +
-    "deletion.",
+    "If true, also remove the site's workers, routes, tokens and rules. " +
+    "Otherwise, the request fails if any exist.",
   ],
 });
 
@@ -51,18 +56,21 @@ export const sitePageQuery = shape({
 });
 
 const siteFields = {
-  name: [z.string(), "The `site` of its nodes."],
+  name: [z.string(), "Site name, as used in a node's `site` field."],
   isSpoke: [z.boolean(), IS_SPOKE],
   confirmation: [
     z.enum(["confirmed", "wanted"]).optional(),
-    "Hubs only. `confirmed`: an operator requested the hub, so it is kept even without " +
-    "nodes. `wanted`: it was created while the cluster had spokes. An unconfirmed hub is " +
-    "removed with its last node.",
+    "Present only for hubs. `confirmed` means that an operator requested the hub, so it " +
+    "persists without nodes. `wanted` means that it was created while the cluster had " +
+    "spokes. An unconfirmed hub is removed with its last node.",
   ],
-  nodeCount: [wholeNumber, "Number of its nodes."],
-  aliveCount: [wholeNumber, "Number of those that report to the leader now."],
-  lastSeenAt: [timestamp.nullable(), "The latest `lastSeenAt` of its nodes."],
-  line: [line.optional(), "The worst `line` of its nodes. Absent: none of them has one."],
+  nodeCount: [wholeNumber, "Number of nodes in the site."],
+  aliveCount: [
+    wholeNumber,
+    "Number of the site's nodes that are currently reporting to the leader.",
+  ],
+  lastSeenAt: [timestamp.nullable(), "The most recent `lastSeenAt` among the site's nodes."],
+  line: [line.optional(), "The worst `line` among the site's nodes. Omitted if no node has one."],
   createdAt: common.createdAt,
   revision: common.revision,
 } as const;
@@ -84,16 +92,16 @@ export const siteDetails = named(
   "SiteDetails",
   shape({
     ...siteFields,
-    nodes: [z.array(z.string()), "Hostnames of its nodes."],
-    tokens: [z.array(id), "The join tokens for it."],
-    routes: [z.array(z.string()), "Prefixes whose routers are all in it."],
+    nodes: [z.array(z.string()), "Hostnames of the site's nodes."],
+    tokens: [z.array(id), "Join tokens for the site."],
+    routes: [z.array(z.string()), "Prefixes whose routers are all in this site."],
     rules: [
       z.array(shape({
-        network: [z.string(), "The name of its network."],
-        id: [z.string(), "Its id there."],
+        network: [z.string(), "Name of the network that the rule belongs to."],
+        id: [z.string(), "Rule ID within that network."],
         text: [z.string(), "The rule in rule file syntax."],
       })),
-      "The rules that name the site, the interface of one of its nodes, or addresses behind those routes.",
+      "Rules that refer to the site, its nodes' interfaces, or addresses behind its routes.",
     ],
   }),
 );
@@ -117,13 +125,13 @@ export const waitingHostView = named(
       "The fields whose values are shared with another waiting host or a member. Only the " +
       "fingerprint is verified.",
     ],
-    since: [timestamp, "When the leader first heard from it."],
+    since: [timestamp, "When the host first contacted the leader."],
   }),
 );
 export type WaitingHostView = z.output<typeof waitingHostView>;
 
 export const waitingHostsView = shape({
-  items: [z.array(waitingHostView), "Those that have waited longest come first."],
+  items: [z.array(waitingHostView), "Hosts awaiting approval, oldest request first."],
 });
 
 export const approvalRequest = named(
@@ -140,9 +148,9 @@ export type ApprovalRequest = z.output<typeof approvalRequest>;
 export const approvedHost = named(
   "ApprovedHost",
   shape({
-    nodeId: [id, "The new node. Its host learns of it within 30 seconds."],
+    nodeId: [id, "The new node. The host is notified within 30 seconds."],
     hostname: [z.string(), "The name of the node."],
-    site: [z.string(), "Its spoke."],
+    site: [z.string(), "The node's spoke."],
     fingerprint: [z.string().optional(), "The fingerprint of the approved key."],
   }),
 );

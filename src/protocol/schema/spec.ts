@@ -12,27 +12,29 @@ const rule = shape(ruleFields);
 export type RuleSpec = z.output<typeof rule>;
 
 const routerFields = {
-  node: [reference, "Hostname or id of the router's node."],
+  node: [reference, "Hostname or ID of the router's node."],
   via: [
     endpointName.nullish(),
-    "Name of the workload on that node, which need not exist. By default the host's own interface.",
+    "Name of the workload on the router's node (default: the host's own interface). " +
+    "The workload does not have to exist yet.",
   ],
 } as const;
 
 const route = shape({
-  prefix: [addressText, "The addresses behind the router: `192.168.7.0/24`."],
+  prefix: [addressText, "The prefix behind the router, such as `192.168.7.0/24`."],
   ...routerFields,
   standbys: [
     listOf(shape(routerFields), 0, MAX_STANDBYS).optional(),
-    "The routers that take over, in their order.",
+    "Standby routers, in failover order.",
   ],
   keepsSource: [
     z.boolean().optional(),
-    "Whether connections into a LAN keep their source address. False by default.",
+    "Whether connections into a LAN keep their source address (default: false).",
   ],
   to: [
     addressText.optional(),
-    "The real prefix of a host's LAN, to which the host maps `prefix` one to one. By default the route is not mapped.",
+    "Actual prefix of the host's LAN. " +
+    "The host maps `prefix` to it one-to-one. By default, the route is not mapped.",
   ],
 });
 
@@ -45,7 +47,7 @@ const fields = {
   ],
   multicast: [
     networkFields.multicast[0].nullable(),
-    "Enables multicast and broadcast. An empty object is enough. Null disables them.",
+    "Enables multicast and broadcast. Pass an empty object to use the defaults, or null to disable both.",
   ],
   rotationIntervalMs: [
     networkFields.rotationIntervalMs[0].nullable(),
@@ -54,7 +56,7 @@ const fields = {
   rules: [listOf(rule, 0, MAX_RULES.network).optional(), "All its rules."],
   routes: [
     listOf(route, 0, MAX_ROUTES.network).optional(),
-    "All its routes, except pod routes.",
+    "All of the network's routes, except pod routes.",
   ],
   services: [listOf(shape(serviceFields), 0, MAX_SERVICES).optional(), "All its services."],
 } as const satisfies Record<"name" | SettingName | keyof SpecLists, unknown>;
@@ -62,8 +64,8 @@ const fields = {
 export const networkSpec = named("NetworkSpec", shape(fields));
 export type NetworkSpec = z.output<typeof networkSpec>;
 
-const SET =
-  "A new network belongs to this set, which may prune it. A network of a different set then belongs to none.";
+const SET = "Name of the set that owns newly created networks and can prune them. " +
+  "If a network already belongs to another set, it is left without an owner.";
 const yesOrNo = z.enum(["true", "false"]).optional();
 
 export const specQuery = shape({
@@ -76,8 +78,8 @@ export const specQuery = shape({
   set: [name.optional(), SET],
   newId: [
     id.optional(),
-    "A random id for a new network. Only a manager's own agent may give one: Docker needs " +
-    "it before the network is created.",
+    "Random ID for a new network, which Docker needs in advance. " +
+    "Only a manager's own agent can set this field.",
   ],
 });
 
@@ -100,17 +102,20 @@ export const specChange = named(
         message: [z.string(), "A human-readable message."],
       })).optional(),
       "Traffic that encryption may interrupt and, in a dry run, parts of the request that " +
-      "would currently have no effect. Absent: none.",
+      "would currently have no effect. Omitted if empty.",
     ],
     subnet: [
       addressText.optional(),
-      "Dry runs only: the subnet that the network has, or would get now.",
+      "The network's subnet, or the one it would be assigned now. Present only in dry runs.",
     ],
-    subnet6: [addressText.optional(), "The same for its IPv6 prefix."],
+    subnet6: [
+      addressText.optional(),
+      "The network's IPv6 prefix, or the one it would be assigned now. Present only in dry runs.",
+    ],
     tag: [
       wholeNumber.optional(),
-      "Dry runs only: send it as `If-Match`, in quotes, to get these changes or none. 0: " +
-      "there is no such network.",
+      "Present only in dry runs. Send this value in quotes as `If-Match` to apply exactly " +
+      "these changes or fail. It is 0 if the network does not exist.",
     ],
   }),
 );
@@ -124,7 +129,7 @@ const MAX_FILE_SITES = 10_000;
 
 /** What `agent export` writes, and `agent apply` reads. */
 export const specFile = shape({
-  $schema: [z.string().optional(), "For editors. It has no effect."],
+  $schema: [z.string().optional(), "Schema reference for editors. The agent ignores it."],
   set: [name.optional(), SET],
   sites: [
     listOf(siteRequest, 0, MAX_FILE_SITES).optional(),

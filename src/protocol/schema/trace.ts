@@ -120,8 +120,8 @@ const detail = modelShape("SightDetail", {
     }),
     shape({
       by: [z.literal("dns"), BY],
-      server: [addressText, "The last name server that was asked."],
-      addresses: [addresses, "The addresses in its response."],
+      server: [addressText, "The last name server queried."],
+      addresses: [addresses, "The addresses that the name server returned."],
       silentServers: [addresses, "The name servers that did not answer."],
     }),
     shape({ by: [z.enum(["host", "nsswitch", "permission"]), BY] }),

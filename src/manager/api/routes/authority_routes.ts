@@ -28,7 +28,7 @@ const getAuthority = clusterRoute({
   method: "GET",
   path: "/v1/ca/status",
   operationId: "getAuthority",
-  summary: "List the root CAs, and the members that have yet to replace their certificate",
+  summary: "List the root CAs and the members that still need a new certificate",
   access: "operator",
   status: 200,
   problems: [],
@@ -105,8 +105,8 @@ const reclaim = clusterRoute({
   path: "/v1/reclaim",
   operationId: "reclaim",
   repeats: "by-content",
-  summary: "Issue a certificate for a member's new key, which its recorded key has signed " +
-    "directly or through a chain",
+  summary: "Issue a certificate for a member's new key. " +
+    "The key on record must have signed it, directly or through a chain",
   access: "anyone",
   status: 200,
   problems: ["not-found", "csr-rejected", "clock-skewed", "recovering-too-often", "node-exists"],

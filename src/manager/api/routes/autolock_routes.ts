@@ -9,8 +9,8 @@ const setAutolock = clusterRoute({
   method: "PATCH",
   path: "/v1/autolock",
   operationId: "setAutolock",
-  summary: "Set or clear the public key that managers lock their disks with; /v1/managers shows " +
-    "the progress",
+  summary:
+    "Set or clear the public key used to lock the managers' stored data (see /v1/managers for progress)",
   access: "manager",
   status: 204,
   conditional: "if-match",

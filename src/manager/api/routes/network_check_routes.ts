@@ -68,7 +68,7 @@ const listChecks = clusterRoute({
   method: "GET",
   path: "/v1/checks",
   operationId: "listChecks",
-  summary: "List a summary of each network's latest check, ordered by network id",
+  summary: "List a summary of each network's latest check, ordered by network ID",
   access: "operator",
   status: 200,
   problems: [],

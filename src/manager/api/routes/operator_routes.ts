@@ -62,7 +62,7 @@ const listOperators = clusterRoute({
   method: "GET",
   path: "/v1/operators",
   operationId: "listOperators",
-  summary: "List operators, ordered by id",
+  summary: "List operators, ordered by ID",
   access: "operator",
   status: 200,
   problems: [],
@@ -81,7 +81,7 @@ const deleteOperator = clusterRoute({
   path: "/v1/operators/{operator}",
   operationId: "deleteOperator",
   summary:
-    "Remove an operator, by id or name, with its connections and the join tokens that it created",
+    "Remove an operator by ID or name, close their connections and revoke the join tokens they created",
   access: "manager",
   status: 204,
   conditional: "if-match",
@@ -106,8 +106,8 @@ const login = clusterRoute({
   path: "/v1/login",
   operationId: "login",
   repeats: "by-content",
-  summary: "Issue an operator's certificate; the first requires its token, and renewals require " +
-    "the same key",
+  summary: "Issue an operator certificate. " +
+    "The first request requires the login token, and renewals require the same key",
   access: "anyone",
   status: 200,
   problems: [

@@ -45,7 +45,7 @@ const addRules = clusterRoute({
   method: "POST",
   operationId: "addRules",
   summary:
-    "Allow connections within a network, or across its border; succeeds if a rule already exists",
+    "Allow connections within, into or out of a network; succeeds if the rule already exists",
   body: ruleAddition,
   handle: async (call) => ({ body: await change(call, {}) }),
 });

@@ -136,7 +136,8 @@ const answers: Readonly<Record<QuestionKind, Route<ClusterContext>>> = {
   }),
   echo: answerRoute("echo", {
     operationId: "reportEcho",
-    summary: "Report whether the calling node answers probes, which show that it belongs in a site",
+    summary:
+      "Report whether the calling node is answering the probes that verify its site membership",
     body: echoReport,
   }),
   dial: answerRoute("dial", {
@@ -168,7 +169,7 @@ const answers: Readonly<Record<QuestionKind, Route<ClusterContext>>> = {
   }),
   trace: answerRoute("trace", {
     operationId: "reportSightings",
-    summary: "Report what the calling node observed of a probe",
+    summary: "Report the calling node's observations of a trace probe",
     body: traceReport,
     bodyLimitBytes: MAX_REPORT_BYTES,
   }),

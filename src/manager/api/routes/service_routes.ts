@@ -148,8 +148,8 @@ const setDrain = clusterRoute({
   method: "POST",
   path: "/v1/endpoints/{endpoint}/drain",
   operationId: "setDrain",
-  summary: "Drain a replica of new connections until it stops, or undo that; workers can drain " +
-    "only their own",
+  summary:
+    "Drain a replica until it stops, or undo a drain; workers can drain only their own replicas",
   access: "operatorOrOwn",
   status: 204,
   conditional: "if-match",

@@ -165,7 +165,7 @@ const convertSite = clusterRoute({
   method: "POST",
   path: "/v1/sites/{site}/convert",
   operationId: "convertSite",
-  summary: "Make a site a spoke or a confirmed hub, with its nodes and join tokens",
+  summary: "Convert a site, including its nodes and join tokens, to a spoke or a confirmed hub",
   access: "operator",
   status: 200,
   problems: [

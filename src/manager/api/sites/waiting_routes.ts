@@ -26,7 +26,7 @@ const listWaitingHosts = clusterRoute({
   method: "GET",
   path: "/v1/waiting-hosts",
   operationId: "listWaitingHosts",
-  summary: "List the hosts awaiting approval, with the details that they claim",
+  summary: "List the hosts awaiting approval and their self-reported details",
   access: "operator",
   status: 200,
   problems: [],
@@ -42,7 +42,8 @@ const approveHost = clusterRoute({
   method: "POST",
   path: "/v1/waiting-hosts/{host}/approve",
   operationId: "approveHost",
-  summary: "Approve a waiting host as a member of a spoke, by its fingerprint or its `site`",
+  summary: "Approve a waiting host's request to join a spoke. " +
+    "Identify the host by its fingerprint or its listed `site`",
   access: "operator",
   status: 200,
   problems: [

@@ -31,8 +31,8 @@ const getSpec = clusterRoute({
   method: "GET",
   path: PATH,
   operationId: "getNetworkSpec",
-  summary: "Get a network's specification: its options, rules, routes and services, without ids " +
-    "and secrets",
+  summary:
+    "Get a network's specification: its options, rules, routes and services, without IDs and secrets",
   access: "operator",
   status: 200,
   isTagged: true,
