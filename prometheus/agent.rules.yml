@@ -26,7 +26,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance | stripPort }} is not ready"
-          description: "Its workloads may be unable to reach some peers. This is normal for a few seconds after a change."
+          description: "Workloads on the host may be unable to reach some peers. This is normal for a few seconds after a change."
           command: "ssh {{ $labels.instance | stripPort }} agent status"
       - alert: AgentNoLeader
         expr: agent_raft_voters and agent_raft_has_leader == 0
@@ -51,7 +51,7 @@ groups:
           severity: warning
         annotations:
           summary: "The certificate of {{ $labels.instance | stripPort }} expires in {{ $value | humanizeDuration }}"
-          description: "The host renews it automatically when it reaches the leader."
+          description: "The host renews the certificate automatically when it reaches the leader."
           command: "ssh {{ $labels.instance | stripPort }} agent status"
       - alert: AgentCleartextStopped
         expr: increase(agent_refused_packets_total{reason="guard-egress"}[1h]) > 0
@@ -69,7 +69,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance | stripPort }} dropped packets for {{ $labels.network }} that arrived in the clear"
-          description: "No workload received them. Either they are forged, or a host is not encrypting."
+          description: "No workload received these packets. Either they are forged, or a host is not encrypting."
           command: "agent network check {{ $labels.network }}"
       - alert: AgentKeyMissing
         expr: agent_network_epoch_missing_nodes > 0

@@ -46,7 +46,7 @@ Deno.test("a fault of a newer host is shown with its code and its arguments", ()
       subject: "hosts",
       tone: "warn",
       title: "host2 reports fault from-tomorrow for shop",
-      text: "peer: h9. This version of the agent is too old to describe it.",
+      text: "peer: h9. This version of the agent is too old to describe the problem.",
       command: "ssh -t host2 agent doctor",
     },
   ]);

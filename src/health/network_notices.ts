@@ -28,8 +28,8 @@ export function* networkNotices(network: NetworkView): Iterable<Notice> {
         formatSwitchover(switchover)
       }`,
       text: encrypted
-        ? "The other hosts drop that cleartext. It stops when the host reconnects to the " +
-          "leader. If the host is gone for good, remove it."
+        ? "The other hosts drop these packets. The host stops sending cleartext when it reconnects " +
+          "to the leader. If it is permanently gone, remove it."
         : adviceFor(name, switchover),
       command: `agent network ${isTest ? "check" : "inspect"} ${name}`,
     };
@@ -40,8 +40,8 @@ export function* networkNotices(network: NetworkView): Iterable<Notice> {
       subject: "limits",
       tone: "warn",
       title: `${addresses.used} of ${addresses.total} addresses on ${name} are in use`,
-      text: "When they run out, new workloads cannot start. You can expand the network while it " +
-        "is in use." +
+      text: "When the addresses run out, new workloads cannot start. " +
+        "You can expand the network while it is in use." +
         (network.ipRange === undefined
           ? ""
           : ` You can also widen its --ip-range, which is ${network.ipRange}.`),
@@ -57,7 +57,8 @@ function adviceFor(
   const update = `agent network update ${name}`;
   return [
     step === "test" && "Full-size ESP packets must pass between the hosts of each site.",
-    "A host blocks the step while it is down, or cannot set up one of its networks or workloads.",
+    "This step cannot finish while a host is down, or is unable to set up one of its " +
+    "networks or workloads.",
     `To continue without a host that is down: ${update} --give-up HOST.`,
     !cancelling && isBefore(step, "send") &&
     `To keep the network plain: ${update} --cancel-encryption.`,

@@ -40,16 +40,16 @@ const RISKS: Readonly<Record<string, Words>> = {
     subject: "workloads",
     tone: "warn",
     title: `An unnamed workload is running at ${listed(addresses)}`,
-    text: "The workload loses its endpoint when the leader learns that it has stopped. Start it " +
-      "with --name.",
+    text: "Only named workloads keep their endpoints after the leader sees them stop. " +
+      "Start this workload with --name.",
   }),
   "new-addresses": (containers) => ({
     subject: "workloads",
     tone: "warn",
     title: `After a reboot with the leader reachable, ${listed(containers)} would change addresses`,
-    text: "Docker before version 29 does not identify the container that is starting. A host " +
-      "that is powered off at that time and then boots offline does not learn the new " +
-      "addresses. Use --ip, or upgrade Docker.",
+    text: "Docker before version 29 does not tell the agent which container is starting. " +
+      "A host that is powered off when the addresses change, and then boots offline, does not " +
+      "learn the new ones. Use --ip, or upgrade Docker.",
   }),
   "no-spares": (networks) => ({
     subject: "workloads",
@@ -70,8 +70,8 @@ const RISKS: Readonly<Record<string, Words>> = {
     subject: "peers",
     tone: "warn",
     title: `Only hosts in other sites run ${listed(names)}`,
-    text: "This host can reach them only while it has a path to those sites. If its workloads " +
-      "need one, run a replica in this site.",
+    text: "This host can reach them only while it has a path to those sites. " +
+      "If local workloads depend on one of them, run a replica in this site.",
   }),
   "silent-peers": (addresses) => ({
     subject: "peers",

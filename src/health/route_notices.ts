@@ -128,8 +128,8 @@ function* podRangeNotices(
     title: isRangeFull
       ? `${routes.length} of ${count} prefixes in the pod range of ${name} are in use`
       : `Nodes use ${routes.length - idle} of ${addresses} addresses on ${name}`,
-    text: "When they run out, new nodes cannot run pods. Remove the nodes that are gone, or " +
-      "move to a larger network." +
+    text: "When these run out, new nodes cannot run pods. " +
+      "Remove nodes that no longer exist, or move to a larger network." +
       (idle === 0 ? "" : ` \`agent route rm\` frees the prefixes whose routes are down (${idle}).`),
     command: `agent route ls ${name}`,
   };

@@ -25,8 +25,8 @@ export function* ruleNotices({ networks = [], counts = [] }: Observation): Itera
         subject: "workloads",
         tone: "warn",
         title: `${name} has rules, but allows all traffic`,
-        text: "Every workload on it can reach every other. First count what the rules would " +
-          "refuse, then enforce them with `--default deny`.",
+        text: "All workloads on the network can reach each other. " +
+          "First count what the rules would refuse, then enforce them with `--default deny`.",
         command: `agent network update ${name} --default count`,
       };
     }
@@ -35,8 +35,8 @@ export function* ruleNotices({ networks = [], counts = [] }: Observation): Itera
         subject: "workloads",
         tone: "warn",
         title: `${name} has default deny and no rules`,
-        text: "Its workloads cannot reach each other. Review the refused connections, and allow " +
-          "the ones you need.",
+        text: "Workloads on the network cannot reach each other. " +
+          "Review the refused connections, and allow the ones you need.",
         command: `agent rule ls ${name}`,
       };
     }

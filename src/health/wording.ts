@@ -159,7 +159,7 @@ export const unknownFault = (host: string, fault: Fault, ssh: string): Notice =>
   }`,
   text: [
     ...Object.entries(fault.arguments).map(([name, value]) => sentence(`${name}: ${value}`)),
-    "This version of the agent is too old to describe it.",
+    "This version of the agent is too old to describe the problem.",
   ].join(" "),
   command: `${ssh}agent doctor`,
 });
@@ -177,8 +177,8 @@ export const notApplied = (host: string): Notice => ({
   subject: "hosts",
   tone: "warn",
   title: `${host} is not ready`,
-  text: "Its workloads may be unable to reach some peers. This is normal for a few seconds " +
-    "after a change.",
+  text: "Workloads on the host may be unable to reach some peers. " +
+    "This is normal for a few seconds after a change.",
   command: `ssh ${host} agent status`,
 });
 
@@ -251,7 +251,7 @@ export const cleartextReceived = (host: string, network: string): Notice => ({
   subject: "keys",
   tone: "warn",
   title: `${host} dropped packets for ${network} that arrived in the clear`,
-  text: "No workload received them. Either they are forged, or a host is not encrypting.",
+  text: "No workload received these packets. Either they are forged, or a host is not encrypting.",
   command: `agent network check ${network}`,
 });
 
@@ -268,16 +268,17 @@ export const rotationDue = (): Notice => ({
   subject: "certificates",
   tone: "warn",
   title: "The root CA has yet to be replaced",
-  text: "Until then, no host can join. This normally takes a few seconds. If it persists, " +
-    "check the leader's log.",
+  text: "No host can join until the root CA is replaced. " +
+    "This normally takes a few seconds. If it takes longer, check the leader's log.",
 });
 
 export const rotationWaits = (hosts: readonly string[]): Notice => ({
   subject: "certificates",
   tone: "warn",
   title: `The CA rotation is waiting for ${listed(hosts)}`,
-  text: "Until it finishes, hosts still trust the old root CA. If you give up on a host, it " +
-    "remains a member and renews its certificate when it returns.",
+  text: "Hosts trust the old root CA until the rotation finishes. " +
+    "If you give up on a host, it remains a member and renews its certificate when it " +
+    "reconnects.",
   command: `agent ca give-up ${hosts.join(" ")}`,
 });
 
@@ -294,8 +295,8 @@ export const rootEnds = (time: string): Notice => ({
   subject: "certificates",
   tone: "warn",
   title: `The root CA is valid only until ${time}`,
-  text:
-    "After that, hosts cannot connect to a manager. Replace the root CA, then take a new backup.",
+  text: "Once the root CA expires, hosts cannot connect to a manager. " +
+    "Replace the root CA, then take a new backup.",
   command: "agent ca rotate --wait",
 });
 
@@ -303,7 +304,7 @@ export const certificateEnds = (host: string, duration: string): Notice => ({
   subject: "certificates",
   tone: "warn",
   title: `The certificate of ${host} expires in ${duration}`,
-  text: "The host renews it automatically when it reaches the leader.",
+  text: "The host renews the certificate automatically when it reaches the leader.",
   command: `ssh ${host} agent status`,
 });
 

@@ -136,7 +136,7 @@ Deno.test(
           assert.equal(problemOf(answer, "a network from a worker").code, "not-permitted");
           assert.match(
             (await worker.agent("network", "ls")).stderr,
-            /A worker may not .* Run the command on host1/,
+            /A worker is not allowed to .* Run the command on host1/,
           );
         }));
     }),

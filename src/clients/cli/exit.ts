@@ -29,8 +29,8 @@ export const EXIT_CODE_TEXTS: Readonly<Record<ExitCode, string>> = {
   3: "the agent is not running on this host",
   4: "no manager is reachable, there is no leader, or there are too many requests; try again",
   5: "the host is not in its desired state (status, doctor, plan), a probe failed (trace), or the file differs from the cluster (apply --check)",
-  126: "exec: the command cannot be executed",
-  127: "exec: command not found; otherwise exec exits with the command's status",
+  126: "the command given to exec cannot be executed",
+  127: "the command given to exec was not found (if it runs, exec returns its exit status)",
 };
 
 /** Ends the process. No other code may do that. */

@@ -235,7 +235,7 @@ export async function requireProtections(
     "invalid-configuration",
     `The option ${
       quote(unmet.key)
-    } asks for protection that the plugin cannot add to ${found.name}. ` +
+    } requests protection that the plugin cannot enable on ${found.name}. ` +
       howToProtect(found.name, unmet.protection),
   );
 }

@@ -64,7 +64,7 @@ Deno.test("a container that asks for protection starts only on a network that ha
       netavark({ ipam_options: { encrypted: "" } }),
     ]
   ) {
-    assert.match(await run(call, { own: [PLAIN] }), /asks for protection/, call.input);
+    assert.match(await run(call, { own: [PLAIN] }), /requests protection/, call.input);
     assert.equal(await run(call, { leader: [CLOSED] }), "attached");
     assert.equal(await run(call, { own: [CLOSED], leader: null }), "attached");
   }

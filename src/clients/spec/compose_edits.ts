@@ -137,8 +137,8 @@ export function serviceEdits(
     return [
       ...ip && subnet && isFirstAddress(ip, subnet)
         ? [{
-          text:
-            `${at}.ipv4_address: choose a different one. The first address is reserved for the agent`,
+          text: `${at}.ipv4_address: choose another address. ` +
+            "The first address in the subnet is reserved for the agent",
         }]
         : [],
       ...!ip6 || addressOf(ip6) === following ? [] : [

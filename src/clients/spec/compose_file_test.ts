@@ -80,7 +80,7 @@ networks:
     'networks.n.driver_opts: remove "com.docker.network.bridge.name"',
     'services.a.networks.n.ipv6_address: "fd00::9"',
     "services.a: remove mac_address",
-    "services.b.networks.n.ipv4_address: choose a different one",
+    "services.b.networks.n.ipv4_address: choose another address",
   ]);
 });
 

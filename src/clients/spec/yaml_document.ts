@@ -170,7 +170,10 @@ export class YamlDocuments {
       }
       // Readers of YAML disagree on which of two wins.
       if (merged !== undefined) {
-        throw this.#error(key, "<< is given twice. Write <<: [*a, *b], where the first wins");
+        throw this.#error(
+          key,
+          "<< is given twice. Use <<: [*a, *b] instead; the first map takes precedence",
+        );
       }
       const sources = this.#events[value]?.type === EVENT_ID.SEQUENCE
         ? this.#childrenOf(value)

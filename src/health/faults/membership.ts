@@ -69,8 +69,8 @@ export const MEMBERSHIP_FAULTS = {
       subject: "managers",
       tone: "warn",
       title: `${host} gets no response from ${reason}`,
-      text: "The host cannot learn about new workloads or address changes there. Start the " +
-        "agent there, and open the control port (default: UDP 7443) on both hosts.",
+      text: "The host cannot learn about new workloads or address changes on that peer. " +
+        "Start the peer's agent, and open the control port (default: UDP 7443) on both hosts.",
     }),
   },
   "keys-wait": {
@@ -152,8 +152,8 @@ export const MEMBERSHIP_FAULTS = {
       subject: "hosts",
       tone: "warn",
       title: `${host} has ${count} more faults`,
-      text: "They are of the same kinds as the host's other faults, and will be listed once " +
-        "those are fixed.",
+      text:
+        "These faults are similar to the host's other faults, and will be listed once those are fixed.",
     }),
   },
 
@@ -181,9 +181,9 @@ export const MEMBERSHIP_FAULTS = {
       tone: "warn",
       title:
         `If ${host} moves to another LAN, it will send plain network traffic there in the clear`,
-      text: "Over IPv6, the kernel keeps sending from an address that it has lost. Preventing " +
-        "this requires the nft_fib_inet module. Install it, use encrypted networks, or move " +
-        "the host to its own site: `agent node update HOST --new-site NAME`.",
+      text: "With IPv6, the kernel keeps sending from an address after it is removed. " +
+        "Preventing this requires the nft_fib_inet module. Install it, use encrypted networks, " +
+        "or move the host to its own site: `agent node update HOST --new-site NAME`.",
       command: `${ssh}modprobe nft_fib_inet`,
     }),
   },

@@ -22,9 +22,10 @@ export const PACKET_FAULTS = {
       subject: "hosts",
       tone: "warn",
       title: `${host} has fallen back to TCP`,
-      text: `It gets no UDP response from ${relays}. TCP is slower, and works only while the ` +
-        `agents at both ends are running. Allow UDP port ${CARRIER_PORT} from its network to ` +
-        "the relays, and it will switch back automatically.",
+      text:
+        `The host gets no UDP response from ${relays}. TCP is slower, and works only while the ` +
+        `agents at both ends are running. Allow UDP port ${CARRIER_PORT} from its network to the ` +
+        "relays, and it will switch back automatically.",
     }),
   },
   "no-relay": {

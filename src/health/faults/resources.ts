@@ -51,7 +51,7 @@ export const RESOURCE_FAULTS = {
       subject: "versions",
       tone: "warn",
       title: `${host} will go back to version ${installed} at its next restart`,
-      text: `Its agent runs ${running}, but an older program was installed since. ` +
+      text: `The agent is running ${running}, but an older version has since been installed. ` +
         `Install ${running} again, and check which file your configuration management installs.`,
     }),
   },
@@ -68,8 +68,9 @@ export const RESOURCE_FAULTS = {
   "run-directory-full": {
     notice: (values) => ({
       ...STATE_DIRECTORY_FULL.notice(values),
-      text: "When it is full, this host cannot install new keys for encrypted networks. Free up " +
-        "some space.",
+      text:
+        "When the file system is full, this host cannot install new keys for encrypted networks. " +
+        "Free up some space.",
     }),
   },
 
@@ -91,8 +92,9 @@ export const RESOURCE_FAULTS = {
       subject: "limits",
       tone: "warn",
       title: `The connection table on ${host} is ${share} full`,
-      text: "When it is full, the kernel drops new connections to published ports and to the " +
-        "outside. Raise the limit, and save the setting in /etc/sysctl.d.",
+      text:
+        "When the table is full, the kernel drops new outbound connections and new connections " +
+        "to published ports. Raise the limit, and save the setting in /etc/sysctl.d.",
       command: `${ssh}sysctl net.netfilter.nf_conntrack_max=1048576`,
     }),
   },

@@ -17,8 +17,8 @@ export const SERVICE_FAULTS = {
       subject: "kernel",
       tone: "warn",
       title: `On ${host}, connections to a dead replica do not fail over`,
-      text:
-        "Such connections fail until the replica is known to be dead. Boot a kernel with CONFIG_NF_CONNTRACK_TIMEOUT.",
+      text: "These connections fail until the replica is detected as dead. " +
+        "Boot a kernel with CONFIG_NF_CONNTRACK_TIMEOUT.",
     }),
   },
   "replica-failing": {

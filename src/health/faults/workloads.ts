@@ -19,7 +19,8 @@ export const WORKLOAD_FAULTS = {
       title: `The workload ${subject} is forwarding packets between ${
         listed(networks.split(", "))
       }`,
-      text: `These networks are not isolated from each other on ${host} until it stops.`,
+      text:
+        `These networks are not isolated from each other on ${host} until forwarding is turned off.`,
       command:
         `${ssh}nsenter --net=${netns} sysctl net.ipv4.ip_forward=0 net.ipv6.conf.all.forwarding=0`,
     }),

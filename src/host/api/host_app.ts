@@ -90,7 +90,7 @@ async function forward(host: HostControl, request: Request): Promise<Response> {
   if (AGENTS_OWN.test(pathname)) {
     throw new ApiProblem(
       "no-such-path",
-      `${pathname} is only for the agent's own requests to the leader`,
+      `${pathname} is reserved for the agent's own requests to the leader`,
     );
   }
   if (UNSENDABLE.test(request.method)) return await refuseMethod(host, request);

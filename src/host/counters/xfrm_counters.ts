@@ -6,7 +6,7 @@ import type { ReportedRefusal } from "../../model/mod.ts";
  * networks. They count all IPsec of the host's network namespace and of its far side, including that of other programs.
  */
 const MEANINGS: Readonly<Record<string, string>> = {
-  XfrmInError: "a received ESP packet was refused for a reason that has no counter of its own",
+  XfrmInError: "a received ESP packet was rejected for an unspecified reason",
   XfrmInBufferError: "a received ESP packet was dropped for lack of memory",
   XfrmInHdrError: "a received ESP packet had an invalid header",
   XfrmInNoStates:
@@ -24,7 +24,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   XfrmInNoPols: "there is no policy for a packet that was decrypted",
   XfrmInPolBlock: "cleartext from or to a port of an encrypted network was received and dropped",
   XfrmInPolError: "the policy for a received packet could not be determined",
-  XfrmOutError: "a packet could not be encrypted for a reason that has no counter of its own",
+  XfrmOutError: "a packet could not be encrypted for an unspecified reason",
   XfrmOutBundleGenError:
     "a packet could not be sent: the kernel found no way to encrypt and route it",
   XfrmOutBundleCheckError:
@@ -40,11 +40,11 @@ const MEANINGS: Readonly<Record<string, string>> = {
   XfrmOutPolError: "the policy for an outgoing packet could not be determined",
   XfrmOutStateInvalid: "an outgoing packet used a key that is being deleted",
   XfrmAcquireError: "the kernel could not request a key",
-  XfrmFwdHdrError: "a packet that was to be forwarded encrypted had an invalid header",
+  XfrmFwdHdrError: "a packet awaiting encryption and forwarding had an invalid header",
   XfrmOutStateDirError: "an outgoing packet used an inbound key",
   XfrmInStateDirError: "a received ESP packet used an outbound key",
   XfrmInIptfsError:
-    "a received ESP packet with aggregated packets was invalid; it is not one of ours",
+    "a received ESP packet with aggregated payloads was invalid (the agent does not send these)",
   XfrmOutNoQueueSpace: "the queue of packets to be encrypted was full",
 };
 

@@ -66,8 +66,7 @@ function lackOfSidecar({ container, owner }: ContainerScene): string | undefined
   const startOf = ({ State }: DockerContainer): number => Date.parse(State.StartedAt ?? "");
   if (isRunning(owner) && !(startOf(owner) > startOf(container))) return undefined;
   const [name, own] = [owner.Name.slice(1), container.Name.slice(1)];
-  return `without a network since ${name} stopped. Run ` +
-    `\`docker start ${name} && docker restart ${own}\``;
+  return `lost network access when ${name} stopped. Run \`docker start ${name} && docker restart ${own}\``;
 }
 
 function lackOfNetwork(

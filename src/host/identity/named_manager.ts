@@ -32,7 +32,7 @@ export async function greetNamedManager(
       : cause;
   });
   if (isNamedAddress(address)) {
-    throw new HostError("invalid-value", "Behind a proxy, give the manager's IP address");
+    throw new HostError("invalid-value", "When using a proxy, specify the manager's IP address");
   }
   if (root !== undefined) await takeRoot(address, root, parts);
   const dialer = new Dialer({
@@ -48,8 +48,8 @@ export async function greetNamedManager(
   );
   if (!(found instanceof Error)) return found;
   const advice = isUnknownRoot(found)
-    ? " If a backup from before a CA rotation was restored there, add --root PIN, with the " +
-      "first pin from `agent ca status` there"
+    ? " If that manager was restored from a backup that predates a CA rotation, add --root " +
+      "PIN, using the first pin that `agent ca status` shows on it"
     : "";
   throw new HostError("unavailable", found.message + advice, { cause: found });
 }

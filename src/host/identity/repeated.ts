@@ -34,7 +34,8 @@ export function contradictionOf(record: NodeRecord, asked: AskedMembership): str
     asked.addresses;
   const { addressPool = DEFAULT_SETTINGS.addressPool, joinLabels } = record;
   if (asked.founds && (record.role === "worker" || joinLabels !== undefined)) {
-    return "it joined that cluster instead of creating it. Run `agent leave` first";
+    return "this host joined the cluster instead of creating it. " +
+      "To create a new cluster, run `agent leave` first";
   }
   if (controlAddress !== record.controlAddress) {
     return `its address is ${record.controlAddress}, not ${controlAddress}. Change it with ` +

@@ -82,8 +82,7 @@ export function checkCredentials(
     );
     if (own.some((uri) => certificate.subjectAltName?.includes(uri))) return;
     throw new Error(
-      `it does not belong to node ${id}, which ${NODE_FILE} names, so one of the two ` +
-        "files is wrong",
+      `it does not belong to node ${id}, the node in ${NODE_FILE}, so one of the two files is wrong`,
     );
   });
   checkFile(

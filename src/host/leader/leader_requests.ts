@@ -316,7 +316,10 @@ function parseJson(answer: DialResponse): JsonObject {
   } catch {
     // The error below reports it.
   }
-  throw new HostError("unavailable", `The leader answered ${answer.status} without a JSON object`);
+  throw new HostError(
+    "unavailable",
+    `The leader returned status ${answer.status} without a JSON object`,
+  );
 }
 
 /** Turns the leader's problem document into an error of this host's own API. */

@@ -43,9 +43,9 @@ export class DialFailures {
     if (!isUnknownRoot(told)) return told;
     // A host never goes back to a replaced root by itself.
     return new Error(
-      `${told.message} If a backup from before a CA rotation was restored there, run: ` +
-        `agent follow ${told.address} --root PIN, with the first pin from \`agent ca status\` ` +
-        "there",
+      `${told.message} If that manager was restored from a backup that predates a CA rotation, ` +
+        `run: agent follow ${told.address} --root PIN, using the first pin that \`agent ca ` +
+        "status` shows on it",
       { cause: told },
     );
   }

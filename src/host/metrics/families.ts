@@ -32,9 +32,11 @@ function* ofHost(host: HostStatus): Iterable<string> {
   const { agentVersion: version, role, clusterId: cluster_id, hostname } = host;
   yield family("build_info", "Always 1.", [1, { version, role, cluster_id, hostname }]);
   yield family("ready", "1 if this host's workloads can reach their peers.", [host.ready]);
-  yield family("connected", "1 while the stream from the leader is up.", [host.connected]);
+  yield family("connected", "1 if the update stream from the leader is connected.", [
+    host.connected,
+  ]);
   yield family("encryption_available", "1 if the kernel has IPsec.", [host.encryption === "ok"]);
-  yield family("guard_active", "1 if all networks here are guarded.", [
+  yield family("guard_active", "1 if all networks on this host are guarded.", [
     host.unguarded.length === 0,
   ]);
   const expiry = Date.parse(host.certificateNotAfter) / 1000;
@@ -57,7 +59,7 @@ function* ofTraffic({ traffic }: Measurements): Iterable<string> {
     for (const unit of ["Bytes", "Packets"] as const) {
       yield family(
         `network_${way}_${unit.toLowerCase()}_total`,
-        `${unit} ${way} ${peers} other hosts, as the network's VXLAN device counts them.`,
+        `${unit} ${way} ${peers} other hosts, as counted by the network's VXLAN device.`,
         ...traffic.map((one): Sample => [one[`${way}${unit}`], { network: one.networkName }]),
       );
     }
@@ -97,15 +99,23 @@ function ofSenders({ refusedFrames }: Measurements): string {
   const most = refusedFrames.toSorted((a, b) => b.frames - a.frames).slice(0, MAX_PATH_PEERS);
   return family(
     "refused_frames_total",
-    "Frames that a peer has sent with a source that is not its own.",
+    "Frames from a peer with a source address that the peer does not own.",
     ...most.map(({ frames, networkName: network, peer }): Sample => [frames, { network, peer }]),
   );
 }
 
 function* ofWork({ reconciler, api }: Measurements): Iterable<string> {
   const { rounds, repairs, lastRoundMs, eventLoopDelayMs: delayMs } = reconciler;
-  yield family("reconcile_rounds_total", "Comparisons of the kernel with the plan.", [rounds]);
-  yield family("reconcile_repairs_total", "Changes by other programs that were undone.", [repairs]);
+  yield family(
+    "reconcile_rounds_total",
+    "Reconciliations of the kernel configuration with the desired state.",
+    [rounds],
+  );
+  yield family(
+    "reconcile_repairs_total",
+    "Changes made by other programs that the agent reverted.",
+    [repairs],
+  );
   yield family("reconcile_last_duration_seconds", "Duration of the last reconciliation.", [
     lastRoundMs / 1000,
   ]);
@@ -113,7 +123,7 @@ function* ofWork({ reconciler, api }: Measurements): Iterable<string> {
   const each = (count: "inFlight" | "busy" | "denied" | "failed") =>
     Object.entries(api).map(([listener, counters]): Sample => [counters[count], { listener }]);
   yield family("api_requests_in_flight", "Requests in flight.", ...each("inFlight"));
-  yield family("api_busy_total", "Requests refused because there were too many.", ...each("busy"));
+  yield family("api_busy_total", "Requests rejected because of overload.", ...each("busy"));
   yield family("api_denied_total", "Requests answered with 401 or 403.", ...each("denied"));
   yield family(
     "api_failed_total",
@@ -130,7 +140,9 @@ function* ofProcess({ process: own, observation }: Measurements): Iterable<strin
   const { resources } = observation.host;
   if (resources === undefined) return;
   yield family("process_open_fds", "Open file descriptors.", [resources.openFiles]);
-  yield family("process_max_fds", "Limit of open file descriptors.", [resources.maxOpenFiles]);
+  yield family("process_max_fds", "Maximum number of open file descriptors.", [
+    resources.maxOpenFiles,
+  ]);
 }
 
 function* ofRaft({ manager }: HostStatus): Iterable<string> {
@@ -141,8 +153,12 @@ function* ofRaft({ manager }: HostStatus): Iterable<string> {
   yield family("raft_term", "The current Raft term. Each election starts a new one.", [
     manager.term,
   ]);
-  yield family("raft_commit_index", "The last committed entry.", [manager.commitIndex]);
-  yield family("raft_applied_index", "The last applied entry.", [manager.appliedIndex]);
+  yield family("raft_commit_index", "Index of the last committed log entry.", [
+    manager.commitIndex,
+  ]);
+  yield family("raft_applied_index", "Index of the last applied log entry.", [
+    manager.appliedIndex,
+  ]);
 }
 
 function* ofCluster({ nodes, networks, managers }: Observation): Iterable<string> {
@@ -150,7 +166,7 @@ function* ofCluster({ nodes, networks, managers }: Observation): Iterable<string
   const alive = new Set(nodes.filter((node) => node.alive).map(({ id }) => id));
   yield family(
     "cluster_nodes",
-    "Members, by whether the leader can reach them.",
+    "Number of members, by reachability from the leader.",
     [alive.size, { state: "alive" }],
     [nodes.length - alive.size, { state: "silent" }],
   );
@@ -168,15 +184,15 @@ function* ofCluster({ nodes, networks, managers }: Observation): Iterable<string
   ).sort((left, right) => right.lacking - left.lacking).slice(0, MAX_NETWORKS);
   const each = (field: "epoch" | "start" | "lacking") =>
     epochs.map((one): Sample => [one[field], { network: one.network }]);
-  yield family("network_epoch", "The newest epoch of the network's keys.", ...each("epoch"));
+  yield family("network_epoch", "The network's latest key epoch.", ...each("epoch"));
   yield family(
     "network_epoch_start_timestamp_seconds",
-    "When the newest epoch began.",
+    "When the latest key epoch began.",
     ...each("start"),
   );
   yield family(
     "network_epoch_missing_nodes",
-    "Live members that lack the newest epoch.",
+    "Live members that do not have the latest key epoch.",
     ...each("lacking"),
   );
 }

@@ -34,7 +34,7 @@ export function* ofStandbys({ routes = [], nodes = [] }: Observation): Iterable<
   const alive = new Set(nodes.filter((node) => node.alive).map(({ id }) => id));
   yield family(
     "route_attached_routers",
-    "Routers of a route with standbys that are attached, and whose hosts send heartbeats.",
+    "Attached routers whose hosts are sending heartbeats, for each route with standbys.",
     ...shown.map((route): Sample => [
       [route, ...route.standbys ?? []].filter(({ nodeId, state }) =>
         state === "open" && alive.has(nodeId)
@@ -44,7 +44,7 @@ export function* ofStandbys({ routes = [], nodes = [] }: Observation): Iterable<
   );
   yield family(
     "route_taken_over",
-    "1 if a standby router has taken the route over.",
+    "1 if a standby router has taken over the route.",
     ...shown.map((
       { prefix, standbys = [] },
     ): Sample => [Number(standbys.some(({ tookOver }) => tookOver)), { prefix }]),

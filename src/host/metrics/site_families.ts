@@ -14,7 +14,7 @@ export function* ofSites({ nodes = [], waitingHosts }: Observation): Iterable<st
   }));
   yield family(
     "site_nodes",
-    "The members of a site, by whether the leader can reach them.",
+    "Number of members in a site, by reachability from the leader.",
     ...sites.flatMap(({ labels, all, alive }): Sample[] => [
       [alive, { ...labels, state: "alive" }],
       [all - alive, { ...labels, state: "silent" }],
@@ -37,14 +37,14 @@ function* ofLines(lines: readonly LabelledLine[]): Iterable<string> {
   if (lines.length === 0) return;
   yield family(
     "site_line_loss_ratio",
-    "Share of the site's recent pings to a relay that got no answer.",
+    "Fraction of the site's recent pings to a relay that were lost.",
     ...lines.flatMap(({ lossRatio, labels }): Sample[] =>
       lossRatio === null ? [] : [[lossRatio, labels]]
     ),
   );
   yield family(
     "site_line_round_trip_seconds",
-    "Smoothed round trip from the site to a relay.",
+    "Smoothed round-trip time from the site to a relay.",
     ...lines.map(({ roundTripMs, labels }): Sample => [roundTripMs / 1000, labels]),
   );
   yield family(

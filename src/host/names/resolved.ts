@@ -76,7 +76,8 @@ export class Resolved implements HostNames {
     }
     if (outcome === "all-names") return "ok";
     return `Use NAME.${long} on this host, not NAME.${networkName}: systemd-resolved requires ` +
-      `DNSSEC or DNS over TLS, which public names that end in .${networkName} would lose`;
+      "DNSSEC or DNS over TLS, and the short form would disable that for public names ending " +
+      `in .${networkName}`;
   }
 
   /** A fault for each link whose settings resolved has refused. */

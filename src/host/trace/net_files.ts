@@ -9,7 +9,7 @@ export type ReadNetFile = (name: string) => string | null;
 
 /** The counters of lost packets, by the names of `nstat`. Those of IPv6 have a 6 after the protocol. */
 const MEANINGS: Readonly<Record<string, string>> = {
-  IpInHdrErrors: "a packet had a bad header, or no hops left",
+  IpInHdrErrors: "a packet had an invalid header or an expired TTL",
   IpInAddrErrors: "a packet was for a different machine, and forwarding is off",
   IpInNoRoutes: "a received packet had no route",
   IpExtInNoRoutes: "a received packet had no route",
@@ -19,7 +19,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   IpFragFails: "a packet was too large for its link",
   IpInTooBigErrors: "a packet was too large for its link",
   TcpExtIPReversePathFilter:
-    "rp_filter refused a packet, because the route back takes a different link",
+    "rp_filter dropped a packet because the return route uses a different interface",
   TcpExtListenOverflows: "a server did not accept its connections",
   TcpExtListenDrops: "a listening socket dropped a SYN",
   TcpInErrs: "a segment was damaged",

@@ -93,8 +93,8 @@ export function parseGivenAddress(text: string, defaultPort: number): SocketAddr
     const [, bare] = /^[a-z]+:\/\/([^/]+)/i.exec(text) ?? [];
     if (bare !== undefined) throw new AddressError(`Specify an address, not a URL: ${bare}`);
     throw new AddressError(
-      `${text} is not an IP address such as 192.0.2.1 or 192.0.2.1:${defaultPort}; names are not used ` +
-        "between hosts",
+      `${text} is not an IP address such as 192.0.2.1 or 192.0.2.1:${defaultPort}. ` +
+        "Hostnames are not supported here",
     );
   }
 }
@@ -104,7 +104,7 @@ function parseVtep(text: string): string {
     return String(IpAddress.parse(text));
   } catch {
     throw new AddressError(
-      `--vtep: ${text} is not an IP address; names are not used between hosts`,
+      `--vtep: ${text} is not an IP address. Hostnames are not supported here`,
     );
   }
 }

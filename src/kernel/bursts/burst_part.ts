@@ -26,8 +26,8 @@ const PROBLEM = "bursts";
 const TITLE = "the GSO burst limit";
 
 const ADVICE =
-  "While esp4_offload or esp6_offload is loaded, this host cannot send with new keys until " +
-  "this is fixed";
+  "This host cannot send with new keys until the problem is fixed, as long as esp4_offload " +
+  "or esp6_offload is loaded";
 
 /** A device that has to get a different `gso_max_segs`. */
 export interface BurstChange extends Pick<Link, "index" | "name"> {

@@ -75,7 +75,7 @@ export class AttributeReader {
     const length = this.#view.getUint16(this.#next, true);
     if (length < NLA_HDRLEN || length > left) {
       throw new DecodeError(
-        `An attribute at byte ${this.#next} says it has ${length} bytes, ${left} are left`,
+        `The attribute at byte ${this.#next} has an invalid length of ${length} bytes (${left} remain)`,
       );
     }
     const type = this.#view.getUint16(this.#next + 2, true);
@@ -194,7 +194,9 @@ export class AttributeReader {
  */
 export function headView(payload: Uint8Array, bytes: number, struct: string): DataView {
   if (payload.length < bytes) {
-    throw new DecodeError(`A message of ${payload.length} bytes has no ${struct} of ${bytes}`);
+    throw new DecodeError(
+      `A ${payload.length}-byte message is too short for ${struct} (${bytes} bytes)`,
+    );
   }
   return new DataView(payload.buffer, payload.byteOffset, bytes);
 }

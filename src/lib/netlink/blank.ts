@@ -25,7 +25,7 @@ export function eachAttribute(
   for (let at = start; at + NLA_HDRLEN <= end;) {
     const length = view.getUint16(at, true);
     if (length < NLA_HDRLEN || at + length > end) {
-      throw new DecodeError(`An attribute at byte ${at} says it has ${length} bytes`);
+      throw new DecodeError(`The attribute at byte ${at} has an invalid length of ${length} bytes`);
     }
     one(view.getUint16(at + 2, true) & NLA_TYPE_MASK, view, at + NLA_HDRLEN, at + length);
     at += align4(length);

@@ -93,12 +93,12 @@ export function decodeMessages(datagram: Uint8Array): Message[] {
   while (offset < datagram.length) {
     const left = datagram.length - offset;
     if (left < HEADER_BYTES) {
-      throw new DecodeError(`A datagram ends with ${left} bytes that are not a message`);
+      throw new DecodeError(`A datagram has ${left} trailing bytes after its last message`);
     }
     const length = view.getUint32(offset, true);
     if (length < HEADER_BYTES || length > left) {
       throw new DecodeError(
-        `A message at byte ${offset} says it has ${length} bytes, ${left} are left`,
+        `The message at byte ${offset} has an invalid length of ${length} bytes (${left} remain)`,
       );
     }
     messages.push({

@@ -56,16 +56,16 @@ Deno.test("any bytes are messages or a DecodeError", () => {
 Deno.test("lengths that cannot be right are refused", () => {
   const good = encodeRequests([request(new Uint8Array(4))], 1);
   for (
-    const [length, reason] of [[15, /says it has 15 bytes/], [
+    const [length, reason] of [[15, /invalid length of 15 bytes/], [
       21,
-      /says it has 21 bytes, 20/,
+      /invalid length of 21 bytes \(20/,
     ]] as const
   ) {
     const bad = Uint8Array.from(good);
     new DataView(bad.buffer).setUint32(0, length, true);
     assert.throws(() => decodeMessages(bad), reason);
   }
-  assert.throws(() => decodeMessages(good.subarray(0, 10)), /ends with 10 bytes/);
+  assert.throws(() => decodeMessages(good.subarray(0, 10)), /10 trailing bytes/);
 });
 
 /** `NLMSG_ERROR` as the kernel builds it, for a request with the given payload. */

@@ -74,7 +74,7 @@ export class TableReading {
     ) {
       const length = view.getUint32(end, true);
       if (length < HEADER_BYTES || end + length > datagram.length) {
-        throw new DecodeError(`An object at byte ${end} says it has ${length} bytes`);
+        throw new DecodeError(`The object at byte ${end} has an invalid length of ${length} bytes`);
       }
       flags |= view.getUint16(end + 6, true);
       // Flags, sequence number and port ID belong to the dump, not to the object.

@@ -42,7 +42,7 @@ export function proposeChange(core: Core, change: MembershipChange): Proposed {
     // Otherwise two leaders could each change the membership by one member, without knowing of each other's
     // change. Their majorities would then have no member in common (the error in the thesis' first print,
     // published in 2015).
-    return refused("term-not-begun", "This leader does not know yet what is committed");
+    return refused("term-not-begun", "This leader has not determined the commit index yet");
   }
   if (history.currentIndex > log.commit) {
     return refused("change-pending", "The previous change is not committed yet");

@@ -37,8 +37,7 @@ export function step(core: Core, message: Message, rollCall: RollCall | null): C
   if (rollCall?.admits(message.from) === false) return null;
   const ahead = message.term - core.log.last.term;
   if (ahead > MAX_TERMS_AHEAD && core.history.current.voters.length > 0) {
-    const reason =
-      `${message.from} sends a ${message.kind} that is ${ahead} terms ahead of the log`;
+    const reason = `${message.from} sent a ${message.kind} that is ${ahead} terms ahead of the log`;
     return { code: "impossible", reason };
   }
   switch (message.kind) {

@@ -39,7 +39,9 @@ export function faultOf(message: Message): string | null {
       if (!isNumber(message.offset)) return "its offset is not a number";
       if (!(message.data instanceof Uint8Array)) return "its data is not a byte array";
       if (message.data.length === 0 && message.done !== true) return "it is an empty chunk";
-      if (checkMembership(message.meta?.membership) === null) return "it names no membership";
+      if (checkMembership(message.meta?.membership) === null) {
+        return "it does not include a membership";
+      }
       return positionFault(message.meta, message.term);
     case "snapshot-progress":
       return isNumber(message.offset)
@@ -47,7 +49,9 @@ export function faultOf(message: Message): string | null {
         : "its offset is not a number";
     case "roll-call-reply":
       if (!isNumber(message.commit)) return "its commit index is not a number";
-      return checkMembership(message.membership) === null ? "it names no membership" : null;
+      return checkMembership(message.membership) === null
+        ? "it does not include a membership"
+        : null;
     case "roll-call":
     case "timeout-now":
       return null;

@@ -31,7 +31,7 @@ function describeErrno(errno: number): [name: AnyErrnoName, meaning: string] {
   const { getSystemErrorMap } = process.getBuiltinModule("node:util");
   const [name, meaning] = getSystemErrorMap().get(-errno) ?? [];
   if (name === undefined || meaning === undefined) {
-    return [`errno ${errno}`, "the kernel refused with an unusual error"];
+    return [`errno ${errno}`, "the kernel returned an unexpected error"];
   }
   return [`E${name.slice(1)}`, meaning];
 }

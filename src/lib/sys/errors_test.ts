@@ -17,7 +17,7 @@ Deno.test("an errno without a name, or a call without an object, is still told",
   const error = new SyscallError("keyctl", 4711);
   assert.equal(
     error.message,
-    "keyctl failed: the kernel refused with an unusual error (errno 4711)",
+    "keyctl failed: the kernel returned an unexpected error (errno 4711)",
   );
   assert.equal(error.path, undefined);
 });

@@ -58,7 +58,7 @@ for (const [route, allowed] of Object.entries(ALLOWED_CALLERS)) {
           caller === "anonymous" ? "not-authenticated" : "not-permitted",
         );
         assert.equal(answer.headers.has("www-authenticate"), caller === "anonymous");
-        assert.match(answer.json.detail, /^An? [a-z ]+ may not [^/]*$/);
+        assert.match(answer.json.detail, /^An? [a-z ]+ is not allowed to [^/]*$/);
         assert.equal(client.control.state.revision, revision, "nothing has changed");
         assert.equal(client.app.counters.denied, 1);
         const [line] = client.lines;

@@ -40,7 +40,7 @@ export async function serveDespiteDemotion(
       return await serve(request, { ...context, principal: manager, answered: record.outcome });
     }
     const detail =
-      "The request was handled while this host was a manager. Check the result on a manager";
+      "This host handled the request before it was demoted. Check the result on a manager";
     return problemResponse(new ApiProblem("request-expired", detail));
   } catch (error) {
     if (!isPortError(error)) throw error;

@@ -82,7 +82,7 @@ export function denialOf(
   nodes: Iterable<Node>,
 ): ApiProblem {
   const caller = callerOf(principal);
-  const detail = `${CALLER_NAMES[caller]} may not do this: it is restricted to ${
+  const detail = `${CALLER_NAMES[caller]} is not allowed to do this. Access is restricted to ${
     ACCESS[rule].audience
   }`;
   if (caller === "worker") {
@@ -119,7 +119,7 @@ export function assertOwn(principal: Principal, nodeId: Id, operation: string): 
   if (principal.kind === "node" && principal.id === nodeId) return;
   throw new ApiProblem(
     "not-permitted",
-    `A worker may not ${operation} of a different node. Run the command on a manager`,
+    `A worker is not allowed to ${operation} of a different node. Run the command on a manager`,
   );
 }
 
@@ -132,7 +132,7 @@ export function assertNoOperator(principal: Principal, operation: string): void 
   if (principal.kind !== "operator") return;
   throw new ApiProblem(
     "not-permitted",
-    `An operator may not ${operation}: it is restricted to ${ACCESS.manager.audience}`,
+    `An operator is not allowed to ${operation}. This requires ${ACCESS.manager.audience}`,
   );
 }
 

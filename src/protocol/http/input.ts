@@ -185,7 +185,7 @@ function badParameter(message: string, name: string): ApiProblem {
 }
 
 function tooLarge(limitBytes: number): ApiProblem {
-  return new ApiProblem("body-too-large", `The body is over ${limitBytes} bytes`, {
+  return new ApiProblem("body-too-large", `The request body exceeds ${limitBytes} bytes`, {
     details: { limitBytes },
     // Do not read the rest of the body.
     headers: { "connection": "close" },

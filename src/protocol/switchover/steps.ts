@@ -72,6 +72,6 @@ export function usesTransit(
 
 /** The warning for a host that a switchover skips. */
 export function formatSkipWarning(host: string): string {
-  return `${host} may send cleartext until it contacts the leader, and the other hosts drop those packets. ` +
-    "It is not tested, so it stays cut off if ESP does not reach it.";
+  return `${host} may send cleartext until it contacts the leader, and the other hosts drop those ` +
+    "packets. Its connectivity is not tested, so it stays cut off if ESP does not reach it.";
 }

@@ -71,8 +71,8 @@ export function unanswered({ plan }: TraceLeg, station: Station): TraceFinding {
     : station.side.sight.detail?.lacksRouteBack
     ? `There is no route back to ${plan.from.address}.`
     : plan.service.protocol === "icmp"
-    ? "Pings may be ignored there, or the route back may be wrong."
-    : "The route back may be wrong.";
+    ? "The target may be ignoring pings, or the return route may be wrong."
+    : "The return route may be wrong.";
   return {
     cause: "lost",
     step: bad("answer", `${plan.to.label} sends none`),

@@ -26,7 +26,7 @@ export function judgeCount(plan: TracePlan, seen: Observations): TraceStep | Tra
   if (rounds.length === 0 || detail === undefined) {
     return unknown(
       "loss",
-      `not counted: ${whyUntried(plan, seen) ?? "the server would get the datagrams"}`,
+      `not counted: ${whyUntried(plan, seen) ?? "the server would receive the datagrams"}`,
     );
   }
   const losses = rounds.map((round) => TRACE_LIMITS.ports - passedIn(round, plan, seen));

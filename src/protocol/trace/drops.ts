@@ -36,7 +36,7 @@ export function judgeDrop(leg: TraceLeg, station: Station, sighting: TraceSighti
     return {
       cause,
       step: bad(subject, `${dropped} at the ${sighting.hook} hook, but not by an nftables rule`),
-      summary: `A filter ${where} drops ${what}. It is not an nftables rule, which leaves ` +
+      summary: `A filter ${where} drops ${what}. It is not an nftables rule, so the cause is ` +
         "iptables-legacy, a program that takes packets from a queue, or a full conntrack table.",
       remedy: { where, command: `${isIpv6 ? "ip6" : "ip"}tables-legacy-save -c` },
     };
@@ -91,7 +91,7 @@ function ownDrop(
   }
   if (plan.to.kind === "outside" && leg.packet === "probe") return noWayOut(plan, step);
   const reason = station.place === "network"
-    ? "A rule allows it, so the host may not have the newest rules."
+    ? "A rule allows this traffic, so the host's rules may be out of date."
     : "Either this path is not allowed, or the host is out of sync with the cluster.";
   return {
     cause: "guard",
@@ -142,7 +142,7 @@ export function noWayOut(plan: TracePlan, step: TraceFinding["step"]): TraceFind
   }
   // Several sites may have this address, so the summary names no mapped one.
   if (network.routes?.some((one) => one.to && Cidr.parse(one.to).contains(to.address))) {
-    const summary = `${to.label} is a real address of a mapped route. In the site of its router, ` +
+    const summary = `${to.label} is a real address of a mapped route. Within the router's site, ` +
       `${network.name} reaches that machine only by its mapped address.`;
     return { cause: "egress", step, summary, remedy: onManager(`agent route ls ${network.name}`) };
   }

@@ -187,7 +187,7 @@ export function judgeSize(plan: TracePlan, seen: Observations): TraceStep | Trac
     return unknown(
       "size",
       `large packets ${
-        receiver.problem === null ? "were not tried" : "cannot be tried without the other host"
+        receiver.problem === null ? "were not tried" : "cannot be tested without the other host"
       }`,
     );
   }

@@ -150,7 +150,7 @@ Deno.test("the agent's own drop is a missing rule or --open only if one is missi
     judged(refused, NOTHING, {}, worldOf({ rules: { defaultAction: "deny", rules: [] } })).cause,
     "rule",
   );
-  assert.match(judged(refused, NOTHING).summary, /may not have the newest rules/);
+  assert.match(judged(refused, NOTHING).summary, /rules may be out of date/);
 });
 
 Deno.test("a narrow path is one on which the source's own MTU does not pass", () => {

@@ -45,7 +45,7 @@ function untranslated({ plan: { to }, sides: [{ hostname }] }: TraceLeg): TraceF
   return {
     cause: "route",
     step: bad(hostname, `nothing has translated ${to.label} to a pod's address`),
-    summary: `No Service has this address and port, or kube-proxy does not work on ${hostname}.`,
+    summary: `No Service has this address and port, or kube-proxy is not working on ${hostname}.`,
     remedy: { where: "with kubectl", command: "kubectl get services --all-namespaces" },
   };
 }
@@ -141,8 +141,8 @@ function betweenHosts(leg: TraceLeg, last: LastSeen): TraceFinding {
   const isRead = leg.sides.every((side) => placeAt({ side, place: "host" })?.filters !== undefined);
   const [hop, peer] = [sighting.nextHop, far.sight.detail?.underlay];
   const arp = hop && peer?.mac && hop.address === peer.address && hop.mac !== peer.mac
-    ? ` ARP may be wrong, too: ${near.hostname} sends to ${hop.mac}, but ${far.hostname} ` +
-      `has ${peer.mac}.`
+    ? ` The ARP entry may also be wrong: ${near.hostname} sends to ${hop.mac}, but ` +
+      `${far.hostname} has ${peer.mac}.`
     : "";
   const example = sighting.round === "repeat"
     ? "a faulty or overloaded link"

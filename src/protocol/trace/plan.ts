@@ -180,7 +180,9 @@ function findPair(request: TraceRequest, world: TraceWorld): Pair | TraceFinding
   const sources = named.filter(({ kind }) => ["workload", "host", "pod"].includes(kind));
   const [first] = sources;
   if (first === undefined) {
-    return wrongName(`${request.from} is not a workload, pod or host, so no probe can start there`);
+    return wrongName(
+      `${request.from} is not a workload, pod or host, so it cannot be the source of a probe`,
+    );
   }
   const found = findEnds(request.to, world, sources);
   if ("cause" in found) return found;

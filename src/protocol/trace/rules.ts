@@ -35,7 +35,9 @@ export function judgeRules(plan: TracePlan): RulesVerdict {
   if (projected === undefined) {
     return allowed(isOutside ? "the rules do not apply to egress" : `${network.name} is open`);
   }
-  if (to.kind === "virtual") return allowed("they apply to the connection to the replica");
+  if (to.kind === "virtual") {
+    return allowed("rules are checked against the replica, not the virtual IP");
+  }
   const { rule, distrusting } = findRule(plan, projected.rules);
   if (rule !== undefined) {
     const verdict = allowed(`allowed by "${formatRule(spellRule(rule, world.hostnameOf))}"`);
@@ -109,8 +111,8 @@ export function refusalOf(plan: RuledConnection, distrusting: string | undefined
     return { ...finding, summary, remedy: listing };
   }
   if (from.kind === "outside" && `${from.address}` === UNKNOWN_ADDRESS) {
-    const summary =
-      `${closed} The host or a proxy there hides this client's address. So only outside:any allows it, which allows all other clients, too.`;
+    const summary = `${closed} The host or a proxy on it hides this client's address. ` +
+      "Only outside:any can match it, and that also allows all other clients.";
     return { ...finding, summary, remedy: listing };
   }
   const [source, target] = [ruleEndOf(from), ruleEndOf(to)];

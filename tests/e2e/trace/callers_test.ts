@@ -27,7 +27,7 @@ Deno.test("a trace by operators, workers, and hosts whose agents are gone", (t) 
       await planted(db, silence, () => isBlamed(alice, "web db 5432", "workload-firewall"));
       const { status, stderr } = await bob.agent("trace", "web", "db");
       assert.equal(status, 1);
-      assert.match(stderr, /A viewer may not do this/);
+      assert.match(stderr, /A viewer is not allowed to do this/);
     });
 
     await t.step("a worker learns nothing of other hosts and networks", async () => {
@@ -45,7 +45,7 @@ Deno.test("a trace by operators, workers, and hosts whose agents are gone", (t) 
       assert.doesNotMatch(text, /bank/);
       await assert.rejects(
         two.socket.post("/v1/traces", { from: "db", to: "web" }),
-        /A worker may not/,
+        /A worker is not allowed to/,
       );
     });
 

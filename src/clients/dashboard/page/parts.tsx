@@ -67,7 +67,7 @@ export function Name({ name }: { readonly name: string }) {
 }
 
 /** Says how much of a list is left out. */
-export function More({ list, hint = "Search to find them." }: {
+export function More({ list, hint = "Use the search box to find them." }: {
   readonly list: Excerpt<unknown>;
   readonly hint?: string;
 }) {

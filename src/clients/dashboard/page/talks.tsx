@@ -72,7 +72,7 @@ function Ring({ hosts, talks }: TalkMap) {
     )
   );
   return (
-    <svg viewBox="-230 -160 460 320" role="img" aria-label="Diagram of the list below">
+    <svg viewBox="-230 -160 460 320" role="img" aria-label="Diagram of the traffic listed below">
       {lines.map(({ talk, path }) => (
         <path
           key={path}

@@ -11,7 +11,8 @@ const WORDS: Readonly<Record<ClosedPair["reason"], (peer: ClosedPair["peer"]) =>
     `${port} is open on both hosts.`,
   "no-sas": ({ address }) => `${address} is reachable, but has not set up this network.`,
   "no-common-epoch": ({ address }) =>
-    `${address} has no epoch in common with this host: one of the two has missed a rotation. Reboot either; both need release 0.5.0.`,
+    `${address} has no epoch in common with this host, because one of them missed a key ` +
+    "rotation. Reboot either host. Both must run version 0.5.0 or later.",
   "set-back": ({ address }) =>
     `${address} knows of keys that this host has forgotten. If this machine was rolled ` +
     "back to a snapshot, reboot it.",

@@ -127,7 +127,7 @@ function readSerial(fields: DerReader): string {
   const [first] = serial;
   const zero = serial.length === 1 && first === 0;
   if (first === undefined || first >= 0x80 || zero || serial.length > 20) {
-    throw new DerError("The serial number is not positive, or over 20 bytes");
+    throw new DerError("The serial number must be positive and at most 20 bytes long");
   }
   return encodeHex(serial);
 }

@@ -103,7 +103,9 @@ export class DerReader {
       if (count !== 1 && count !== 2) throw new DerError("A length is indefinite or too large");
       length = 0;
       for (let index = 0; index < count; index++) length = (length << 8) | (bytes[offset++] ?? 0);
-      if (length < (count === 1 ? 0x80 : 0x100)) throw new DerError("A length is not minimal");
+      if (length < (count === 1 ? 0x80 : 0x100)) {
+        throw new DerError("A length is not minimally encoded");
+      }
     }
     const end = offset + length;
     if (end > bytes.length) throw new DerError("An element is truncated");
@@ -138,7 +140,7 @@ function checkInteger(content: Uint8Array): void {
   if (first === undefined) throw new DerError("An integer is empty");
   if (second === undefined) return;
   if ((first === 0 && second < 0x80) || (first === 0xff && second >= 0x80)) {
-    throw new DerError("An integer is not minimal");
+    throw new DerError("An integer is not minimally encoded");
   }
 }
 

@@ -11,7 +11,9 @@ export function readTime(reader: DerReader): number {
   const content = reader.content(short ? TAG.utcTime : TAG.generalizedTime);
   const digits = String.fromCharCode(...content);
   const pattern = short ? /^[0-9]{12}Z$/ : /^[0-9]{14}Z$/;
-  if (!pattern.test(digits)) throw new DerError("A time is not in whole seconds of UTC");
+  if (!pattern.test(digits)) {
+    throw new DerError("A timestamp must be in UTC, without fractional seconds");
+  }
   const yearDigits = short ? 2 : 4;
   const two = (index: number) => Number(digits.slice(yearDigits + index, yearDigits + index + 2));
   let year = Number(digits.slice(0, yearDigits));

@@ -31,8 +31,7 @@ export function memberOf(leaf: Certificate, clusterId: Id): Member {
   if (member === null) {
     throw new PeerRejectedError(
       "bad-identity",
-      `The certificate has ${names.uris.length} URIs, but needs exactly one, which names ` +
-        "a member",
+      `The certificate has ${names.uris.length} URIs, but must have exactly one that identifies a member`,
     );
   }
   if (member.clusterId !== clusterId) {
@@ -45,13 +44,13 @@ export function memberOf(leaf: Certificate, clusterId: Id): Member {
   if (names.dnsNames.join(" ") !== servers) {
     throw new PeerRejectedError(
       "bad-identity",
-      `The certificate's DNS names are not those of a ${member.role}`,
+      `The certificate's DNS names are not valid for a ${member.role}`,
     );
   }
   if (readUsages(leaf).join(" ") !== extendedKeyUsageOf(member.role).join(" ")) {
     throw new PeerRejectedError(
       "wrong-usage",
-      `The certificate's extended key usage is not that of a ${member.role}`,
+      `The certificate's extended key usage is not valid for a ${member.role}`,
     );
   }
   return member;

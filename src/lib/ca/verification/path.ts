@@ -28,7 +28,10 @@ export function findPath(
   const root = signerAmong(anchors.roots, leaf);
   if (root !== null) return [root];
   if (chain.length > MAX_CHAIN) {
-    throw new PeerRejectedError("bad-chain", `The peer sent ${chain.length} issuers, not 1`);
+    throw new PeerRejectedError(
+      "bad-chain",
+      `Expected 1 issuer certificate, but the peer sent ${chain.length}`,
+    );
   }
   for (const der of chain) {
     const intermediate = readIntermediate(der);

@@ -150,12 +150,15 @@ interface Verified {
 
 function readTrust(trust: Trust): Anchors {
   if (trust.roots.length === 0) {
-    throw new RootRejectedError("not-a-root", "There is no root CA to trust");
+    throw new RootRejectedError("not-a-root", "No trusted root CA is available");
   }
   const readOne = (der: Uint8Array) => {
     const { certificate, clusterId } = readRoot(der);
     if (clusterId === trust.clusterId) return certificate;
-    throw new RootRejectedError("wrong-cluster", "A trusted root CA is of a different cluster");
+    throw new RootRejectedError(
+      "wrong-cluster",
+      "A trusted root CA belongs to a different cluster",
+    );
   };
   const { clusterId, roots, replacedRoots = [] } = trust;
   return { clusterId, roots: roots.map(readOne), replacedRoots: replacedRoots.map(readOne) };

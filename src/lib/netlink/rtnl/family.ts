@@ -15,7 +15,7 @@ export function ipFamily(addressFamily: number): IpFamily | null {
 /** @throws {DecodeError} when the address is of the other family */
 export function checkFamily(address: IpAddress, family: IpFamily): IpAddress {
   if (address.family === family) return address;
-  throw new DecodeError(`${address} stands in a message of IPv${family}`);
+  throw new DecodeError(`Unexpected address ${address} in an IPv${family} message`);
 }
 
 /** @throws {DecodeError} when the length does not fit the family */

@@ -182,7 +182,9 @@ function readMultipath(bytes: Uint8Array): NextHop[] {
     const view = headView(bytes.subarray(offset), 8, "rtnexthop");
     const length = view.getUint16(0, true);
     if (length < 8 || offset + length > bytes.length) {
-      throw new DecodeError(`A next hop at byte ${offset} says it has ${length} bytes`);
+      throw new DecodeError(
+        `The next hop at byte ${offset} has an invalid length of ${length} bytes`,
+      );
     }
     const hop: Filling<NextHop> = {
       index: view.getUint32(4, true),

@@ -123,7 +123,7 @@ function decodeDirection(direction: number): PolicyDirection | null {
 function decodeAction(action: number): PolicyAction {
   if (action === c.XFRM_POLICY_ALLOW) return "allow";
   if (action === c.XFRM_POLICY_BLOCK) return "block";
-  throw new DecodeError(`A policy has the action ${action}, neither allow nor block`);
+  throw new DecodeError(`Unknown policy action ${action}: expected allow or block`);
 }
 
 /**

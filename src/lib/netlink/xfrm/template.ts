@@ -105,7 +105,9 @@ function putTemplate(bytes: Uint8Array, offset: number, template: NewTemplate): 
  */
 export function readTemplates(bytes: Uint8Array): Template[] {
   if (bytes.length % TEMPLATE_BYTES !== 0) {
-    throw new DecodeError(`${bytes.length} bytes are not templates of ${TEMPLATE_BYTES}`);
+    throw new DecodeError(
+      `${bytes.length} bytes is not a multiple of the template size (${TEMPLATE_BYTES})`,
+    );
   }
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const templates: Template[] = [];

@@ -48,9 +48,9 @@ const createToken = clusterRoute({
     const { control, principal } = call.context;
     const { role, lifetimeMs, uses, labels = {}, site, isSpoke, replacesNode } = call.body;
     const { needsApproval } = call.body;
-    if (role === "manager") assertNoOperator(principal, "make a token for managers");
+    if (role === "manager") assertNoOperator(principal, "create a manager token");
     // Operators may label any node, but may not move one: a site decides what is sent in the clear.
-    if (site !== undefined) assertNoOperator(principal, "make a token for a site");
+    if (site !== undefined) assertNoOperator(principal, "create a token for a site");
     const replaced = replacesNode === undefined
       ? undefined
       : new Found(await control.leader().read(), call).node(replacesNode, {

@@ -40,8 +40,9 @@ function mtuWarnings(view: View, network: Network): readonly string[] {
   const shrinks = `The MTU of ${name} shrinks from ${before} to ${after}.`;
   return [
     hosts.length > 1 && older.length > 0 &&
-    `${shrinks} Hosts before 0.7.0 drop larger packets at once, so open connections may stall until all hosts have ` +
-      `caught up. To avoid that, upgrade ${hostnamesOf(older)} first.`,
+    `${shrinks} Hosts older than 0.7.0 immediately drop larger packets, so open connections ` +
+      "may stall until all hosts have caught up. " +
+      `To avoid that, upgrade ${hostnamesOf(older)} first.`,
     routes.some(({ isPods }) => !isPods) &&
     `${shrinks} Open connections from its routed subnets may hang if the sender blocks ICMP.`,
     withPods.length > 0 &&

@@ -314,7 +314,7 @@ export function notChecked(end: CheckedEnd): ProbeVerdict {
 
 function whySilent({ report, isConnected }: CheckedEnd): string {
   if (report !== null) {
-    return `could not check: ${clipped(report.problem ?? "the other host is unknown to it")}`;
+    return `could not check: ${clipped(report.problem ?? "it does not know the other host")}`;
   }
   return isConnected
     ? "did not answer in time, though its agent is connected: the host is overloaded or has " +

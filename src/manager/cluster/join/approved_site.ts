@@ -31,7 +31,7 @@ export function approvedSite(
     throw new RejectedError({
       code: "not-permitted",
       message:
-        `An operator may not add a host to ${site}, which already has hosts. Approve it as root on a manager`,
+        `Operators cannot add a host to ${site}, which already has hosts. Approve it as root on a manager`,
     });
   }
   // A token's site exists before its first host joins, so it counts as new until then.

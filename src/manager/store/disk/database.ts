@@ -296,7 +296,7 @@ export class LogDatabase {
     try {
       return this.#sealer.open(sealed, place);
     } catch (cause) {
-      throw new DataLostError("The log holds bytes that this manager did not write there", {
+      throw new DataLostError("The log contains data that this manager did not write", {
         cause,
       });
     }

@@ -38,8 +38,12 @@ Deno.test("a replacement token gives what the revoked one gave", CLEAN, async ()
 });
 
 Deno.test("a refused replacement is named, and costs no other token", CLEAN, async () => {
-  const refusal = problem(403, "forbidden", "An operator may not make a token for a site");
+  const refusal = problem(
+    403,
+    "forbidden",
+    "An operator is not allowed to create a token for a site",
+  );
   const { stdout, stderr } = await rotate([shop, plain], refusal, made(plain));
-  assert.match(stderr, /token shop .* could not be replaced: An operator may not/);
+  assert.match(stderr, /token shop .* could not be replaced: An operator is not allowed/);
   assert.match(stdout, /^The token plain for workers is revoked.*\n.* --token AGTKN-1-new$/m);
 });

@@ -77,8 +77,8 @@ const approve = command("approve", {
     ...client,
     host: argument(
       text("HOST"),
-      "Fingerprint shown on the host. Its site in `agent site ls --new` also works, but does " +
-        "not prove which host you approve.",
+      "Fingerprint shown on the host. You can also pass the site name from `agent site ls " +
+        "--new`, but that does not verify the host's identity.",
     ),
     name: option("--name", siteName, "Name of the new spoke (default: the listed name)."),
     site: option("--site", siteName, "Add the host to this existing spoke."),

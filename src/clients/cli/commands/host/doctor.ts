@@ -21,9 +21,9 @@ const MAX_SHOWN = 10;
 export const doctor = command("doctor", {
   brief: "Diagnose problems and suggest fixes.",
   description:
-    "Checks this host or, on a manager, the whole cluster. Reports on each subject, and " +
-    "changes nothing. Exits with status 5 if something is broken, and 0 if there are only " +
-    "warnings.",
+    "Checks this host or, on a manager, the whole cluster. Prints a result for each area, " +
+    "and changes nothing. " +
+    "Exits with status 5 if something is broken, and 0 if there are only warnings.",
   examples: ["agent doctor", "agent doctor --json", "agent doctor --offline"],
   parameters: {
     ...client,

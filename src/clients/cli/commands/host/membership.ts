@@ -122,8 +122,8 @@ export const join = command("join", {
     ),
     labels: labelOptions(
       "--label",
-      "Set a label on this node. A worker's own labels grant no network access until you set " +
-        "them with `agent node update`.",
+      "Set a label on this node. Labels that a worker sets on itself grant no network access " +
+        "until you confirm them with `agent node update`.",
     ),
     newSite: option(
       "--new-site",

@@ -74,10 +74,10 @@ function reportText(report: RecoveryReport, mode: "done" | "look"): string {
 function cleartextWarnings({ plainNetworks, outdatedHosts }: RecoveryReport): readonly string[] {
   if (plainNetworks === undefined) return [];
   return [
-    `Not encrypted at that revision: ${
-      listed(plainNetworks)
-    }. If you encrypted one of these later, check \`agent network ls\`, ` +
-    "and run `agent network update NETWORK --encrypted` if it is still plain. Only hosts that carried it encrypted block its cleartext.",
+    `Not encrypted at that revision: ${listed(plainNetworks)}. ` +
+    "If you encrypted one of these later, check `agent network ls`, and run `agent " +
+    "network update NETWORK --encrypted` if it is still plain. " +
+    "Until then, only hosts that used it while it was encrypted block its cleartext.",
     ...(outdatedHosts === undefined ? [] : [
       `Warning: ${
         listed(outdatedHosts)

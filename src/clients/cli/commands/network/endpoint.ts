@@ -123,15 +123,16 @@ const update = command("update", {
 });
 
 const rm = command("rm", {
-  brief: "Remove endpoints, even kept ones. Attached workloads lose their interface.",
+  brief: "Remove endpoints, including those kept for stopped workloads. " +
+    "Attached workloads lose their interface.",
   examples: ["agent endpoint rm web.shop", "agent endpoint rm 4rv3kz2mpoc5h7aq6utn2wbxye"],
   parameters: {
     ...client,
     endpoints: severalArguments(reference("ENDPOINT"), `Endpoints, each given by ${BY}.`),
     force: flag(
       "--force",
-      "Allow removing a spare endpoint, or that of a Kubernetes node. The node's pods lose " +
-        "their interfaces.",
+      "Allow removing a spare endpoint or a Kubernetes node's endpoint. " +
+        "The node's pods lose their interfaces.",
     ),
   },
   run: async (ports, { runDir, format, endpoints, force }) => {

@@ -69,8 +69,8 @@ export const apply = command("apply", {
     check: flag("--check", "Like --dry-run, but exit with status 5 if anything would change."),
     prune: flag(
       "--prune",
-      "Remove networks that were created under this file's `set` name, but are no longer in " +
-        "the file.",
+      "Remove networks that are no longer in the file. " +
+        "Only affects networks created from a file with the same `set` field.",
     ),
     force: flag(
       "--force",

@@ -25,7 +25,7 @@ export const exportNetworks = command("export", {
     set: option(
       "--set",
       text("NAME"),
-      "Export only the networks created by files with this `set` name.",
+      "Export only networks created from files whose `set` field has this value.",
     ),
     schema: flag(
       "--schema",
