@@ -1,7 +1,7 @@
 // needs: root vxlan esp nft rules by-name
 import assert from "node:assert/strict";
 import { SWITCHOVER_STEPS } from "../../src/protocol/mod.ts";
-import { formTwoSites, startTraffic } from "../e2e/switchover/scene.ts";
+import { formOneSite, formTwoSites, startTraffic } from "../e2e/switchover/scene.ts";
 import { Workload } from "../lab/cluster/cluster.ts";
 import { leaderOf, managerOf } from "../lab/cluster/managers.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
@@ -24,7 +24,8 @@ for (const [name, strike] of Object.entries(FAULTS)) {
   Deno.test(`a network with containers becomes encrypted in spite of ${name} in each step`, () =>
     withRuntimeHosts(3, async (lab, hosts) => {
       const [one, two, three] = hosts;
-      await formTwoSites(lab, hosts, "manager");
+      if (name.includes("power")) await formTwoSites(lab, hosts, "manager");
+      else await formOneSite(lab, hosts);
       await two.must("host", "attach", "shop");
       const spared = name.includes("power") ? [one, three] : hosts;
       const { server, traffic } = await startTraffic(lab, spared);

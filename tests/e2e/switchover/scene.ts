@@ -1,4 +1,4 @@
-/** A plain network `shop` on three hosts in two sites, with a service, ingress ports, an attached host, IPv6 and multicast. */
+/** A plain network `shop` on three hosts, with a service, ingress ports, an attached host, IPv6 and multicast. */
 import assert from "node:assert/strict";
 import { Cluster } from "../../lab/cluster/cluster.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
@@ -21,6 +21,17 @@ export async function formTwoSites(lab, [one, two, three], role = "worker") {
     "--new-site",
     "home",
   );
+  await createShop(lab, one);
+}
+
+/** Three managers. Every step waits for each of them, whereas it would skip a silent host that is alone in its site. */
+export async function formOneSite(lab, hosts) {
+  const founded = () => hosts[0].must("settings", "set", "manager-timing=wide-area");
+  await Cluster.form(hosts, { managers: 3, founded });
+  await createShop(lab, hosts[0]);
+}
+
+async function createShop(lab, one) {
   await lab.underlay.exec("ip", "address", "add", `${CLIENT}/24`, "dev", "underlay");
   await one.createNetwork("shop", { ipv6: true, multicast: {} });
 }
