@@ -2,10 +2,10 @@
 import * as z from "zod";
 import type { LogReport, NodeLog } from "../../../model/mod.ts";
 import { LOG_LIMITS } from "../../mod.ts";
-import { id, listOf } from "../parts.ts";
+import { id, lineOfText, listOf } from "../parts.ts";
 import { modelShape, shape } from "../shape.ts";
 
-const line = z.string().max(LOG_LIMITS.lineLength);
+const line = lineOfText(0, LOG_LIMITS.lineLength);
 
 export const logRequest = shape({
   tail: [
