@@ -123,8 +123,8 @@ const update = command("update", {
 });
 
 const rm = command("rm", {
-  brief: "Remove endpoints, including those kept for stopped workloads. " +
-    "Attached workloads lose their interface.",
+  brief: "Remove endpoints, including those kept for stopped workloads.",
+  description: "Attached workloads lose their interface.",
   examples: ["agent endpoint rm web.shop", "agent endpoint rm 4rv3kz2mpoc5h7aq6utn2wbxye"],
   parameters: {
     ...client,
