@@ -84,7 +84,7 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
       await refuses(two, /earlier pod network, with pods on cni0 \(1\)/, ...enable, "--force");
       assert.equal(await remains(two), "cni0\n");
       await two.sh("ip link delete old0 && ip link delete cni0");
-      await refuses(two, /10\.244\.1\.0\/32 by flannel\.1.*Move from flannel/s, ...enable);
+      await refuses(two, /10\.244\.1\.0\/32 via flannel\.1.*Move from flannel/s, ...enable);
       assert.equal(await remains(two), "");
       await two.sh("ip link delete flannel.1");
     });
