@@ -198,7 +198,7 @@ Deno.test("a Compose file on two hosts", (t) =>
       const create = ["network", "create", "new", "--subnet", "172.30.0.0/24"];
       assert.match(
         (await one.agent(...create)).stderr.replaceAll(/\s+/g, " "),
-        /host2 has a route to 172.30.0.0\/24 by br-.*Docker's network/,
+        /host2 has a route to 172.30.0.0\/24 via br-.*Docker's network/,
       );
       await one.must(...create, "--force");
       await waitFor(

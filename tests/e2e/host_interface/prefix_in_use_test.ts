@@ -89,7 +89,7 @@ Deno.test("a command that would cut off something in use refuses", (t) =>
     await t.step("a pod network over the routes of flannel", async () => {
       await two.sh(`ip link add flannel.1 up type vxlan id 1 dstport 8472
         ip route add 10.244.0.0/24 dev flannel.1`);
-      const words = /host2 has a route to 10\.244\.0\.0\/24 by flannel\.1\..*Move from flannel/;
+      const words = /host2 has a route to 10\.244\.0\.0\/24 via flannel\.1\..*Move from flannel/;
       await refuses(one, words, "network create pods --kubernetes");
       await two.sh("ip link delete flannel.1");
     });
