@@ -32,9 +32,9 @@ interface Peer {
   hasAnswered: boolean;
   /** Requests since its last reply, including the one under way. */
   misses: number;
-  /** Those that a witness has confirmed. */
+  /** The misses that a witness has confirmed. */
   witnessed: number;
-  /** Those since a witness last answered. */
+  /** The misses since a witness last answered. */
   gap: number;
   /** Null: it is no suspect. */
   suspicion: { beats: number; hasReturned: boolean } | null;

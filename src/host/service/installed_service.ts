@@ -27,7 +27,7 @@ export class InstalledService {
     return command === null ? null : new InstalledService(machine, command);
   }
 
-  /** The same, but null as well when the unit runs a different file. */
+  /** The installed service, or null if there is none or its unit runs a different file. */
   static running(machine: ServiceMachine, program: string): InstalledService | null {
     const service = InstalledService.find(machine);
     return service !== null && isSameFile(service.program, program) ? service : null;

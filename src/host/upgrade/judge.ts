@@ -26,7 +26,7 @@ const START_FACTOR = 10;
 export interface JudgeOptions extends WatchOptions, Directories {
   /** sd_notify(3). Never throws. */
   readonly notify: (state: string) => void;
-  /** That of this program. */
+  /** This program's version. */
   readonly version: string;
   readonly onBegin: (version: string) => void;
 }

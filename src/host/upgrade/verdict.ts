@@ -104,7 +104,7 @@ export class TrialClock {
   }
 
   /**
-   * Counts the time since the look before. Null: the trial goes on.
+   * Counts the time since the previous check. Returns null if the trial continues.
    *
    * @param failures failing probes and new faults, by name. They count only while there is no complaint.
    */

@@ -10,7 +10,7 @@ const MAX_STATEMENTS = 64;
 
 /** What {@linkcode Withdrawals} needs. */
 export interface WithdrawalsOptions {
-  /** That of this program. */
+  /** This program's version. */
   readonly version: string;
   readonly files: NodeFiles;
   readonly keys: ReleaseKeys;
@@ -54,7 +54,7 @@ export class Withdrawals {
     if (this.versions.length > 0) this.#task.later(0);
   }
 
-  /** That of the last accepted statement; 0: none. */
+  /** The number of the last accepted statement, or 0 if there is none. */
   get number(): number {
     return this.#content.number;
   }

@@ -38,7 +38,7 @@ export interface Sandbox {
   readonly copies: ReadonlyMap<number, ReadonlySet<string>>;
   /** Permanent neighbours of the first VXLAN device, which answers ARP and solicitations for both: MAC address by IP address. */
   readonly neighbours: ReadonlyMap<string, MacText>;
-  /** The same for the near device of a detour. They count only while the device exists. */
+  /** Permanent neighbours of the near device of a detour. They count only while the device exists. */
   readonly detourNeighbours?: ReadonlyMap<string, MacText>;
 }
 

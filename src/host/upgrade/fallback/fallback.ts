@@ -43,7 +43,7 @@ export interface FallbackPort {
 
 /** What {@linkcode Fallback} needs. */
 export interface FallbackOptions extends FallbackHost {
-  /** That of this program. */
+  /** This program's version. */
   readonly version: string;
   /** Ends the agent with an exit code. */
   readonly stop: (code: number) => void;

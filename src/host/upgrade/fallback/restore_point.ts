@@ -45,7 +45,7 @@ export interface RestoreContent extends RestoreRecord {
   readonly trials: string;
 }
 
-/** One such directory. */
+/** The directory of one restore point. */
 export class RestorePoint {
   readonly record: RestoreRecord;
   readonly program: string;
@@ -61,7 +61,7 @@ export class RestorePoint {
     this.probationHours = new JsonFile(this.#files, "probation");
   }
 
-  /** That of the installed program, and that of a candidate. Damaged ones are left out. */
+  /** The restore points of the installed program and of a candidate. Damaged ones are left out. */
   static list(stateDir: string): readonly RestorePoint[] {
     return directoriesIn(stateDir).filter((path) => !path.endsWith("/new")).flatMap((path) =>
       recordFile(path).tryRead((record) =>
@@ -70,12 +70,12 @@ export class RestorePoint {
     );
   }
 
-  /** The one for leaving this version. */
+  /** The restore point for leaving this version. */
   static find(stateDir: string, version: string): RestorePoint | undefined {
     return RestorePoint.list(stateDir).find(({ record }) => record.version === version);
   }
 
-  /** Makes the one for the program with this hash, completely or not at all. */
+  /** Creates the restore point for the program with this hash, completely or not at all. */
   static async create(stateDir: string, sha256: string, content: RestoreContent): Promise<void> {
     const { program, unit, trials, ...record } = content;
     const home = `${stateDir}/${FALLBACK_DIRECTORY}`;

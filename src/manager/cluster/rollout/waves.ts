@@ -29,7 +29,7 @@ export function isOverdue(
   return result === "open" && nowMs - sinceMs > 4 * trialMs + SLACK_MS;
 }
 
-/** Why no further host may begin its trial until silent hosts come back; null: the waves go on. */
+/** Why no further host may begin its trial until silent hosts come back; null if the waves can continue. */
 export function holdOf(
   run: RolloutRun,
   nowMs: number,
