@@ -4,6 +4,7 @@ import { findRetiredWords } from "./retired_words.ts";
 const root = new URL("../../", import.meta.url);
 const read = (path: string) => Deno.readTextFileSync(new URL(path, root));
 const documents = ["README.md", "CONTRIBUTING.md", "CHANGELOG.md", "tests/README.md"].concat(
+  "tests/walk/README.md",
   filesIn("docs/"),
 ).filter((path) => path.endsWith(".md"));
 
@@ -59,6 +60,17 @@ Deno.test(`the manual has at most ${MAX_WORDS} words`, () => {
   const pages = documents.filter((path) => /^docs\/(?!reference\/(api|cli)\.md)/.test(path));
   const words = pages.flatMap((path) => read(path).match(/\S+/g) ?? []).length;
   assert(words <= MAX_WORDS, `${words} words`);
+});
+
+Deno.test("the performance page names no release or commit, and compares with none", () => {
+  const version = /(?<![\d.])0\.\d+\.\d+|\b(?:version|release|agent) v?\d+\.\d+/;
+  const commit = /\b(?=[a-f]*\d)[\da-f]{7,40}\b|--against/;
+  const comparison = /\b(?:earlier|older|previous|last) (?:release|version|program)/;
+  const lines = read("docs/reference/performance.md").split("\n");
+  assert.deepEqual(
+    lines.filter((line) => [version, commit, comparison].some((pattern) => pattern.test(line))),
+    [],
+  );
 });
 
 Deno.test("the pictures of the documents have less than 300 KB in all", () => {

@@ -1,5 +1,5 @@
 /**
- * Declares the tests of a random walk over the real program, one for each seed. docs/develop/walk.md describes it.
+ * Declares the tests of a random walk over the real program, one for each seed. README.md describes it.
  *
  * @module
  */
