@@ -399,6 +399,7 @@ export class HostAgent {
         count: (header) => void reportRuleCounts(header, ports),
         survey: (header) => void reportUses(header, ports),
         drain: (header) => void reportReplicaUse(header, ports),
+        devices: () => {},
         log: (header) => void reportLog(header, ports),
         trace: (header) => void reportSight(header, ports),
       },

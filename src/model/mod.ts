@@ -5,6 +5,7 @@
  * - `cluster.ts`: what the managers keep in the replicated state
  * - `authority.ts`: how roots and certificates are replaced
  * - `command.ts`: how that state changes
+ * - `devices/`: laptops and phones that connect with WireGuard
  * - `event.ts`: who has changed what
  * - `fault.ts`: what a host knows to be wrong
  * - `host.ts`: one host, as its own agent knows it
@@ -35,6 +36,7 @@
 export type * from "./authority.ts";
 export type * from "./cluster.ts";
 export type * from "./command.ts";
+export type * from "./devices/devices.ts";
 export type * from "./dial_trial.ts";
 export type * from "./event.ts";
 export type * from "./fault.ts";

@@ -1,6 +1,7 @@
 import type { Id, MacText, Table } from "../base/mod.ts";
 import type { Cipher, EpochStance, PublishedPort, Switchover, SwitchoverStep } from "./cluster.ts";
 import type { EndpointNames } from "./command.ts";
+import type { ProjectedTunnel } from "./devices/devices.ts";
 import type { ProjectedOptions } from "./network_options.ts";
 import type { KubernetesRanges, ProjectedRoute, RealPrefix } from "./routes.ts";
 import type { ProjectedRules } from "./rules.ts";
@@ -335,6 +336,8 @@ export interface Projection {
   };
   /** Ordered by id. */
   readonly networks: readonly ProjectedNetwork[];
+  /** One for each network whose device host the receiver is, ordered by network. Absent: none. */
+  readonly tunnels?: readonly ProjectedTunnel[];
   /** Every host of a hub gets all of them, whatever networks it is on. Ordered by protocol and port. */
   readonly ingress: readonly IngressPort[];
   /** The members of this site with an IPv4 underlay, ordered by id. Empty when there is no ingress port. */

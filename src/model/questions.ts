@@ -1,4 +1,5 @@
 import type { Id } from "../base/mod.ts";
+import type { DeviceOrder, DeviceReport } from "./devices/devices.ts";
 import type { DialOrder, DialReport } from "./dial_trial.ts";
 import type { CheckOrder, CheckReport } from "./pair_check.ts";
 import type { SurveyOrder, SurveyReport } from "./prefix_uses.ts";
@@ -27,6 +28,8 @@ export interface Questions {
   readonly trace: { readonly order: TraceOrder; readonly report: TraceReport };
   /** What the host's agent has logged. */
   readonly log: { readonly order: LogOrder; readonly report: LogReport };
+  /** Whether the host can run a tunnel for devices, and what that tunnel has now. */
+  readonly devices: { readonly order: DeviceOrder; readonly report: DeviceReport };
 }
 
 /** Names a question. */

@@ -107,6 +107,7 @@ export const Level = {
    * Release 0.7.0. Each change of a format until that release belongs to this level.
    *
    * - A switchover records the MTU from before it, and hosts accept that size until all of them send the new one.
+   * - A network can have devices, and a rule can name them. Their host gets the tunnel, and answers questions about it.
    * - The leader can ask a host for its log.
    * - A host on a slow line asks for more time between its reports.
    * - Tunnels copy the inner DSCP to the outer header, unless the setting `copyDscp` is `off`.

@@ -298,3 +298,4 @@ export {
   type WithKeys,
 } from "./switchover/steps.ts";
 export { growthWarnings, labelWarnings } from "./warnings/network_warnings.ts";
+export * from "./devices/terms.ts";

@@ -145,6 +145,10 @@ export function readProjection(
     const isSame = earlier?.endpoints === network.endpoints && isSameJson(earlier, network);
     return isSame ? earlier : network;
   };
+  for (const { networkId, devices } of rest.tunnels ?? []) {
+    const earlier = before?.tunnels?.find((one) => one.networkId === networkId);
+    if (earlier !== undefined) continueTable(devices, earlier.devices);
+  }
   const known = levelledNetworks.flatMap(({ level, ...one }) => level <= OWN_LEVEL ? [one] : []);
   const all = [...networks, ...farNetworks, ...routedNetworks, ...extendedNetworks, ...known].sort((
     one,

@@ -82,6 +82,14 @@ export const QUESTIONS: { readonly [Kind in QuestionKind]: QuestionWay<Kind> } =
     whileBehind: "send",
     idOf: ({ orderId }) => orderId,
   },
+  devices: {
+    frame: StreamFrame.devices,
+    path: "/v1/self/devices",
+    reportMs: 8_000,
+    // Only managers and operators cause these, and each waits for the answer.
+    whileBehind: "send",
+    idOf: ({ orderId }) => orderId,
+  },
   log: {
     frame: StreamFrame.log,
     path: "/v1/self/log",

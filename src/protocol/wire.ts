@@ -25,6 +25,8 @@ export const StreamFrame = {
   drain: 10,
   /** Header {@linkcode LogOrder}; no body. Sent once, and only to nodes of the format level `unattended`. */
   log: 11,
+  /** Header {@linkcode DeviceOrder}; no body. Sent once, and only to nodes of the format level `unattended`. */
+  devices: 12,
 } as const;
 
 /** Headers between nodes and managers. */

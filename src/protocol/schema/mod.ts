@@ -16,6 +16,7 @@
 export type * from "./authority.ts";
 export type * from "./check.ts";
 export type * from "./cluster.ts";
+export type * from "./devices/device.ts";
 export type * from "./endpoint.ts";
 export type * from "./event.ts";
 export type * from "./host.ts";

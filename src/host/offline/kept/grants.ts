@@ -76,6 +76,9 @@ const PROJECTION: Rows<Projection> = {
     projection.networks.flatMap((one) =>
       list(NETWORK, one, projection).map((grant) => `${one.id} ${grant}`)
     ),
+  // Every change counts: the host confirms a revision only when its disk has it.
+  tunnels: ({ tunnels = [] }) =>
+    tunnels.map(({ networkId, revision }) => `${networkId} ${revision}`),
   realPrefixes: "urgent",
   podLinkLocal: ({ podLinkLocal = [] }) => podLinkLocal,
   ingressHosts: ({ ingressHosts }) => ingressHosts.map((one) => `${one.nodeId} ${one.vtepAddress}`),

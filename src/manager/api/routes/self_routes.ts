@@ -4,6 +4,7 @@ import type { NodePrincipal, QuestionKind, ReportOf } from "../../../model/mod.t
 import type { Route } from "../../../protocol/http/mod.ts";
 import { Header, LOG_LIMITS, parsePiecesHeader, QUESTIONS } from "../../../protocol/mod.ts";
 import { checkReport } from "../../../protocol/schema/check.ts";
+import { deviceReport } from "../../../protocol/schema/devices/device.ts";
 import {
   certifyReply,
   certifyRequest,
@@ -160,6 +161,12 @@ const answers: Readonly<Record<QuestionKind, Route<ClusterContext>>> = {
     operationId: "reportDrain",
     summary: "Report whether the calling node still uses a replica",
     body: drainReport,
+  }),
+  devices: answerRoute("devices", {
+    operationId: "reportDevices",
+    summary: "Report the state of a network's device tunnel on the calling node",
+    body: deviceReport,
+    bodyLimitBytes: MAX_REPORT_BYTES,
   }),
   log: answerRoute("log", {
     operationId: "reportLog",

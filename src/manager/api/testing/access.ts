@@ -101,6 +101,7 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "POST /v1/self/echo": "worker manager",
   "POST /v1/self/counts": "worker manager",
   "POST /v1/self/drains": "worker manager",
+  "POST /v1/self/devices": "worker manager",
   "POST /v1/self/log": "worker manager",
   "POST /v1/self/uses": "worker manager",
   "POST /v1/self/sightings": "worker manager",
@@ -225,6 +226,7 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     "POST /v1/self/drains": { v: 1, orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", use: null },
     "POST /v1/self/uses": { v: 1, orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", uses: [] },
     "POST /v1/nodes/{node}/logs": { tail: 5 },
+    "POST /v1/self/devices": { v: 1, orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe" },
     "POST /v1/self/log": {
       v: 1,
       orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe",

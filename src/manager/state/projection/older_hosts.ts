@@ -274,6 +274,22 @@ export const OLDER_HOSTS: Rows<Projection> = {
     bootKey: known,
   }],
   networks: [known, NETWORK],
+  tunnels: [hidden(Level.unattended), {
+    networkId: known,
+    endpointId: known,
+    range: known,
+    port: known,
+    privateKey: known,
+    revision: known,
+    devices: [known, {
+      id: known,
+      name: known,
+      publicKey: known,
+      ip: known,
+      renewedAtMs: known,
+      expiresAtMs: known,
+    }],
+  }],
   ingress: [known, {
     protocol: PROTOCOL,
     hostPort: known,

@@ -1,0 +1,20 @@
+/** Constants and selectors of devices that managers, hosts and clients share. */
+
+/** Defaults and limits of devices. */
+export const DEVICES = {
+  /** Name of the endpoint that routes a network's device range. */
+  endpointName: "agent-devices",
+  /** MTU at both ends of the tunnel: QUIC needs room for 1,280 bytes of UDP payload. */
+  mtuBytes: 1308,
+  /** Where automatic ranges come from. */
+  pool: "10.63.0.0/16",
+  defaultPort: 51820,
+  defaultGroup: "default",
+  defaultLifetimeMs: 90 * 86_400_000,
+  minLifetimeMs: 1_000,
+  maxLifetimeMs: 3_650 * 86_400_000,
+  /** Maximum number of prefixes in `cover`. */
+  maxCover: 64,
+  /** How long a host waits for a revision that it was asked to confirm. The leader waits a little longer. */
+  confirmMs: 7_000,
+} as const;

@@ -1,0 +1,161 @@
+/** Shapes of `agent device`. */
+import * as z from "zod";
+import type { DeviceReport } from "../../../model/mod.ts";
+import { DEVICES } from "../../mod.ts";
+import {
+  addressText,
+  id,
+  lineOfText,
+  listOf,
+  name,
+  reference,
+  timestamp,
+  wholeNumber,
+} from "../parts.ts";
+import { modelShape, named, shape } from "../shape.ts";
+
+const port = z.int().min(1).max(65535);
+const publicKey = lineOfText(1, 64);
+const lifetimeMs = z.int().min(DEVICES.minLifetimeMs).max(DEVICES.maxLifetimeMs);
+const prefixes = z.array(addressText);
+
+const PUBLIC_HOST = "DNS name or IP address at which devices reach the device host.";
+const COVER = "Extra prefixes that device files send into the tunnel, to cover future routes.";
+const PUBLIC_KEY = "The device's WireGuard public key, as `wg pubkey` prints it.";
+const DNS = "Whether the device's file sets the network's name server.";
+
+export const deviceAccessRequest = named(
+  "DeviceAccessRequest",
+  shape({
+    node: [reference.optional(), "ID or hostname of the device host. Required the first time."],
+    publicHost: [reference.optional(), `${PUBLIC_HOST} Required the first time.`],
+    port: [
+      port.optional(),
+      `UDP port (default: the first unused one from ${DEVICES.defaultPort}).`,
+    ],
+    range: [
+      addressText.optional(),
+      `Addresses of the devices (default: a free /20 of ${DEVICES.pool}). Cannot be changed later.`,
+    ],
+    cover: [listOf(addressText, 0, DEVICES.maxCover).optional(), COVER],
+    newKey: [
+      z.boolean().optional(),
+      "Replace the device host's key. Every device then needs a new file.",
+    ],
+    force: [
+      z.boolean().optional(),
+      "Continue even if a host would lose access to addresses in the range.",
+    ],
+  }),
+);
+export type DeviceAccessRequest = z.output<typeof deviceAccessRequest>;
+
+export const deviceAccessView = named(
+  "DeviceAccess",
+  shape({
+    networkId: [id, "The network that the devices connect to."],
+    networkName: [z.string(), "Name of that network."],
+    nodeId: [id.nullable(), "The device host, or null if that node was removed."],
+    hostname: [z.string().nullable(), "Hostname of the device host."],
+    publicHost: [z.string(), PUBLIC_HOST],
+    port: [port, "UDP port of the tunnel."],
+    publicKey: [publicKey, "The device host's WireGuard public key."],
+    range: [addressText, "Addresses of all devices, which is what `device:any` matches."],
+    groups: [
+      z.array(shape({ name: [name, "The group's name."], prefix: [addressText, "Its /24."] })),
+      "The device groups.",
+    ],
+    cover: [prefixes, COVER],
+    allowedIps: [
+      prefixes,
+      "`AllowedIPs` of a file issued now: subnets, routes and `cover`, merged.",
+    ],
+    nameServer: [addressText, "`DNS` of a device's file."],
+    deviceCount: [wholeNumber, "Number of devices, including expired ones."],
+  }),
+);
+export type DeviceAccessView = z.output<typeof deviceAccessView>;
+
+export const deviceRequest = named(
+  "DeviceRequest",
+  shape({
+    name: [name, "Must be unique among the network's devices and groups."],
+    group: [name.optional(), `Created on first use (default: \`${DEVICES.defaultGroup}\`).`],
+    publicKey: [publicKey, PUBLIC_KEY],
+    lifetimeMs: [lifetimeMs.optional(), "Time until the device expires (default: 90 days)."],
+    dns: [z.boolean().optional(), `${DNS} True by default.`],
+  }),
+);
+export type DeviceRequest = z.output<typeof deviceRequest>;
+
+export const deviceRenewal = named(
+  "DeviceRenewal",
+  shape({
+    lifetimeMs: [
+      lifetimeMs.optional(),
+      "Time from now until the device expires (default: its previous lifetime).",
+    ],
+    publicKey: [
+      publicKey.optional(),
+      "Public key of a newly issued file, which clears `stale`. It may be the current key.",
+    ],
+  }),
+);
+export type DeviceRenewal = z.output<typeof deviceRenewal>;
+
+export const deviceView = named(
+  "Device",
+  shape({
+    id: [id, "Never changes."],
+    networkId: [id, "The network that it connects to."],
+    name: [name, "Rules match it as `device:NAME`."],
+    group: [name, "Rules match it as `device:GROUP`."],
+    ip: [addressText, "Its address inside the tunnel."],
+    publicKey: [publicKey, PUBLIC_KEY],
+    dns: [z.boolean(), DNS],
+    state: [
+      z.enum(["active", "expired", "blocked"]),
+      "`blocked` is only reported together with `status`.",
+    ],
+    createdAt: [timestamp, "When it was added."],
+    expiresAt: [timestamp, "When its access ends."],
+    operatorId: [
+      id.nullable(),
+      "The operator that supplied its key, or null for root on a manager.",
+    ],
+    allowedIps: [prefixes, "`AllowedIPs` of the file that it was issued."],
+    stale: [
+      z.array(z.enum(["key", "endpoint", "prefixes"])),
+      "What is out of date in that file: the host's key, its address or port, or `AllowedIPs`.",
+    ],
+    status: [
+      shape({
+        lastHandshakeAt: [
+          timestamp.nullable(),
+          "Null if there was none since the tunnel was created.",
+        ],
+        receivedBytes: [wholeNumber, "Bytes received from the device."],
+        sentBytes: [wholeNumber, "Bytes sent to the device."],
+      }).nullable(),
+      "Live data from the device host, or null if it was not asked or did not answer.",
+    ],
+  }),
+);
+export type DeviceView = z.output<typeof deviceView>;
+
+export const deviceReport: z.ZodType<DeviceReport> = modelShape("DeviceReport", {
+  v: z.literal(1),
+  orderId: id,
+  problem: lineOfText(1, 1000).optional(),
+  devices: listOf(
+    modelShape("DeviceStatus", {
+      id,
+      handshakeAgeMs: wholeNumber.nullable(),
+      receivedBytes: wholeNumber,
+      sentBytes: wholeNumber,
+      isBlocked: z.boolean(),
+    }),
+    0,
+    1000,
+  ).optional(),
+});
