@@ -10,6 +10,7 @@ import { isPrivileged, USER_NAMESPACE } from "../runner/privileges.ts";
  * Features that a `// needs:` line may name, beside `root` and `real-hosts`. `clock`: a clock that tests may
  * set, which is never this machine's. `bridge-nf`: the module `br_netfilter`, which a test loads only in the guest.
  * `bridge-ct`: the module `nf_conntrack_bridge`. `rules`: one of these two, so that the kernel can enforce a network's rules.
+ * `wireguard`: the guest has this module only for those who name it.
  */
 export const features = [
   "netns",
@@ -22,6 +23,7 @@ export const features = [
   "bridge-nf",
   "bridge-ct",
   "rules",
+  "wireguard",
 ] as const;
 export type Feature = (typeof features)[number];
 
@@ -52,6 +54,7 @@ const attempts: Readonly<Record<Feature, string>> = {
   "bridge-nf": "test -d /proc/sys/net/bridge",
   "bridge-ct": bridgeConntrack,
   rules: `test -d /proc/sys/net/bridge || ${bridgeConntrack}`,
+  wireguard: "ip link add probewg type wireguard",
 };
 
 /** The features that this kernel lacks, in the given order. Where no namespace can be made, all of them. */

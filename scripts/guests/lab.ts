@@ -13,8 +13,8 @@ import { claimCpu } from "./cpu_claim.ts";
 import { Guest, memoryDirectory } from "./guest.ts";
 import { features, missingFeatures, type Needs, parseNeeds } from "./kernel_probe.ts";
 
-/** Features that must be requested: only the guest has a clock that may be set, and few tests need the modules of bridges. */
-const onRequest = ["clock", "bridge-nf", "bridge-ct"];
+/** Features that must be requested: only the guest has a clock that may be set, and few tests need the other modules. */
+const onRequest = ["clock", "bridge-nf", "bridge-ct", "wireguard"];
 const usual = ["root", ...features.filter((feature) => !onRequest.includes(feature))].join(" ");
 
 const usage = `Usage: scripts/lab [OPTIONS] -- CMD [ARG...]
@@ -26,7 +26,8 @@ and each --share; all else is gone with the guest.
 
   --kernel auto|host|guest   where (default: auto)
   --needs "FEATURE..."       what this kernel must have (default for auto: ${usual});
-                             without "root", a user namespace can stand in for root's privileges
+                             without "root", a user namespace can stand in for root's privileges;
+                             with "wireguard", the guest gets that module
   --for PURPOSE              also installs these packages; see scripts/setup
   --prepare                  only sets up, or says what is missing; takes no CMD
   --cpu N|any                the one CPU it runs on (default: the last that no other lab uses); a guest always has one
@@ -146,9 +147,12 @@ async function run(): Promise<number> {
   const inGuest = await useGuest(options.kernel, options.needs, options.purposes);
   const memory = inGuest ? memoryDirectory(options.memoryMiB) : "";
   await setup(...options.purposes, ...inGuest ? ["--for", "guest-lab"] : []);
+  const hasWireGuard = options.needs.features.includes("wireguard");
+  const modules = inGuest
+    ? await setup(hasWireGuard ? "--guest-wireguard" : "--guest-modules")
+    : "";
   if (options.onlyPrepares) return 0;
   const library = inGuest ? await setup("--guest-library") : "";
-  const modules = inGuest ? await setup("--guest-modules") : "";
   // The first CPU is the last choice, because it serves most interrupts.
   using claim = inGuest || options.isPinned ? claimCpu(options.cpus) : undefined;
   let over: number | undefined;

@@ -129,7 +129,8 @@ async function runTests(
     entry,
   ];
   const guestCpu = setting.isOnlyJob ? "any" : `${cpu}`;
-  const lab = ["scripts/lab", "--kernel", "guest", "--cpu", guestCpu, "--share", work, "--"];
+  const lab = ["scripts/lab", "--kernel", "guest", "--cpu", guestCpu, "--share", work];
+  if (run.needsWireGuard) lab.push("--needs", "wireguard");
   const stockGuest = [deno, "run", "-A", "--no-check", "scripts/guests/stock_guest.ts"];
   const inherited = Deno.env.toObject();
   const env = {
@@ -140,7 +141,7 @@ async function runTests(
     ? await capture([...stockGuest, run.kernel, entry, report, ...filters], { cpu }, setting)
     : run.place === "guest"
     ? await capture(
-      [...lab, ...command],
+      [...lab, "--", ...command],
       { env: { ...env, ...await warmUp(run, entry, setting) } },
       setting,
     )

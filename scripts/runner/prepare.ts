@@ -142,7 +142,8 @@ export async function prepare(choice: Choice, options: PrepareOptions): Promise<
     isPrivileged() && usual.some(needsLab) ? await missingFeatures(features) : features,
   );
   for (const run of planRuns(usual, missing).filter(choice.includes)) {
-    if (await has(run.title, run.place === "guest" ? ["guest-tools"] : [])) {
+    const guest = run.needsWireGuard ? "guest-wireguard" : "guest-tools";
+    if (await has(run.title, run.place === "guest" ? [guest] : [])) {
       jobs.push(testJob(run, testOptions));
     }
   }

@@ -49,6 +49,7 @@ const recipes = {
   guest: () => [["--for", "guest-lab"]],
   /** The packages that {@linkcode setUpGuest} needs. */
   "guest-tools": () => [["--for", "guest-tools"]],
+  "guest-wireguard": () => [["--for", "guest-lab", "--guest-wireguard"]],
   actionlint: () => [["--actionlint"]],
   "arm-runtime": () => [["--runtime", "aarch64"]],
   avahi: () => [["--avahi"]],
@@ -75,6 +76,7 @@ const recipes = {
   tinyproxy: () => [["--program", "tinyproxy-bin", "usr/bin/tinyproxy"]],
   unbound: () => [["--program", "unbound+libevent-2.1-7+libprotobuf-c1", "usr/sbin/unbound"]],
   traefik: () => [["--traefik"]],
+  "wireguard-tools": () => [["--wireguard-tools"]],
 } satisfies Record<string, () => string[][]>;
 
 type Release = (typeof RELEASES)[number];

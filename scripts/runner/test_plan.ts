@@ -25,6 +25,8 @@ export interface TestRun {
   readonly place: Place;
   /** The kernel of its guest. Absent: that of the lab. */
   readonly kernel?: StockKernel;
+  /** Whether the lab's guest must have the WireGuard module. */
+  readonly needsWireGuard?: boolean;
   /** The kind of the hosts in its labs. */
   readonly hostKind: HostKind;
   /** Different for each run; also shown to the reader. */
@@ -84,7 +86,7 @@ export function planRuns(files: readonly TestFile[], missingHere: ReadonlySet<Fe
       const run = runs.get(title) ??
         { suite, group, needsLab: needsLab(file), place, hostKind, title, files: [] };
       run.files.push(file.path);
-      runs.set(title, run);
+      runs.set(title, features.includes("wireguard") ? { ...run, needsWireGuard: true } : run);
     }
   }
   return [...runs.values()];
@@ -94,7 +96,7 @@ export function planRuns(files: readonly TestFile[], missingHere: ReadonlySet<Fe
 export function planKernelRuns(
   files: readonly TestFile[],
   named: StockKernel | undefined,
-): Required<TestRun>[] {
+): (TestRun & { readonly kernel: StockKernel })[] {
   return (named === undefined ? stockKernels : [named]).map((kernel) => ({
     suite: "kernels",
     group: "kernels",
