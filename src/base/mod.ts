@@ -53,6 +53,7 @@ export * from "./timing/slicer.ts";
 export * from "./timing/turn_budget.ts";
 export * from "./addresses/published_at.ts";
 export * from "./addresses/socket_address.ts";
+export * from "./text/shell.ts";
 export * from "./text/visible.ts";
 export { quote, truncate } from "./text/truncate.ts";
 export { inParts } from "./timing/slicer.ts";

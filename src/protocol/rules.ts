@@ -2,7 +2,7 @@
  * The limits of rules, and their text. The API, the command line, a file of rules and the events spell a rule in one way:
  * `from web to db port 5432/tcp`.
  */
-import { addressBits, Cidr, type Id, IpAddress, isAlias, quote } from "../base/mod.ts";
+import { addressBits, Cidr, type Id, IpAddress, isAlias, quote, shellQuote } from "../base/mod.ts";
 import type {
   BorderDirection,
   DefaultAction,
@@ -154,7 +154,7 @@ export function formatRule(rule: SpelledRule): string {
 
 /** A text as one word of a command that people paste. */
 export function shellWord(text: string): string {
-  return PLAIN_WORD.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+  return PLAIN_WORD.test(text) ? text : shellQuote(text);
 }
 
 /** The command that adds a rule. */

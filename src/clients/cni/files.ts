@@ -1,3 +1,4 @@
+import { shellQuote } from "../../base/mod.ts";
 import type { Directories } from "../../model/mod.ts";
 import { NEWEST_VERSION, VERSIONS } from "./cni.ts";
 import { DEFAULT_WAIT_SECONDS } from "./container.ts";
@@ -130,7 +131,7 @@ if [ "$CNI_COMMAND" = VERSION ]; then
   printf '{"cniVersion":"%s","supportedVersions":${JSON.stringify(VERSIONS)}}\n' "$version"
   exit
 fi
-exec ${words.map((word) => `'${word.replaceAll("'", `'\\''`)}'`).join(" ")} "$@"
+exec ${words.map(shellQuote).join(" ")} "$@"
 `;
 }
 
