@@ -30,6 +30,11 @@ export function isMostlySilent({ hosts }: RolloutView): boolean {
 /** One sentence: `The rollout of 0.7.0 is in wave 2: 1 upgraded, 4 in a trial, 295 waiting.` */
 export function progressOf(rollout: RolloutView): string {
   const { version, state, wave, hosts } = rollout;
+  if (hosts.length === 0) {
+    return state === "running"
+      ? `The rollout of ${version} currently has no hosts to upgrade.`
+      : `The rollout of ${version} is ${state}.`;
+  }
   const byState: ReadonlyMap<string, readonly unknown[]> = Map.groupBy(hosts, ({ state }) => state);
   const silent = hosts.filter(({ isSilent }) => isSilent).length;
   const counts = Object.entries(ROLLOUT_STATES).filter(([one]) => byState.has(one))
@@ -42,7 +47,7 @@ export function progressOf(rollout: RolloutView): string {
     ? "waiting for hosts to come back"
     : "done";
   const now = state !== "running" ? state : isRolloutBusy(rollout) ? `in wave ${wave}` : rest;
-  return `The rollout of ${version} is ${now}: ${counts.join(", ") || "no hosts"}.`;
+  return `The rollout of ${version} is ${now}: ${counts.join(", ")}.`;
 }
 
 const COMMON = { subject: "versions", tone: "warn", command: "agent upgrade status" } as const;
