@@ -321,6 +321,7 @@ export async function startHost(
   const parts: HostParts = new HostParts([
     { faults: () => dockerFaults(docker.status()), close: () => docker.close() },
     upgrades,
+    fallback,
     addressWatch,
     farPaths,
     readiness,

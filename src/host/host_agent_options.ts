@@ -49,7 +49,7 @@ export interface HostAgentOptions {
     report(level: number): ReportedUpgrade | undefined;
     obey(order: UpgradeOrder | undefined): void;
   };
-  /** Called before it stores a projection that its encryption pins overrule. */
+  /** Called before it stores a projection that its encryption pins overrule. If it throws, the projection is refused. */
   readonly onPinsNeeded?: () => void;
   /** Small files of the state directory. */
   readonly files: NodeFiles;

@@ -176,6 +176,12 @@ export interface FaultArguments {
   "upgrade-refused": "reason";
   /** The installed program is older than the running agent. */
   "program-downgraded": "installed" | "running";
+  /** The last rollout kept no previous program. `path` is the record of that. */
+  "fallback-not-kept": "reason" | "path";
+  /** The unit at `path` does not run the fallback script. */
+  "fallback-not-armed": "path";
+  /** A previous program that must not run again is still on the disk. */
+  "fallback-not-deleted": "reason";
   /** Nothing listens at the address of `agent run --metrics`. */
   "no-metrics": "reason";
   /** A part of the agent could not look for its faults. */

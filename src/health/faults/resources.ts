@@ -55,6 +55,34 @@ export const RESOURCE_FAULTS = {
         `Install ${running} again, and check which file your configuration management installs.`,
     }),
   },
+  "fallback-not-kept": {
+    notice: ({ host, reason, path }) => ({
+      subject: "versions",
+      tone: "warn",
+      title: `${host} has no previous version to fall back to`,
+      text: `The last rollout could not keep the previous program (${reason}). Fix the cause ` +
+        `before the next rollout. To dismiss this warning, delete ${path} on that host.`,
+    }),
+  },
+  "fallback-not-armed": {
+    notice: ({ host, path }) => ({
+      subject: "versions",
+      tone: "warn",
+      title: `${host} will not fall back if its new version crashes`,
+      text: `The rollout could not add the fallback script to ${path}. Make that file writable ` +
+        "and run `agent install` on that host, or rebuild its image with this version.",
+    }),
+  },
+  "fallback-not-deleted": {
+    notice: ({ host, reason, ssh }) => ({
+      subject: "disk",
+      tone: "bad",
+      title: `${host} cannot delete a previous version that is unsafe to run`,
+      text: `${sentence(reason)} The host refuses changes that this version would mishandle. ` +
+        "Repair the disk, then restart the agent.",
+      command: `${ssh}systemctl restart agent`,
+    }),
+  },
   "upgrade-refused": {
     notice: ({ host, reason }) => ({
       subject: "versions",

@@ -51,6 +51,12 @@ export const GUARD_FILE: string = `${FALLBACK_DIRECTORY}/guard`;
 /** The file in the run directory in which that script counts the agent's failures. */
 export const FAILURES_FILE = "failures";
 
+/** An empty file in the run directory. While it exists, that script restores nothing. */
+export const FALLBACK_VETO_FILE = "fallback-veto";
+
+/** The file in the state directory that says why the last rollout kept no previous program. */
+export const NO_FALLBACK_FILE = "no-fallback.json";
+
 /** The file in the state directory that lists withdrawn releases. Like the release keys, it stays until `agent leave`. */
 export const WITHDRAWALS_FILE = "withdrawn-releases.json";
 
@@ -71,6 +77,8 @@ export const MEMBERSHIP_ENTRIES = [
   "encryption",
   "programs",
   FALLBACK_DIRECTORY,
+  NO_FALLBACK_FILE,
+  `${NO_FALLBACK_FILE}.new`,
   TRIALS_FILE,
   `${TRIALS_FILE}.new`,
   SUBNETS_FILE,
@@ -142,6 +150,7 @@ export const RUN_ENTRIES = [
   "boot.key",
   "journal",
   FAILURES_FILE,
+  FALLBACK_VETO_FILE,
   BORDER_FILE,
   NAMES_FILE,
   editsOf(NAMES_FILE),

@@ -66,3 +66,12 @@ Deno.test("a host says that it needs its pins before it stores the projection th
   assert.deepEqual(stored, [null]);
   assert.notEqual(files.read("projection.json"), null);
 });
+
+Deno.test("a host stores no overruled projection while a program without pins could return", () => {
+  const files = newDirectory();
+  runAgent(files, projectionOf("old", KEYS));
+  files.remove("projection.json");
+  const refuse = () => assert.fail("Cannot delete");
+  assert.throws(() => runAgent(files, projectionOf("new", null), refuse), /Cannot delete/);
+  assert.equal(files.read("projection.json"), null);
+});

@@ -12,6 +12,6 @@ export { InstalledService } from "./installed_service.ts";
 export { PendingService } from "./pending_service.ts";
 export { RunningAgent } from "./running_agent.ts";
 export { Service, type ServiceMachine } from "./service.ts";
-export { READY_STATUS, UNIT } from "./service_unit.ts";
+export { hasGuard, READY_STATUS, UNIT } from "./service_unit.ts";
 export { systemd, UNIT_PATH } from "./systemd.ts";
 export { mayRestart, POLICY_PATH } from "./restart_policy.ts";

@@ -116,9 +116,14 @@ ExecStopPost=${guard} stopped
 WatchdogSignal=SIGKILL`;
 }
 
+/** Whether a unit runs the fallback script. */
+export function hasGuard(text: string): boolean {
+  return text.includes(`/${GUARD_FILE}`);
+}
+
 /** Adds the lines that run the fallback script to a unit that lacks them. */
 export function withGuard(text: string, stateDir: string): string {
-  if (text.includes(`/${GUARD_FILE}`)) return text;
+  if (hasGuard(text)) return text;
   return text.replace(EXEC_START, (line) => `${line}\n${guardLines(stateDir)}`);
 }
 

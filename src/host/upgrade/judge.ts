@@ -34,9 +34,13 @@ export interface JudgeOptions extends WatchOptions, Directories {
 /**
  * Runs the trial that this process has noted before it started its program again.
  *
+ * @param run runs the candidate, and installs it if it passes
  * @returns the exit code; null: there is no trial, and the caller runs the agent
  */
-export async function judge(options: JudgeOptions): Promise<number | null> {
+export async function judge(
+  options: JudgeOptions,
+  run: typeof conduct = conduct,
+): Promise<number | null> {
   const { stateDir, logger } = options;
   const log = new TrialLog(new StateFiles(stateDir));
   const trial = log.open;
@@ -52,7 +56,7 @@ export async function judge(options: JudgeOptions): Promise<number | null> {
   options.onBegin(trial.version);
   let isStopped = false;
   onStopSignal(() => isStopped = true);
-  const end = await conduct(options, trial, log, () => isStopped).catch((error): TrialOutcome => (
+  const end = await run(options, trial, log, () => isStopped).catch((error): TrialOutcome => (
     { kind: "interrupted", reason: `The trial broke off: ${messageOf(error)}` }
   ));
   if (end === "passed") {

@@ -109,6 +109,7 @@ export class Withdrawals {
       const previous = fallback.previous();
       if ("version" in previous && this.versions.includes(previous.version)) {
         fallback.discardPrevious();
+        this.obstacle = null;
       }
       if (!this.versions.includes(version)) return;
       if (endTrial !== null) return endTrial();

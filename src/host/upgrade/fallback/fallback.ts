@@ -10,7 +10,8 @@
  * program installs no key twice and regains no right. {@linkcode Fallback} discards a program that could not honour them.
  */
 import { compareVersions, messageOf } from "../../../base/mod.ts";
-import { Level, OWN_LEVEL } from "../../../protocol/mod.ts";
+import type { KnownFault } from "../../../model/mod.ts";
+import { faultIf, Level, OWN_LEVEL } from "../../../protocol/mod.ts";
 import { FAILURES_FILE, RunDirectory, StateFiles } from "../../files/mod.ts";
 import {
   type FileTrials,
@@ -19,9 +20,11 @@ import {
   type TrialProgram,
   type TrialTerms,
 } from "../trial.ts";
+import { Exclusions } from "./exclusions.ts";
+import { type FallbackGap, findGap } from "./gaps.ts";
 import { restoreNow } from "./guard.ts";
 import { type FallbackHost, hasStore, keepPrevious } from "./keep.ts";
-import { RestorePoint, type RestoreRecord } from "./restore_point.ts";
+import { RestorePoint } from "./restore_point.ts";
 
 /**
  * Minimum format level of a program that can take over this release's files on a worker. Raise it when a worker stores something
@@ -37,7 +40,7 @@ export interface FallbackPort {
   returnToPrevious(reason: string): Promise<void>;
   /** The release from which this host last fell back, until it runs that version or a later one. */
   lastFallback(): Pick<FileTrials, "version" | "sha256" | "rolloutId" | "reason"> | null;
-  /** The previous program was withdrawn, so no crash may bring it back. */
+  /** The previous program was withdrawn, so no crash may bring it back. @throws if it cannot be deleted */
   discardPrevious(): void;
 }
 
@@ -54,16 +57,30 @@ export class Fallback implements FallbackPort {
   readonly #options: FallbackOptions;
   readonly #point: RestorePoint | undefined;
   readonly #last: FileTrials | undefined;
+  readonly #gap: FallbackGap | null;
+  readonly #exclusions: Exclusions;
 
   constructor(options: FallbackOptions) {
     const { stateDir, version } = this.#options = options;
     this.#point = RestorePoint.find(stateDir, version);
     this.#last = new TrialLog(new StateFiles(stateDir)).lastFallback;
-    this.#discardIf(({ level }) => level < OLDEST_READER, "cannot read this host's state");
+    this.#gap = findGap(options, version, this.#point);
+    this.#exclusions = new Exclusions(options);
     if (Deno.lstatSync(stateDir).isSymlink) {
       const cause = "does not start if the state directory is a symbolic link";
-      this.#discardIf(({ level }) => level < Level.unattended, cause);
+      this.#exclusions.add(cause, ({ level }) => level < Level.unattended);
     }
+    try {
+      this.requireLevel(OLDEST_READER, "cannot read this host's state");
+    } catch (error) {
+      // A member must start on a read-only disk, too. The veto holds, and the fault is reported.
+      options.logger.error(messageOf(error));
+    }
+  }
+
+  /** Why a crash would not be handled as it should. */
+  faults(): readonly KnownFault[] {
+    return [...faultIf("fallback-not-deleted", this.#exclusions.failure), ...this.#gap?.() ?? []];
   }
 
   previous(): ReturnType<FallbackPort["previous"]> {
@@ -87,36 +104,33 @@ export class Fallback implements FallbackPort {
 
   discardPrevious(): void {
     const withdrawn = this.#point?.record.previous.version;
-    this.#discardIf(({ version }) => version === withdrawn, "was withdrawn");
+    this.#exclusions.add("was withdrawn", ({ version }) => version === withdrawn);
+    this.#exclusions.enforce();
   }
 
-  /** Only the encryption pins keep a projection from causing cleartext. Call this before the projection is stored. */
+  /**
+   * Rules out every kept program below a format level. Call this before doing what such a program would make unsafe.
+   *
+   * @param cause completes "The previous version …"
+   * @throws if one may remain. The caller must not go ahead then
+   */
+  requireLevel(minimum: number, cause: string): void {
+    this.#exclusions.add(cause, ({ level }) => level < minimum);
+    this.#exclusions.enforce();
+  }
+
+  /** Only the encryption pins keep a projection from causing cleartext. @throws if that projection must not be stored */
   requirePins(): void {
-    const cause = "would send cleartext on a network that was encrypted";
-    this.#discardIf(({ level }) => level < Level.unattended, cause);
+    this.requireLevel(Level.unattended, "would send cleartext on a network that was encrypted");
   }
 
   /** As {@linkcode keepPrevious}. Failures are counted afresh, so trials that kill the judge never add up to a fallback. */
   async prepareFor(candidate: TrialTerms, path: string): Promise<void> {
     const { version } = this.#options;
+    this.#exclusions.enforce();
     await keepPrevious(this.#options, { path, version, level: OWN_LEVEL }, candidate);
+    // The program may have been ruled out while it was being copied.
+    this.#exclusions.enforce();
     new RunDirectory(this.#options.runDir).remove(FAILURES_FILE);
-  }
-
-  /** A candidate's restore point may hold the same program. */
-  #discardIf(isUnsafe: (previous: RestoreRecord["previous"]) => boolean, cause: string): void {
-    const { stateDir, logger } = this.#options;
-    try {
-      for (const point of RestorePoint.list(stateDir)) {
-        const { previous } = point.record;
-        if (!isUnsafe(previous) || point.obstacle !== null) continue;
-        const reason = `The previous version, ${previous.version}, ${cause}`;
-        point.discard(reason);
-        logger.warn("This host can no longer fall back", { reason });
-      }
-    } catch (error) {
-      // A disk that refuses this also refuses the writes of a fallback.
-      logger.error("Cannot remove the previous program", { reason: messageOf(error) });
-    }
   }
 }

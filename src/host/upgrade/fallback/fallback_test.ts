@@ -3,8 +3,10 @@ import { existsSync, readdirSync, rmSync } from "node:fs";
 import { HandClock } from "../../../base/testing/clock.ts";
 import { keepingLogger } from "../../../base/testing/logger.ts";
 import { hashOf } from "../../../lib/releases/testing/signer.ts";
+import { bootId, identifyProcess } from "../../../lib/sys/mod.ts";
 import { Level, OWN_LEVEL } from "../../../protocol/mod.ts";
 import { StateFiles } from "../../files/mod.ts";
+import { judge } from "../judge.ts";
 import { RESTART_CODE, TrialLog } from "../trial.ts";
 import { Fallback } from "./fallback.ts";
 import { keepPrevious } from "./keep.ts";
@@ -180,6 +182,11 @@ Deno.test("neither failures nor a withdrawal bring back a program that", async (
     ["ignores pins that the host needs", /cleartext/, (box) => box.fallback.requirePins()],
     ["was withdrawn", /withdrawn/, (box) => box.fallback.discardPrevious()],
     ["may not read a manager's store", /manager/, (box) => Deno.mkdirSync(`${box.stateDir}/store`)],
+    ["has an unreadable record", /no previous/, (box) => {
+      const { fallback } = box;
+      write(`${kept(box)}/point.json`, "{");
+      fallback.requirePins();
+    }],
     ["is damaged", /damaged/, (box) => write(`${kept(box)}/program`, programOf("0.6.1"))],
     [
       "would replace a file installed by hand",
@@ -308,5 +315,76 @@ Deno.test("probation lasts for a boot and a week, and the previous program stays
     assert.equal(await box.start(), null);
     box.end("watchdog", 2);
     assert.deepEqual([box.version, box.fallback.previous().version], ["0.7.0", "0.6.0"]);
+  }
+});
+
+Deno.test("the judge arms the watchdog after a passed trial, and not after a failed one", async () => {
+  const failed = { kind: "failed", reason: "It crashed" };
+  for (const [verdict, told] of [["passed", ["WATCHDOG_USEC=120000000"]], [failed, []]]) {
+    using box = await Box.upgraded();
+    await box.fallback.prepareFor(termsOf("0.7.1"), box.program);
+    box.log.setOpen({ ...termsOf("0.7.1"), bootId: bootId(), judge: identifyProcess(Deno.pid) });
+    box.told.length = 0;
+    const code = await judge({ ...box, onBegin() {} }, () => Promise.resolve(verdict));
+    assert.deepEqual([code, box.told], [RESTART_CODE, told]);
+  }
+});
+
+const codesOf = (fallback) => fallback.faults().map(({ code }) => code);
+
+/** Runs `work` while no file of the state directory can be deleted. */
+function onReadOnlyDisk(work) {
+  const { remove } = StateFiles.prototype;
+  StateFiles.prototype.remove = () => assert.fail("Read-only file system");
+  try {
+    work();
+  } finally {
+    StateFiles.prototype.remove = remove;
+  }
+}
+
+Deno.test("an unsafe program that cannot be deleted does not return when the disk recovers", async () => {
+  for (const exclude of ["requirePins", "discardPrevious"]) {
+    using box = await Box.upgraded();
+    onReadOnlyDisk(() => {
+      assert.throws(() => box.fallback[exclude](), /Cannot delete.*Read-only/);
+      assert.deepEqual(codesOf(box.fallback), ["fallback-not-deleted"], "after a restart");
+    });
+    assert.match(box.end("watchdog", 2), /no longer safe/);
+    assert.deepEqual(codesOf(box.fallback), [], "the next start deletes it");
+    assert.match(box.fallback.previous().obstacle, /unsafe/);
+    await box.upgrade("0.7.1");
+    box.end("watchdog", 2);
+    assert.equal(box.version, "0.7.0", "the veto is lifted");
+  }
+});
+
+Deno.test("a unit without the fallback script is reported until it has been updated", async () => {
+  using box = new Box();
+  const { writeUnit } = box.systemd;
+  box.systemd.writeUnit = () => assert.fail("Read-only file system");
+  await box.upgrade("0.7.0");
+  const { fallback } = box;
+  assert.deepEqual(codesOf(fallback), ["fallback-not-armed"]);
+  box.systemd.writeUnit = writeUnit;
+  await box.start();
+  assert.deepEqual(codesOf(fallback), []);
+});
+
+Deno.test("a rollout that kept no program is reported across restarts, until it is dismissed", async () => {
+  for (const isRecorded of [true, false]) {
+    using box = new Box();
+    assert.deepEqual(codesOf(box.fallback), []);
+    box.log.setOpen({ ...termsOf("0.7.0"), judge: { pid: 0 } });
+    if (isRecorded) await startOnTrial(box, Level.fleets);
+    box.install("0.7.0");
+    await box.start();
+    assert.deepEqual(codesOf(box.fallback), ["fallback-not-kept"]);
+    box.log.forgetUpTo("0.7.0");
+    const { fallback } = box;
+    const [{ arguments: { reason, path } }] = fallback.faults();
+    assert.match(reason, isRecorded ? /environ/ : /log/);
+    rmSync(path);
+    assert.deepEqual(codesOf(fallback), []);
   }
 });

@@ -14,6 +14,8 @@ program=@PROGRAM@
 unit=@UNIT@
 # In the run directory, so a full disk does not stop the count, and a boot resets it.
 failures=@FAILURES@
+# Exists while the agent is unable to delete an unsafe program.
+veto=@VETO@
 home=$state/fallback
 
 MAX_HANGS=2
@@ -39,7 +41,7 @@ commit() {
 
 # Makes its input safe for a JSON string and for a terminal.
 sanitize() {
-  tr '\n"\134' " '/" | tr -cd ' -~' | head -c 400
+  tr '\n"\134' " '/" | tr -cd ' -~' | cut -c 1-400
 }
 
 # The runtime colours an uncaught error, even without a terminal.
@@ -82,7 +84,7 @@ free_space() {
   rm -rf "$state/programs"
   [ ! -L "$state/runtime" ] || return 0
   for runtime in "$state"/runtime/[0-9a-f]*; do
-    [ -d "$runtime" ] && ! head -c 8192 "$kept/program" | grep -qF "${runtime##*/}" || continue
+    [ -d "$runtime" ] && ! dd if="$kept/program" bs=32768 count=1 2>/dev/null | grep -qF "${runtime##*/}" || continue
     # The stub would trust a half-deleted runtime that still had its name.
     mv "$runtime" "$state/runtime/tmp.$$" && rm -rf "$state/runtime/tmp.$$"
   done
@@ -91,6 +93,7 @@ free_space() {
 # Replaces the installed program with the one in $kept. $1 is the reason.
 restore_program() {
   [ ! -d "$state/store" ] || fail 'A manager cannot fall back' || return
+  [ ! -e "$veto" ] || fail 'The previous program is no longer safe to run' || return
   [ ! -L "$program" ] && [ -e "$kept/program" ] || fail "No previous program is kept for $program" || return
   [ "$(hash_of "$kept/program")" = "$(cat "$kept/sha256")" ] || fail 'The previous program is damaged' || return
   # Nothing is unpacked yet. On a full disk, that needs the space of both the failed program's runtime and its file.

@@ -1,8 +1,8 @@
 /** Installs and calls `guard.sh`, the only code that restores a program. */
 import { resolve } from "node:path";
-import { decodeUtf8, encodeUtf8 } from "../../../base/mod.ts";
+import { decodeUtf8, encodeUtf8, shellQuote } from "../../../base/mod.ts";
 import type { Directories } from "../../../model/mod.ts";
-import { FAILURES_FILE, GUARD_FILE, StateFiles } from "../../files/mod.ts";
+import { FAILURES_FILE, FALLBACK_VETO_FILE, GUARD_FILE, StateFiles } from "../../files/mod.ts";
 import script from "./guard.sh" with { type: "text" };
 
 /** Writes the script that restores the files `program` and `unit`. */
@@ -12,9 +12,9 @@ export function writeGuard({ stateDir, runDir }: Directories, program: string, u
     PROGRAM: program,
     UNIT: unit,
     FAILURES: resolve(runDir, FAILURES_FILE),
+    VETO: resolve(runDir, FALLBACK_VETO_FILE),
   };
-  const quoted = (path = ""): string => `'${path.replaceAll("'", `'\\''`)}'`;
-  const text = script.replace(/@([A-Z]+)@/g, (_, name: string) => quoted(paths[name]));
+  const text = script.replace(/@([A-Z]+)@/g, (_, name: string) => shellQuote(paths[name] ?? ""));
   new StateFiles(stateDir).write(GUARD_FILE, encodeUtf8(text));
 }
 

@@ -75,7 +75,8 @@ export class Probation {
   }
 }
 
-function isOnProbation({ probationHours }: RestorePoint): boolean {
+/** Whether failures of the new program still cause a fallback. */
+export function isOnProbation({ probationHours }: RestorePoint): boolean {
   probationHours.tryRead(Number);
   return probationHours.isPresent;
 }

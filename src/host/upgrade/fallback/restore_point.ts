@@ -61,18 +61,28 @@ export class RestorePoint {
     this.probationHours = new JsonFile(this.#files, "probation");
   }
 
-  /** The restore points of the installed program and of a candidate. Damaged ones are left out. */
-  static list(stateDir: string): readonly RestorePoint[] {
-    return directoriesIn(stateDir).filter((path) => !path.endsWith("/new")).flatMap((path) =>
-      recordFile(path).tryRead((record) =>
-        typeof record.previous.level === "number" ? new RestorePoint(path, record) : null
-      ) ?? []
-    );
-  }
-
   /** The restore point for leaving this version. */
   static find(stateDir: string, version: string): RestorePoint | undefined {
-    return RestorePoint.list(stateDir).find(({ record }) => record.version === version);
+    return finishedIn(stateDir).flatMap((path) => RestorePoint.#read(path) ?? [])
+      .find(({ record }) => record.version === version);
+  }
+
+  /**
+   * The restore points of the installed program and of a candidate. One with an unreadable record loses its program, because the guard
+   * would still restore it.
+   */
+  static sweep(stateDir: string): readonly RestorePoint[] {
+    return finishedIn(stateDir).flatMap((path) => {
+      const point = RestorePoint.#read(path);
+      if (point === null) new StateFiles(path).remove("program");
+      return point ?? [];
+    });
+  }
+
+  static #read(path: string): RestorePoint | null {
+    return recordFile(path).tryRead((record) =>
+      typeof record.previous.level === "number" ? new RestorePoint(path, record) : null
+    );
   }
 
   /** Creates the restore point for the program with this hash, completely or not at all. */
@@ -122,6 +132,10 @@ export class RestorePoint {
 
 function recordFile(directory: string): JsonFile<RestoreRecord> {
   return new JsonFile(new StateFiles(directory), "point.json");
+}
+
+function finishedIn(stateDir: string): readonly string[] {
+  return directoriesIn(stateDir).filter((path) => !path.endsWith("/new"));
 }
 
 function directoriesIn(stateDir: string): readonly string[] {

@@ -5,6 +5,7 @@ import { Level } from "../../../protocol/mod.ts";
 import { StateFiles } from "../../files/mod.ts";
 import { InstalledService } from "../../service/mod.ts";
 import { TrialLog } from "../trial.ts";
+import { recordNotKept } from "./gaps.ts";
 import { type FallbackHost, hasStore, keepPrevious } from "./keep.ts";
 import { Probation, type ProbationOptions } from "./probation.ts";
 import { RestorePoint } from "./restore_point.ts";
@@ -19,7 +20,9 @@ export async function startOnTrial(host: FallbackHost, judgeLevel: number): Prom
   try {
     await keepPrevious(host, { ...OLD_JUDGE, path: programOfProcess(open.judge.pid) }, open);
   } catch (error) {
-    host.logger.warn("Cannot keep the previous program", { reason: messageOf(error) });
+    const reason = messageOf(error);
+    host.logger.warn("Cannot keep the previous program", { reason });
+    recordNotKept(host.stateDir, { version: open.version, reason });
   }
 }
 
