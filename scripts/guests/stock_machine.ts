@@ -52,6 +52,8 @@ export async function runOnStockKernel(
   const { kernel, work } = run;
   const architecture = architectureOf(kernel);
   const machine = MACHINES[architecture];
+  // The Cortex-A72 of a Raspberry Pi 4 does not support 16 KiB pages. A Pi 5 has the A76.
+  const cpu = run.cpu ?? (kernel === "arm-16k" ? "cortex-a76" : machine.cpu);
   const files = await setup("--stock-kernel", kernel);
   await makeProgramDisk(run, `${work}/opt.img`);
   Deno.writeFileSync(`${work}/report.img`, new Uint8Array(REPORT_BYTES));
@@ -64,7 +66,7 @@ export async function runOnStockKernel(
   const [qemu = `qemu-system-${architecture}`, ...first] = run.qemu ?? [];
   await new Deno.Command(qemu, {
     args: [
-      ...[...first, ...machine.qemu, "-cpu", run.cpu ?? machine.cpu, "-smp", "1", "-m", "3G"],
+      ...[...first, ...machine.qemu, "-cpu", cpu, "-smp", "1", "-m", "3G"],
       // The guest's clock counts its instructions, so that emulation and a busy machine trip no time-out.
       ...[
         "-accel",

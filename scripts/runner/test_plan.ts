@@ -5,7 +5,7 @@
  */
 import type { HostKind } from "../../tests/lab/hosts.ts";
 import { type Feature, parseNeeds } from "../guests/kernel_probe.ts";
-import { type StockKernel, stockKernels } from "../guests/stock_kernels.ts";
+import { defaultKernels, type StockKernel } from "../guests/stock_kernels.ts";
 
 /** A test file and its first line, which names its needs. */
 export interface TestFile {
@@ -97,7 +97,7 @@ export function planKernelRuns(
   files: readonly TestFile[],
   named: StockKernel | undefined,
 ): (TestRun & { readonly kernel: StockKernel })[] {
-  return (named === undefined ? stockKernels : [named]).map((kernel) => ({
+  return (named === undefined ? defaultKernels : [named]).map((kernel) => ({
     suite: "kernels",
     group: "kernels",
     needsLab: true,
