@@ -61,12 +61,12 @@ function archive(directory: string): Promise<Uint8Array<ArrayBuffer>> {
 }
 
 /**
- * Fills in the stub, without the comments after its first paragraph. Pads it to a fixed size, because the offsets in
- * it depend on its length.
+ * Fills in the stub, without indentation and the comments after its first paragraph. Pads it to a fixed size, because
+ * the offsets in it depend on its length.
  */
 export function fillStub(stub: string, values: Readonly<Record<string, string | number>>): string {
   const head = stub.indexOf("\n\n") + 1;
-  const code = stub.slice(0, head) + stub.slice(head).replaceAll(/^ *#.*\n/gm, "");
+  const code = stub.slice(0, head) + stub.slice(head).replaceAll(/^ *#.*\n|^ +/gm, "");
   const filled = code.replace(/@([A-Z_]+)@/g, (_, name) => {
     const value = values[name];
     if (value === undefined) throw new Error(`the stub has the unknown placeholder @${name}@`);
@@ -92,7 +92,7 @@ export async function packSelfExtracting(file: string, contents: Contents): Prom
     HASH: await sha256(`${contents.runtime.sha256} ${programHash} ${contents.stub}`),
     PROGRAM_HASH: programHash,
     RUNTIME_HASH: contents.runtime.sha256,
-    PROGRAM_AT: stubSize + 1,
+    STUB_SIZE: stubSize,
     PROGRAM_SIZE: program.length,
     RUNTIME_AT: stubSize + program.length + 1,
     NEEDED_MB: Math.ceil(bytes / 1e6) + 10,

@@ -1,15 +1,28 @@
 #!/bin/sh
 # agent @VERSION@ (@COMMIT@) for @ARCH@ Linux, in one file: this script, and behind it the compressed program
 # and runtime. It unpacks them once, into <state-dir>/runtime for root and into the user's cache otherwise,
-# and becomes the runtime. It uses only sh, coreutils, gzip and flock, and neither relies on the
-# caller's PATH nor changes it.
+# and becomes the runtime. It needs coreutils, gzip and flock, or BusyBox.
 
-# The build drops all further comments.
+# The build drops all further comments, and the indentation.
+# This script neither relies on the caller's PATH nor changes it. It must run with Yocto's BusyBox, which lacks
+# `head -c`, `mv -T`, `base64` and the flags of `dd`.
 # shellcheck disable=SC3043,SC3045 # dash, bash and BusyBox have `local` and `ulimit -S`
 
 agent_fail() {
   printf 'agent: %s\n' "$*" >&2
   exit 1
+}
+
+# Fails because the state directory is unusable. Most commands have no --state-dir.
+agent_fail_directory() {
+  [ "$uid" = 0 ] || agent_fail "$1 choose another directory with XDG_CACHE_HOME"
+  agent_fail "$1 choose another directory with \`agent install --state-dir DIR\`, or pass --state-dir to init or join"
+}
+
+agent_require() {
+  local tool missing=''
+  for tool; do command -v "$tool" >/dev/null || missing="$missing $tool"; done
+  [ -z "$missing" ] || agent_fail "required commands are missing:$missing; install them in /usr/bin or /bin"
 }
 
 # Fails unless only our user can change the directory $1, because it holds programs that may run as root.
@@ -20,12 +33,12 @@ agent_check() {
     "$3":*[2367]? | "$3":*[2367]) ;;
     "$3":*) [ "$1" = "$state" ] && return ;;
   esac
-  agent_fail "refusing to use $1: its owner and mode are $2, and must be $3:700; remove it, or name another place with --state-dir"
+  agent_fail_directory "refusing to use $1: its owner and mode are $2, and must be $3:700; remove it, or"
 }
 
 # Sets _agent_command to the command's name, and _agent_state to the directory that --state-dir names.
 agent_read_arguments() {
-  _agent_command='' _agent_state=/var/lib/agent
+  _agent_command='' _agent_state=''
   # The words after `exec` are those of a different program.
   while [ $# -gt 0 ] && [ "$1" != -- ] && [ "$_agent_command" != exec ]; do
     case $1 in
@@ -42,11 +55,13 @@ agent_read_arguments() {
 # Notes what the command of `exec` must get, for src/lib/sys/processes/inheritance.ts. The environment comes
 # from the kernel, because the shell drops names such as `discovery.type` and adds others.
 agent_note_caller() {
-  local PATH=/usr/bin:/bin status words limit count=0
+  local PATH=/usr/bin:/bin status words limit count=0 encoder=base64 options=-w65536 IFS='
+'
+  command -v base64 >/dev/null || { agent_require od && encoder=od options=-vb; }
   # The kernel takes at most 128 KiB in one variable.
-  { read -r status </proc/self/stat && { words=$(ulimit -Sn && exec base64 -w 65536); } </proc/self/environ; } ||
-    agent_fail "exec needs /proc, and the command base64 of coreutils"
-  # shellcheck disable=SC2086 # a number, then lines of base64
+  { read -r status </proc/self/stat && { words=$(ulimit -Sn && exec $encoder $options); } </proc/self/environ; } ||
+    agent_fail "exec could not read /proc/self/environ with $encoder"
+  # shellcheck disable=SC2086 # a number, then the encoded lines
   set -- $words
   limit=$1
   shift
@@ -54,7 +69,7 @@ agent_note_caller() {
     export "AGENT_CALLER_$count=$words"
     count=$((count + 1))
   done
-  export "AGENT_CALLER=$count $limit $status"
+  export "AGENT_CALLER=$count $limit $encoder $status"
 }
 
 # Unsets the variables that the runtime obeys. They are meant for other programs, and could make this one load
@@ -77,22 +92,42 @@ agent_hide_variables() {
   unset COMPLETE SSLKEYLOGFILE
 }
 
+# Sets $state for a command without --state-dir. The program applies the same rule, and writes the links.
+agent_find_state() {
+  local link
+  state=/var/lib/agent
+  [ ! -e $state/node.json ] || return 0
+  for link in /run/agent/state-dir $state/state-dir /etc/agent/state-dir; do
+    [ -L "$link" ] || continue
+    agent_require stat readlink
+    case $(stat -c /%u:%a "$link" "${link%/*}/") in
+      /0:*/0:*[0145][0145]) state=$(readlink "$link") || exit 1 ;;
+      # Other users have their runtime in their cache.
+      *) [ "$(id -u)" != 0 ] || agent_fail "refusing to follow $link: a user other than root could have changed it; remove it" ;;
+    esac
+    return
+  done
+}
+
 # Sets _agent_runtime to the directory of the unpacked runtime.
 agent_find_runtime() {
-  local PATH=/usr/bin:/bin:/usr/sbin:/sbin state="$_agent_state" base found uid
+  local PATH=/usr/bin:/bin:/usr/sbin:/sbin state="$_agent_state" base runtime found uid
+  [ -n "$state" ] || agent_find_state
   case $state in /*) ;; *) state=$PWD/$state ;; esac
   base=$state/runtime
+  runtime=$base/@HASH@
   # One process (stat) is enough when everything is in place, as at every start but the first. The file was
   # hashed before its directory got this name, and only root can have changed it since. Hashing 95 MB again
   # would take longer than the rest of the start.
-  found=$(stat -L -c %u:%a /proc/self/ "$state" "$base" "$base/@HASH@" 2>/dev/null) || found="$found missing"
+  found=$(stat -L -c %u:%a /proc/self/ "$state" "$base" "$runtime" 2>/dev/null) || found="$found missing"
   uid=${found%%:*}
   case $uid in '' | *[!0-9]*) uid=$(id -u) ;; esac
   if [ "$uid" != 0 ]; then
     state=${XDG_CACHE_HOME:-${HOME:+$HOME/.cache}}
     state=${state:-/tmp/agent-$uid}/agent
     base=$state/runtime
-    found=$(stat -L -c %u:%a /proc/self/ "$state" "$base" "$base/@HASH@" 2>/dev/null) || found="$found missing"
+    runtime=$base/@HASH@
+    found=$(stat -L -c %u:%a /proc/self/ "$state" "$base" "$runtime" 2>/dev/null) || found="$found missing"
   fi
   case $found in
     *missing) (agent_unpack) || exit 1 ;;
@@ -101,29 +136,28 @@ agent_find_runtime() {
       set -- $found
       agent_check "$state" "$2" "$uid"
       agent_check "$base" "$3" "$uid"
-      agent_check "$base/@HASH@" "$4" "$uid"
+      agent_check "$runtime" "$4" "$uid"
       ;;
   esac
-  [ -x "$base/@HASH@/agent" ] ||
-    agent_fail "cannot execute $base/@HASH@/agent: its file system may be mounted noexec; mount it exec, or name another place with --state-dir"
-  _agent_runtime=$base/@HASH@
+  [ -x "$runtime/agent" ] ||
+    agent_fail_directory "cannot execute $runtime/agent: its file system may be mounted noexec; mount it exec, or"
+  _agent_runtime=$runtime
 }
 
 # Runs in a subshell, so nothing that it sets remains.
 agent_unpack() {
   umask 077
-  for tool in gzip flock sha256sum; do
-    command -v $tool >/dev/null || agent_fail "the first start unpacks this file with the command $tool, which is missing: install it"
-  done
+  agent_require chmod dd flock gzip ls mkdir mv rm sha256sum stat sync tail uname
+  stat -L -c %u / >/dev/null || agent_fail "stat lacks the option -c; install coreutils"
   [ "$(uname -m)" = @ARCH@ ] || agent_fail "this file is for @ARCH@ machines, and this one is $(uname -m)"
-  mkdir -p "$base" || agent_fail "cannot make $base to unpack into; name another place with --state-dir"
+  mkdir -p "$base" || agent_fail_directory "cannot create $base;"
   agent_check "$state" "$(stat -L -c %u:%a "$state")" "$uid"
   agent_check "$base" "$(stat -L -c %u:%a "$base")" "$uid"
   # One process at a time: under the lock, every tmp.* is left from a process that was killed.
   exec 9>"$base/lock" || exit 1
   flock 9
-  if [ -e "$base/@HASH@" ]; then
-    agent_check "$base/@HASH@" "$(stat -L -c %u:%a "$base/@HASH@")" "$uid"
+  if [ -e "$runtime" ]; then
+    agent_check "$runtime" "$(stat -L -c %u:%a "$runtime")" "$uid"
     return
   fi
   rm -rf "$base"/tmp.*
@@ -132,24 +166,26 @@ agent_unpack() {
   trap 'exit 1' HUP INT TERM
   failure="could not unpack into $base: either @NEEDED_MB@ MB are not free there, or $AGENT_EXECUTABLE is damaged or was replaced meanwhile"
   mkdir "$tmp" || agent_fail "$failure"
-  # systemd ignores SIGPIPE, so tail would log a broken pipe.
-  tail -c +@PROGRAM_AT@ "$AGENT_EXECUTABLE" 2>/dev/null | head -c @PROGRAM_SIZE@ | gzip -dc >"$tmp/modules"
+  # dd reads whole blocks from a regular file, but not from a pipe.
+  { dd bs=@STUB_SIZE@ count=1 >/dev/null; dd bs=@PROGRAM_SIZE@ count=1; } <"$AGENT_EXECUTABLE" 2>/dev/null | gzip -dc >"$tmp/modules"
   tail -c +@RUNTIME_AT@ "$AGENT_EXECUTABLE" | gzip -dc >"$tmp/agent"
-  printf '%s\n' '@PROGRAM_HASH@  modules' '@RUNTIME_HASH@  agent' |
-    (cd "$tmp" && sha256sum -c >/dev/null 2>&1) || agent_fail "$failure"
+  [ "$(sha256sum <"$tmp/modules") $(sha256sum <"$tmp/agent")" = '@PROGRAM_HASH@  - @RUNTIME_HASH@  -' ] ||
+    agent_fail "$failure"
   mkdir "$tmp/program" || agent_fail "$failure"
   # Each module follows a line with its size and name. Minimal systems have no tar.
   while read -r size name; do
-    dd bs="$size" count=1 iflag=fullblock status=none >"$tmp/program/$name" || agent_fail "$failure"
+    dd bs="$size" count=1 2>/dev/null >"$tmp/program/$name" || agent_fail "$failure"
   done <"$tmp/modules"
   rm "$tmp/modules"
   chmod 700 "$tmp/agent"
-  [ -x "$tmp/agent" ] ||
-    agent_fail "cannot execute what is in $base: its file system is mounted noexec; mount it exec, or name another place with --state-dir"
-  "$tmp/agent" --version >/dev/null || agent_fail "the runtime cannot run on this machine; it needs glibc 2.27 or later"
+  # BusyBox's `test -x` ignores noexec.
+  error=$("$tmp/agent" --version 2>&1) || case $? in
+    126) agent_fail_directory "cannot execute programs in $base: its file system may be mounted noexec; mount it exec, or" ;;
+    *) agent_fail "the runtime cannot run on this machine ($error); it needs glibc 2.27 or later, and libgcc. Without them, run the agent in a container" ;;
+  esac
   # After a power cut the directory is there with all its bytes, or not at all.
-  { sync "$tmp/agent" "$tmp"/program/* "$tmp/program" "$tmp" && mv -T "$tmp" "$base/@HASH@" && sync "$base"; } ||
-    agent_fail "could not complete $base/@HASH@"
+  { sync "$tmp/agent" "$tmp"/program/* "$tmp/program" "$tmp" && mv "$tmp" "$runtime" && sync "$base"; } ||
+    agent_fail "could not complete $runtime"
   trap - EXIT
   # The previous version stays, so that it can be used again; older ones go, unless they are in use.
   # shellcheck disable=SC2012,SC2035 # names are hexadecimal

@@ -252,14 +252,14 @@ Deno.test("it prints why it cannot unpack or run", sanitized, async (t) => {
   await t.step("read-only", async () => {
     const { code, stderr } = await inMount(`mount -t tmpfs -o mode=700,ro tmpfs ${state}`);
     assert.equal(code, 1);
-    assert.match(stderr, /agent: cannot make .*; name another place with --state-dir/);
+    assert.match(stderr, /agent: cannot create .*; choose another directory with `agent install/);
   });
-  await t.step("no gzip", async () => {
+  await t.step("missing commands", async () => {
     const { code, stderr } = await inMount(
-      `mount -t tmpfs -o mode=700 tmpfs ${state}; ${without("gzip")}`,
+      `mount -t tmpfs -o mode=700 tmpfs ${state}; ${without("gzip")}; ${without("dd")}`,
     );
     assert.equal(code, 1);
-    assert.match(stderr, /^agent: .* gzip, which is missing/);
+    assert.match(stderr, /^agent: required commands are missing: dd gzip;/);
   });
   await t.step("it needs no tar", async () => {
     const { code, stderr } = await inMount(
@@ -283,6 +283,38 @@ Deno.test("it prints why it cannot unpack or run", sanitized, async (t) => {
       PATH: "/usr/bin:/bin",
     });
   });
+});
+
+Deno.test("it follows a link to the state directory only if root alone controls it", async (t) => {
+  using place = await Place.make();
+  const after = (script: string) =>
+    run([
+      ...["/usr/bin/unshare", "--mount", "/bin/sh", "-ec"],
+      `for top in /run /var/lib /etc; do mount -t tmpfs -o mode=755 none $top; mkdir -m 755 $top/agent; done
+      link() { ln -s ${place.state} $1/agent/state-dir; }
+      ${script}; exec ${place.agent}`,
+    ], { PATH: "/usr/bin:/bin" });
+  for (
+    const [script, state] of [
+      ["link /etc", place.state],
+      ["link /var/lib; ln -s /proc/none /etc/agent/state-dir", place.state],
+      ["link /run; ln -s /proc/none /var/lib/agent/state-dir", place.state],
+      ["link /run; touch /var/lib/agent/node.json", "/var/lib/agent"],
+    ]
+  ) {
+    await t.step(script, async () => {
+      const { code, stdout, stderr } = await after(script);
+      assert.equal(code, 0, stderr);
+      assert(JSON.parse(stdout).env.DENO_DIR.startsWith(`${state}/runtime/`), stdout);
+    });
+  }
+  for (const change of ["chown -h 10 state-dir", "chown 10 .", "chmod 775 .", "chmod 1757 ."]) {
+    await t.step(change, async () => {
+      const { code, stderr } = await after(`link /run; cd /run/agent; ${change}`);
+      assert.equal(code, 1);
+      assert.match(stderr, /^agent: refusing to follow \/run\/agent\/state-dir/);
+    });
+  }
 });
 
 Deno.test("it unpacks with the sha256sum of BusyBox", sanitized, async () => {

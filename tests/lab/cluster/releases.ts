@@ -9,6 +9,8 @@ import { AGENT, agentCommand, STATE_DIR } from "./cluster.ts";
 
 export const INSTALLED = "/run/bin/agent";
 const STUB_BYTES = 8192;
+/** The size of the compressed program in a stub. Releases up to 0.6.0 use `head`. */
+const PROGRAM_SIZE = /(?<=; dd bs=|head -c )\d+/;
 
 const onceAgent = (code) =>
   `Deno.unrefTimer(setInterval(()=>{if(+Deno.readTextFileSync("${STATE_DIR}/lock")===Deno.pid){${code}}},3000));`;
@@ -40,7 +42,7 @@ export const withdrawalOf = (number, version) => `agent-release-withdrawal ${num
 export function programOf(version, { prelude = "", isNextLevel = false } = {}) {
   const file = Buffer.from(Deno.readFileSync(AGENT));
   const stub = `${file.subarray(0, STUB_BYTES)}`;
-  const size = Number(/head -c (\d+)/.exec(stub)[1]);
+  const size = Number(PROGRAM_SIZE.exec(stub)[0]);
   const before = gunzipSync(file.subarray(STUB_BYTES, STUB_BYTES + size));
   let after = "";
   for (let at = 0; at < before.length;) {
@@ -57,7 +59,7 @@ export function programOf(version, { prelude = "", isNextLevel = false } = {}) {
   }
   const packed = gzipSync(after, { level: 1 });
   const changed = stub.replace(`agent ${AGENT_VERSION}`, `agent ${version}`)
-    .replace(`head -c ${size}`, `head -c ${packed.length}`)
+    .replace(PROGRAM_SIZE, packed.length)
     .replace(`+${STUB_BYTES + size + 1} `, `+${STUB_BYTES + packed.length + 1} `)
     .replace(hashOf(before), hashOf(after))
     .replaceAll(/(?<=\$base\/)[0-9a-f]{64}/g, hashOf(packed)).replace(/#+\n$/, "");

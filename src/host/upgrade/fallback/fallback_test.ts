@@ -41,6 +41,8 @@ class Box {
   constructor() {
     for (const path of [this.stateDir, `${this.root}/bin`]) Deno.mkdirSync(path);
     for (const name of ["systemctl", "sync", "journalctl"]) this.fake(name, "");
+    // A minimal BusyBox has no `head -c`.
+    this.fake("head", "exit 1");
     write(this.unitPath, this.oldUnit);
     this.install("0.6.0");
   }

@@ -46,7 +46,8 @@ sanitize() {
 
 # The runtime colours an uncaught error, even without a terminal.
 last_error() {
-  [ -n "${INVOCATION_ID:-}" ] || return 0
+  # BusyBox may lack timeout. Counting the failure matters more than quoting it, and journalctl can hang.
+  [ -n "${INVOCATION_ID:-}" ] && command -v timeout >/dev/null || return 0
   timeout 5 journalctl --quiet --all --output cat --lines 50 "_SYSTEMD_INVOCATION_ID=$INVOCATION_ID" |
     sed -n 's/[[:cntrl:]]\[[0-9;]*m//g; s/^error: //p; s/^agent: //p' | tail -n 1 | tr -d '\n' | sanitize
 }

@@ -12,8 +12,8 @@ export interface Inheritance {
 }
 
 /**
- * Reads it from the notes of `scripts/packing/stub.sh`. `AGENT_CALLER` has a count, the limit, and the shell's
- * `/proc/self/stat`. That many variables, from `AGENT_CALLER_0` on, have the environment in base64.
+ * Reads it from the notes of `scripts/packing/stub.sh`. `AGENT_CALLER` has a count, the limit, an encoder, and the
+ * shell's `/proc/self/stat`. That many variables, from `AGENT_CALLER_0` on, have the environment as the encoder prints it.
  *
  * Without the stub, the kernel still has the environment of the start.
  */
@@ -25,15 +25,22 @@ export function readInheritance(): Inheritance {
     const ignoresSigpipe = Deno.env.get("SYSTEMD_EXEC_PID") === `${Deno.pid}`;
     return { variables, maxOpenFiles: null, ignoresSigpipe };
   }
-  const [count, limit = ""] = note.split(" ");
+  const [count, limit = "", encoder] = note.split(" ");
   const parts = Array.from({ length: Number(count) }, (_, n) => Deno.env.get(`AGENT_CALLER_${n}`));
   // proc_pid_stat(5): field 33 is the mask of ignored signals; the third follows the program's name.
   const ignored = BigInt(note.slice(note.lastIndexOf(")") + 2).split(" ")[33 - 3] ?? 0);
   return {
-    variables: splitAtZeros(Uint8Array.fromBase64(parts.join(""))),
+    variables: splitAtZeros(
+      encoder === "od" ? decodeOctalDump(parts.join("\n")) : Uint8Array.fromBase64(parts.join("")),
+    ),
     maxOpenFiles: BigInt(limit),
     ignoresSigpipe: (ignored >> BigInt(SIGPIPE - 1) & 1n) === 1n,
   };
+}
+
+/** Decodes the output of `od -vb`. Each line begins with an offset, and each byte follows a space. */
+function decodeOctalDump(dump: string): Bytes {
+  return Uint8Array.from(dump.match(/ [0-7]{3}/g) ?? [], (octal) => parseInt(octal, 8));
 }
 
 /** The bytes of some of this process's arguments. The runtime has replaced those that are not UTF-8. */
