@@ -1,6 +1,5 @@
 /**
- * Builds the agent as one file; see `usage`. `deno compile` where its runtime (`denort`) is available and the result
- * passes a trial, otherwise a self-extracting file that works the same for its user.
+ * Builds the agent as one file; see `usage`.
  *
  * @module
  */
@@ -13,14 +12,17 @@ import { pageFiles } from "./page_assets.ts";
 import { packSelfExtracting, type Runtime } from "./self_extracting.ts";
 
 const usage =
-  `Usage: scripts/build [--target x86_64|aarch64|all] [--form auto|compiled|self-extracting]
+  `Usage: scripts/build [--target x86_64|aarch64|all] [--form self-extracting|compiled|auto]
                      [--entry FILE] [--output DIR]
 
 Builds DIR/agent for the architecture of this machine, and DIR/agent-x86_64 or DIR/agent-aarch64 for a
 different one. The default is this machine, main.ts and dist, or the cache if this user cannot write to dist.
 A file that is up to date is not built again.
-Uses "deno compile" if its runtime is available, and tries each part of the result. If that fails, for a different
-architecture, or with --form self-extracting, it makes a self-extracting file. With --form compiled, it fails then.`;
+
+Forms:
+  self-extracting  the default: the tested form, with the pinned runtime
+  compiled         uses "deno compile", which downloads its own runtime, and tries each part of the result
+  auto             compiled if that works, otherwise self-extracting`;
 
 const ARCHITECTURES = ["x86_64", "aarch64"];
 const FORMS = ["auto", "compiled", "self-extracting"];
@@ -67,7 +69,7 @@ async function buildFor(
 ): Promise<string> {
   const partial = `${output}.partial`;
   const reason = form === "self-extracting"
-    ? "it was asked for"
+    ? "with the pinned runtime"
     : architecture !== Deno.build.arch
     ? `a compiled program for ${architecture} cannot be tried on this machine`
     : await compileAndTry(program, info, partial);
@@ -94,7 +96,7 @@ function parse(args: string[]) {
     args,
     options: {
       target: { type: "string", default: Deno.build.arch },
-      form: { type: "string", default: "auto" },
+      form: { type: "string", default: "self-extracting" },
       entry: { type: "string", default: `${root}/main.ts` },
       output: { type: "string", default: Deno.env.get("AGENT_DIST") ?? `${root}/dist` },
       help: { type: "boolean" },

@@ -31,10 +31,17 @@ Deno.test("a compiled program has no code cache, which would be in /tmp", () =>
     assert.equal(key, "null");
   }));
 
-Deno.test("when a compiled program fails its trial, the build says so and makes the other form", () =>
+Deno.test("by default, the build does not try to compile", () =>
   inDirectory(async (directory) => {
     const build = [`${root}/scripts/build`, `--entry=${SMALL_PROGRAM}`, `--output=${directory}`];
-    const { code, stderr } = await run(build, { env: STAND_IN });
+    const { stderr } = await run(build, { env: STAND_IN });
+    assert.match(stderr, /: self-extracting .*: with the pinned runtime/);
+  }));
+
+Deno.test("when a compiled program fails its trial, --form auto says so and makes the other form", () =>
+  inDirectory(async (directory) => {
+    const build = [`${root}/scripts/build`, `--entry=${SMALL_PROGRAM}`, `--output=${directory}`];
+    const { code, stderr } = await run([...build, "--form=auto"], { env: STAND_IN });
     assert.equal(code, 0, stderr);
     assert.match(
       stderr,
