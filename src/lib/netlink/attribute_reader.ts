@@ -107,6 +107,10 @@ export class AttributeReader {
     return this.#view.getUint32(this.#value(4));
   }
 
+  u64(): bigint {
+    return this.#view.getBigUint64(this.#value(8), true);
+  }
+
   u64be(): bigint {
     return this.#view.getBigUint64(this.#value(8));
   }

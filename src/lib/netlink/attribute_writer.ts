@@ -75,6 +75,14 @@ export class AttributeWriter {
     return this;
   }
 
+  /** In network order (`__be64`). */
+  u64be(type: number, value: number): this {
+    checkRange(`attribute ${type}`, value, 0, Number.MAX_SAFE_INTEGER);
+    const bytes = new Uint8Array(8);
+    new DataView(bytes.buffer).setBigUint64(0, BigInt(value));
+    return this.bytes(type, bytes);
+  }
+
   i32(type: number, value: number): this {
     if (value !== (value | 0)) refuse(type, value, -0x80000000, 0x7fffffff);
     const offset = this.#open(type, 4);

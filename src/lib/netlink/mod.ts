@@ -46,6 +46,10 @@ export {
   type ConnectionOptions,
   throwIfRefused,
 } from "./connection.ts";
+export { AttributeReader, type Filling } from "./attribute_reader.ts";
+export { AttributeWriter } from "./attribute_writer.ts";
+export { NLM_F_ACK, NLM_F_DUMP, NLM_F_REQUEST } from "./constants.ts";
+export { addressFamily } from "./rtnl/family.ts";
 export { DecodeError, type ErrnoName, type ExtendedAck, NetlinkError } from "./errors.ts";
 export { decodeMessages, type Message } from "./message.ts";
 export { type ComparableDump, type Dump, filterDump, type Query, type Request } from "./request.ts";
@@ -140,6 +144,7 @@ export type { NextHop, Route, RouteType } from "./rtnl/route_message.ts";
 export type { SourcePorts, Vxlan, VxlanChanges, VxlanInfo } from "./rtnl/vxlan.ts";
 export { NFNLGRP_NFTABLES, NFNLGRP_NFTRACE } from "./nft/constants.ts";
 export {
+  addExpiringNftElements,
   addNftElements,
   changeNftElements,
   deleteNftElements,

@@ -88,6 +88,7 @@ export const MSG_NOSIGNAL = 0x4000;
 export const NETLINK_ROUTE = 0;
 export const NETLINK_XFRM = 6;
 export const NETLINK_NETFILTER = 12;
+export const NETLINK_GENERIC = 16;
 export const SOL_NETLINK = 270;
 export const NETLINK_ADD_MEMBERSHIP = 1;
 export const NETLINK_LISTEN_ALL_NSID = 8;

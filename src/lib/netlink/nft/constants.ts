@@ -80,6 +80,8 @@ export const NFTA_SET_ELEM_LIST_ELEMENTS = 3;
 export const NFTA_SET_ELEM_KEY = 1;
 export const NFTA_SET_ELEM_DATA = 2;
 export const NFTA_SET_ELEM_FLAGS = 3;
+export const NFTA_SET_ELEM_TIMEOUT = 4;
+export const NFTA_SET_ELEM_EXPIRATION = 5;
 export const NFTA_SET_ELEM_EXPR = 7;
 export const NFT_SET_ELEM_INTERVAL_END = 1;
 

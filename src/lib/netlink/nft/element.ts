@@ -13,6 +13,8 @@ import { decodeKey, encodeKey, type NftKey, type NftType } from "./value.ts";
 export interface NftElement extends NftCounter {
   /** Identifies the element: a set has each key once. In a map, the data follow the key. */
   readonly key: NftKey;
+  /** Time until the kernel stops matching it. Absent: it has no timeout. */
+  readonly remainingMs?: number;
 }
 
 /** Maximum number of elements in one request: with the longest keys they just fit an attribute. */
@@ -20,6 +22,15 @@ export const MAX_ELEMENTS = 500;
 
 /** Number of elements that are hashed between two pauses. */
 const ELEMENTS_AT_ONCE = 1_000;
+
+/** Minimum timeout of an element. The kernel rounds down to its ticks of up to 10 ms, and 0 means "never". */
+const MIN_TIMEOUT_MS = 10;
+
+const ADDITION = {
+  verb: "add",
+  type: c.NFT_MSG_NEWSETELEM,
+  flags: NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE,
+};
 
 const HASH_SEED = 0x811c9dc5;
 
@@ -32,11 +43,17 @@ export function addNftElements(
   set: NftSetId,
   keys: readonly NftKey[],
 ): Request[] {
-  return requests(table, set, keys, {
-    verb: "add",
-    type: c.NFT_MSG_NEWSETELEM,
-    flags: NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE,
-  });
+  return requests(table, set, keys, ADDITION);
+}
+
+/** Adds elements with a timeout each. On older kernels, an element that the set already has keeps its timeout. */
+export function addExpiringNftElements(
+  table: NftTableId,
+  set: NftSetId,
+  elements: readonly Required<Pick<NftElement, "key" | "remainingMs">>[],
+): Request[] {
+  const timeoutsMs = elements.map(({ remainingMs }) => Math.max(MIN_TIMEOUT_MS, remainingMs));
+  return requests(table, set, elements.map(({ key }) => key), ADDITION, timeoutsMs);
 }
 
 /** Deletes elements from a set; `ENOENT` when the set lacks one of them. Of a map's elements, the keys are enough. */
@@ -96,6 +113,7 @@ function requests(
   set: NftSetId,
   keys: readonly NftKey[],
   { verb, type, flags }: Pick<Request, "type" | "flags"> & { readonly verb: string },
+  timeoutsMs: readonly number[] = [],
 ): Request[] {
   const all: Request[] = [];
   for (let start = 0; start < keys.length; start += MAX_ELEMENTS) {
@@ -106,6 +124,8 @@ function requests(
           if (set.isInterval && (start + place) % 2 === 1) {
             writer.u32be(c.NFTA_SET_ELEM_FLAGS, c.NFT_SET_ELEM_INTERVAL_END);
           }
+          const timeoutMs = timeoutsMs[start + place];
+          if (timeoutMs !== undefined) writer.u64be(c.NFTA_SET_ELEM_TIMEOUT, timeoutMs);
           writeElement(writer, set, key);
         });
       }
@@ -158,6 +178,7 @@ function decodeElement(set: NftSetId, reader: AttributeReader): NftElement {
   let key: NftKey = [];
   let data: NftKey = [];
   let counter: NftCounter = { packets: 0n, bytes: 0n };
+  let expiry: Pick<NftElement, "remainingMs"> | undefined;
   while (reader.next()) {
     if (reader.type === c.NFTA_SET_ELEM_KEY) {
       key = readValues(set.key, reader.nest());
@@ -165,9 +186,11 @@ function decodeElement(set: NftSetId, reader: AttributeReader): NftElement {
       data = readValues(set.data ?? [], reader.nest());
     } else if (reader.type === c.NFTA_SET_ELEM_EXPR) {
       counter = readCounter(reader.nest()) ?? counter;
+    } else if (reader.type === c.NFTA_SET_ELEM_EXPIRATION) {
+      expiry = { remainingMs: Number(reader.u64be()) };
     }
   }
-  return { key: [...key, ...data], ...counter };
+  return { key: [...key, ...data], ...counter, ...expiry };
 }
 
 function readValues(types: readonly NftType[], reader: AttributeReader): NftKey {

@@ -7,7 +7,7 @@
  * | rules, sets, ranges, or the flags | all rules, and those sets     | those of elements that stay  |
  * | chains                            | the whole table               | none                         |
  *
- * The elements of a set that rules fill are left alone.
+ * The elements of a set that rules fill, and those that expire, are left alone.
  */
 import { changesBetween, equalBytes, IpAddress, isSameJson, tableOf } from "../../../base/mod.ts";
 import type { Connection } from "../connection.ts";
@@ -152,7 +152,9 @@ function compareFrame(content: NftContent, table: NftTable): Frame {
 }
 
 function setsToRead({ hasChains, sameSets }: Frame): readonly NftSet[] {
-  return hasChains ? sameSets.filter(({ maxElements }) => maxElements === undefined) : [];
+  return hasChains
+    ? sameSets.filter((set) => set.maxElements === undefined && !set.isExpiring)
+    : [];
 }
 
 function planChange(

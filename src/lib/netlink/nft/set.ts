@@ -7,7 +7,6 @@ import { writeBareExpression } from "./expression.ts";
 import { type NftField, PAYLOAD_BASES } from "./field.ts";
 import { describeTable, encodeNfgenmsg, type NftTableId } from "./nfgenmsg.ts";
 import {
-  encodeValue,
   isInHostOrder,
   keyBytes,
   keyTypeId,
@@ -36,6 +35,8 @@ export interface NftSet extends NftSetId {
   readonly maxElements?: number;
   /** Only of such a set: how long it keeps an element. Absent: for good. */
   readonly timeoutMs?: number;
+  /** Each element has its own timeout. The owner adds them with `addExpiringNftElements`, and declares none. */
+  readonly isExpiring?: true;
   /** Its first elements. */
   readonly elements: readonly NftKey[];
   /** Promises that no two of them are equal. A change then looks only at those that are new objects. */
@@ -51,7 +52,7 @@ export function createSet(table: NftTableId, set: NftSet): Request {
   const { name, key, data, counting, maxElements, timeoutMs } = set;
   const flags = (data === undefined ? 0 : c.NFT_SET_MAP) |
     (set.isInterval ? c.NFT_SET_INTERVAL : 0) | (maxElements === undefined ? 0 : c.NFT_SET_EVAL) |
-    (timeoutMs === undefined ? 0 : c.NFT_SET_TIMEOUT);
+    (timeoutMs === undefined && !set.isExpiring ? 0 : c.NFT_SET_TIMEOUT);
   const writer = new AttributeWriter(encodeNfgenmsg(table.family))
     .string(c.NFTA_SET_TABLE, table.name)
     .string(c.NFTA_SET_NAME, name)
@@ -61,13 +62,7 @@ export function createSet(table: NftTableId, set: NftSet): Request {
   if (data !== undefined) {
     writer.u32be(c.NFTA_SET_DATA_TYPE, keyTypeId(data)).u32be(c.NFTA_SET_DATA_LEN, keyBytes(data));
   }
-  if (timeoutMs !== undefined) {
-    // It has 64 bits.
-    writer.bytes(
-      c.NFTA_SET_TIMEOUT,
-      concatBytes(new Uint8Array(4), encodeValue("integer32", timeoutMs)),
-    );
-  }
+  if (timeoutMs !== undefined) writer.u64be(c.NFTA_SET_TIMEOUT, timeoutMs);
   // The kernel demands an id, although our rules refer to sets by name.
   writer.u32be(c.NFTA_SET_ID, 0);
   if (maxElements !== undefined) {

@@ -15,7 +15,7 @@ import {
 } from "./vxlan.ts";
 
 /** What kind of link to make, with the options of that kind. */
-export type LinkKind = Veth | Bridge | Vxlan;
+export type LinkKind = Veth | Bridge | Vxlan | { readonly kind: "wireguard" };
 
 /** A pair of links: packets that enter one end leave the other. */
 export interface Veth {
@@ -87,7 +87,7 @@ export function writeLinkKindChanges(writer: AttributeWriter, changes: VxlanChan
 
 /** An empty nest is left out, as iproute2 does. */
 function hasData(kind: LinkKind): boolean {
-  return kind.kind !== "bridge" || Object.keys(kind).length > 1;
+  return Object.keys(kind).length > 1;
 }
 
 function writeVeth(writer: AttributeWriter, { peer }: Veth): void {

@@ -6,6 +6,7 @@ import {
   NETLINK_ADD_MEMBERSHIP,
   NETLINK_CAP_ACK,
   NETLINK_EXT_ACK,
+  NETLINK_GENERIC,
   NETLINK_GET_STRICT_CHK,
   NETLINK_NETFILTER,
   NETLINK_ROUTE,
@@ -21,13 +22,14 @@ import { inNamespace, type NetworkNamespace } from "../namespaces/namespace.ts";
 import { type Datagram, receiveDatagrams, visitDatagrams } from "./netlink_receiver.ts";
 import { setBufferSize, setSocketOption } from "./socket_options.ts";
 
-/** `route`: links, addresses, routes, neighbours. `xfrm`: IPsec. `netfilter`: nf_tables. */
-export type NetlinkFamily = "route" | "xfrm" | "netfilter";
+/** `route`: links, addresses, routes, neighbours. `xfrm`: IPsec. `netfilter`: nf_tables. `generic`: WireGuard. */
+export type NetlinkFamily = "route" | "xfrm" | "netfilter" | "generic";
 
 const PROTOCOLS: Readonly<Record<NetlinkFamily, number>> = {
   route: NETLINK_ROUTE,
   xfrm: NETLINK_XFRM,
   netfilter: NETLINK_NETFILTER,
+  generic: NETLINK_GENERIC,
 };
 
 /** Family and namespace of a netlink socket. */
