@@ -346,6 +346,8 @@ export interface LocalEndpoint {
   readonly interfaceName: string;
   /** Whether a container runtime has made the workload. */
   readonly isContainer?: boolean;
+  /** True if it is the endpoint behind which the network's laptops and phones are. */
+  readonly servesDevices?: true;
 }
 
 /** What a person allows when they name a manager for this host. */

@@ -12,6 +12,8 @@ import type { DnsReply, NameServer } from "./server/name_server.ts";
 const CONNECTIONS = 64;
 /** The same for one workload. */
 const CONNECTIONS_OF_ONE = 8;
+/** The same for all laptops and phones of a network, which share one address. */
+const CONNECTIONS_OF_DEVICES = 40;
 /** How long a TCP connection may be silent. */
 const IDLE_MS = 5_000;
 
@@ -33,6 +35,8 @@ export class MachineNameService implements NameService {
       this.#watcher,
       address,
       (message, transport, ip) => this.#server.answer(message, { networkId, ip, transport }),
+      (ip) =>
+        this.#server.isSharedClient(networkId, ip) ? CONNECTIONS_OF_DEVICES : CONNECTIONS_OF_ONE,
     );
   }
 }
@@ -41,7 +45,12 @@ export class MachineNameService implements NameService {
 type Answer = (message: Bytes, transport: DnsTransport, ip: string) => DnsReply;
 
 /** Answers DNS at an address, by UDP and TCP. @throws {SyscallError} */
-export function serveDns(watcher: Watcher, address: LocalAddress, answer: Answer): Cancel {
+export function serveDns(
+  watcher: Watcher,
+  address: LocalAddress,
+  answer: Answer,
+  maxConnectionsOf: (ip: string) => number = () => CONNECTIONS_OF_ONE,
+): Cancel {
   const datagrams = watcher.openDatagrams(address, (datagram, from) => {
     const reply = answer(datagram, "udp", from.host);
     if (reply instanceof Promise) void reply.then((late) => datagrams.send(late, from));
@@ -57,7 +66,7 @@ export function serveDns(watcher: Watcher, address: LocalAddress, answer: Answer
   const sockets = new Set<Socket>();
   const listener = createServer((socket) => {
     const others = [...sockets].filter((other) => workloadOf(other) === workloadOf(socket));
-    if (others.length >= CONNECTIONS_OF_ONE) return void socket.destroy();
+    if (others.length >= maxConnectionsOf(socket.remoteAddress ?? "")) return void socket.destroy();
     sockets.add(socket);
     socket.on("close", () => sockets.delete(socket));
     void serveConnection(socket, answer);

@@ -79,6 +79,8 @@ export interface NameClient {
   readonly nodeId: Id;
   /** All its networks, because its C library asks only one name server. The first that has a name wins. */
   readonly networks: readonly NamedNetwork[];
+  /** True if it stands for all laptops and phones of its network. */
+  readonly servesDevices?: true;
 }
 
 /** Which workload of this host asks, and the names that it may know: those on its own networks. */
@@ -154,6 +156,7 @@ export class Directory {
       endpointIds: found.map(({ endpoint }) => endpoint.id),
       nodeId: own.nodeId,
       networks,
+      ...(first.servesDevices && { servesDevices: first.servesDevices }),
     };
     this.#byWorkload.set(workloadOf(first), client);
     for (const { network, endpoint } of found) {

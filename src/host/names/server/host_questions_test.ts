@@ -158,3 +158,25 @@ Deno.test("a public reply loses the TTL of each record, and nothing else, howeve
     assert.deepEqual(withoutTtls(reply(9).slice(0, length), query), reply(0).slice(0, length));
   }
 });
+
+Deno.test("a device gets its network's names over IPv4, and keeps all others whatever the network's egress", async () => {
+  for (const options of [{}, { internal: true }, { egress: "deny" }]) {
+    const { ask, server } = start();
+    const shop = { ...SHOP, subnet6: "fd00:1::/64", ...options };
+    const ofDevices = { ...localOf("devices", 1, 9), servesDevices: true };
+    server.update(projectionOf(shop, LOG), [ofDevices, hostOn(3), localOf("web", 1, 2)]);
+    for (
+      const [name, wanted] of [
+        ["web.shop", `NOERROR A ${WEB}`],
+        ["web.shop.agent.internal", `NOERROR A ${WEB}`],
+        ["nobody.shop.agent.internal", "NXDOMAIN SOA"],
+        ["db.log", "NXDOMAIN SOA"],
+        ["example.shop", STUB],
+        ["updates.example.com", STUB],
+      ]
+    ) assert.equal(await ask(HOST, name), wanted, name);
+    assert.match(await ask(WEB, "web.shop", "AAAA"), /AAAA/);
+    assert.equal(await ask(HOST, "web.shop", "AAAA"), "NOERROR SOA");
+    assert.deepEqual([HOST, WEB].map((ip) => server.isSharedClient(shop.id, ip)), [true, false]);
+  }
+});

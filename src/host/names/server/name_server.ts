@@ -120,9 +120,15 @@ export class NameServer {
     if (query === null) return refuseMessage(message);
     if (query.ednsVersion > 0) return writeFailure(query, BADVERS);
     if (client === this.#directory.host) return this.#answerHost(query, transport, client);
+    if (client.servesDevices) return this.#answerDevice(query, transport, client);
     const answer = this.#find(query, client);
     if (answer === null) return this.#askHost(query, transport, client);
     return this.#write(query, transport, client, answer);
+  }
+
+  /** Whether the queries from this address are those of all devices of a network. */
+  isSharedClient(networkId: Id, ip: string): boolean {
+    return this.#directory.find(networkId, ip)?.servesDevices === true;
   }
 
   /**
@@ -232,6 +238,23 @@ export class NameServer {
       : null;
     if (answer === null) return writeFailure(query, REFUSED);
     return writeAnswer(query, transport, answer.code, answer.records);
+  }
+
+  /**
+   * A device sends all its queries here, and has its own way to the internet. So it loses only the names that a host loses,
+   * and the network's egress rules do not apply.
+   */
+  #answerDevice(query: DnsQuery, transport: DnsTransport, client: NameClient): DnsReply {
+    const sort = sortHostQuestion(query.name, client.networks);
+    if (sort === "cluster") {
+      const { code = NXDOMAIN, records = [] } =
+        answerQuestion(query, client.networks, this.#options.random) ?? {};
+      // The tunnel carries only IPv4, so packets for an IPv6 address would leave outside it.
+      return writeAnswer(query, transport, code, records.filter(({ type }) => type !== TYPE_AAAA));
+    }
+    if (this.#isOfHostsNetwork(query)) return writeAnswer(query, transport, NXDOMAIN, []);
+    const reply = this.#forwarder.forward(this.#upstream, query, transport, client.id);
+    return sort === "public" ? reply.then((bytes) => withoutTtls(bytes, query)) : reply;
   }
 
   /** Whether the host's resolver would answer from a network of the host. A workload that asks is not on that one. */
