@@ -59,6 +59,7 @@ export class Fallback implements FallbackPort {
   readonly #last: FileTrials | undefined;
   readonly #gap: FallbackGap | null;
   readonly #exclusions: Exclusions;
+  #tunnels: readonly string[] = [];
 
   constructor(options: FallbackOptions) {
     const { stateDir, version } = this.#options = options;
@@ -124,6 +125,13 @@ export class Fallback implements FallbackPort {
     this.requireLevel(Level.unattended, "would send cleartext on a network that was encrypted");
   }
 
+  /** Has the guard delete these namespaces before it starts a program that could not revoke devices. Call this before they exist. */
+  noteTunnels(paths: readonly string[]): void {
+    if (paths.every((path) => this.#tunnels.includes(path))) return;
+    this.#tunnels = [...new Set([...this.#tunnels, ...paths])];
+    this.#listTunnels();
+  }
+
   /** As {@linkcode keepPrevious}. Failures are counted afresh, so trials that kill the judge never add up to a fallback. */
   async prepareFor(candidate: TrialTerms, path: string): Promise<void> {
     const { version } = this.#options;
@@ -132,5 +140,19 @@ export class Fallback implements FallbackPort {
     // The program may have been ruled out while it was being copied.
     this.#exclusions.enforce();
     new RunDirectory(this.#options.runDir).remove(FAILURES_FILE);
+    if (this.#tunnels.length > 0) this.#listTunnels();
+  }
+
+  #listTunnels(): void {
+    try {
+      for (const point of RestorePoint.sweep(this.#options.stateDir)) {
+        if (point.record.previous.level < Level.unattended) point.listTunnels(this.#tunnels);
+      }
+    } catch (error) {
+      // The previous program still deletes them in its first round, as leftover sandboxes.
+      this.#options.logger.warn("Cannot list the tunnels for a fallback", {
+        reason: messageOf(error),
+      });
+    }
   }
 }

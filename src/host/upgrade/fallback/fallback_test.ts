@@ -390,3 +390,24 @@ Deno.test("a rollout that kept no program is reported across restarts, until it 
     assert.deepEqual(codesOf(fallback), []);
   }
 });
+
+Deno.test("a fallback deletes the tunnels only if the previous program lacks devices", async () => {
+  for (const previous of ["0.6.0", "0.7.0"]) {
+    using box = await Box.upgraded();
+    const [tunnel, unmounted] = [`${box.root}/agent-pos.devices`, `${box.root}/unmounted`];
+    box.fake("umount", `cp "$2" ${unmounted}`);
+    write(tunnel, "");
+    if (previous === "0.7.0") {
+      box.boot();
+      await box.upgrade("0.7.1");
+    }
+    box.fallback.noteTunnels([tunnel]);
+    box.end("watchdog", 2);
+    const isKept = previous === "0.7.0";
+    assert.deepEqual([box.version, existsSync(tunnel), existsSync(unmounted)], [
+      previous,
+      isKept,
+      !isKept,
+    ]);
+  }
+});

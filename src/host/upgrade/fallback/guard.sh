@@ -110,8 +110,18 @@ swap_program() {
     commit "$staged" "$program"
 }
 
+# The previous program could not revoke devices. A tunnel ends with its namespace.
+delete_tunnels() {
+  [ -e "$kept/tunnels" ] || return 0
+  while read -r namespace; do
+    umount -l "$namespace" 2>/dev/null
+    rm -f "$namespace"
+  done <"$kept/tunnels"
+}
+
 # The unit comes last, because the previous one may not run this script.
 finish() {
+  delete_tunnels
   if [ -e "$kept/unit" ] && [ -e "$unit" ] && [ "$(hash_of "$kept/unit")" != "$(hash_of "$unit")" ]; then
     cp "$kept/unit" "$unit.new" && chmod 644 "$unit.new" && commit "$unit.new" "$unit" && systemctl daemon-reload
   fi

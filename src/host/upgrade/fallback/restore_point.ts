@@ -11,6 +11,7 @@
  * | `unit`       | its systemd unit, if the agent wrote that                        |
  * | `trials`     | its trial log after a fallback, with `{reason}` to be filled in  |
  * | `probation`  | the hours that the new program has run; missing after probation  |
+ * | `tunnels`    | paths of the namespaces that the guard deletes, one per line     |
  * | `reason`     | written by the guard when a fallback begins                      |
  *
  * One release writes these files and a later one reads them, so their meaning never changes.
@@ -120,6 +121,14 @@ export class RestorePoint {
     if (isThere(this.program)) return null;
     return new JsonFile<string>(this.#files, "obstacle").tryRead(String) ??
       "The previous program was removed";
+  }
+
+  /** Has a fallback delete these namespaces. An unchanged list needs no disk space. */
+  listTunnels(paths: readonly string[]): void {
+    const text = paths.map((path) => `${path}\n`).join("");
+    if (readIfThere(`${this.#directory}/tunnels`) !== text) {
+      this.#files.write("tunnels", encodeUtf8(text));
+    }
   }
 
   /** Rules the previous program out for good. This also works on a full disk. */
