@@ -29,6 +29,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "lib/esp": "",
   "lib/paths": "lib/esp",
   "lib/netlink": "",
+  "lib/wireguard": "lib/netlink",
   "lib/probe": "",
   "lib/sqlite": "",
   "lib/ca": "",
@@ -76,10 +77,12 @@ export const allowed: Readonly<Record<string, string>> = {
     "kernel/access kernel/gateway kernel/networks kernel/round kernel/rules protocol lib/netlink",
   "kernel/border":
     "kernel/access kernel/filters kernel/gateway kernel/host_namespace kernel/networks kernel/round kernel/rules protocol lib/netlink",
+  "kernel/devices":
+    "kernel/access kernel/host_namespace kernel/networks kernel/round kernel/rules protocol lib/esp lib/netlink lib/wireguard",
   "kernel/build":
     "kernel/border kernel/filters kernel/gateway kernel/host_interfaces kernel/ipsec kernel/networks kernel/round kernel/services protocol lib/netlink lib/esp",
   "kernel/parts":
-    "kernel/access kernel/border kernel/far kernel/filters kernel/gateway kernel/host_interfaces kernel/host_namespace kernel/ipsec kernel/networks kernel/round protocol lib/netlink",
+    "kernel/access kernel/border kernel/devices kernel/far kernel/filters kernel/gateway kernel/host_interfaces kernel/host_namespace kernel/ipsec kernel/networks kernel/round protocol lib/netlink",
 
   "host": "host/files protocol protocol/trust lib/ca lib/esp lib/probe lib/sqlite lib/tls",
   "host/files": "host:type lib/sys",
@@ -124,7 +127,7 @@ export const hostParts: readonly string[] = [
   "workloads",
   "identity",
   "offline",
-  "report",
+  "report devices",
   "host_agent.ts",
   "mod.ts",
 ];

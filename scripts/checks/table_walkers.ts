@@ -16,6 +16,7 @@ const OF_ONE_HOST = "the endpoints of one host, or of one port";
 /** How many walks each file has, and why that is right. */
 export const walkers: Readonly<Record<string, readonly [walks: number, why: string]>> = {
   "src/host/api/host_routes.ts": [1, ON_REQUEST],
+  "src/host/devices/device_requests.ts": [1, ON_REQUEST],
   "src/host/liveness/network_echoes.ts": [1, "the groups of replicas, which it only copies"],
   "src/host/names/group_clashes.ts": [1, "the clashes alone"],
   "src/host/names/server/bypasses.ts": [1, "the clients that get round a service alone"],
@@ -27,6 +28,7 @@ export const walkers: Readonly<Record<string, readonly [walks: number, why: stri
     "a container with many aliases, before a leader has answered",
   ],
   "src/host/workloads/offline_outlook.ts": [1, ON_REQUEST],
+  "src/kernel/devices/live_tunnel.ts": [1, "the full pass"],
   "src/kernel/filters/sender_elements.ts": [
     2,
     "the hosts, and the elements of a set, which it hands on",

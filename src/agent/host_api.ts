@@ -24,6 +24,7 @@ export function hostApp(
     interfaces: agent.interfaces,
     offlineOutlook: async (signal) =>
       agent.workloads.offlineOutlook(await docker.unnamedAtBoot(), signal),
+    blockDevice: (...order) => agent.blockDevice(...order),
     plan: () => agent.plan(),
     trace: (request) => tracer.traceAlone(request),
     status,

@@ -164,6 +164,8 @@ export async function startHost(
       gatewayProbe,
       managers: () => agent.managerAddresses,
       beforeChange: () => kubernetes.beforeChange(),
+      beforeTunnels: (paths) => fallback.noteTunnels(paths),
+      files,
     },
     () => parts.update(),
   );

@@ -4,6 +4,7 @@
  * @module
  */
 import { BORDER_FAULTS } from "./faults/border.ts";
+import { DEVICE_HOST_FAULTS } from "./faults/device_host.ts";
 import { MEMBERSHIP_FAULTS } from "./faults/membership.ts";
 import { PACKET_FAULTS } from "./faults/packets.ts";
 import { RESOURCE_FAULTS } from "./faults/resources.ts";
@@ -17,5 +18,6 @@ export const FAULT_TABLE: FaultRows = {
   ...WORKLOAD_FAULTS,
   ...RESOURCE_FAULTS,
   ...SERVICE_FAULTS,
+  ...DEVICE_HOST_FAULTS,
   ...BORDER_FAULTS,
 };

@@ -16,6 +16,7 @@ import type {
   WorkloadTarget,
 } from "../model/mod.ts";
 import { DEFAULT_SETTINGS } from "../protocol/mod.ts";
+import type { DeviceRequestPorts } from "./devices/device_requests.ts";
 import type { HostAgentOptions } from "./host_agent_options.ts";
 import { IdentityStore, type NodeRecord } from "./identity/identity.ts";
 import { ManagerContact } from "./identity/manager_contact.ts";
@@ -293,6 +294,13 @@ export class HostAgent {
     return this.workloads.targetOf(endpointId);
   }
 
+  /** Cuts a device off until it is renewed. It needs no leader. @throws {HostError} */
+  async blockDevice(network: string, device: string, signal: AbortSignal): Promise<void> {
+    const { blockDevice } = await import("./devices/device_requests.ts");
+    await this.#desired.connection.untilDecided(signal);
+    await blockDevice(network, device, this.#devicePorts);
+  }
+
   /** The operations that the reconciler would do now. */
   async plan(): Promise<{ readonly operations: readonly string[] }> {
     return { operations: await this.#options.overlay.plan() };
@@ -362,6 +370,10 @@ export class HostAgent {
     this.#contact.close();
   }
 
+  get #devicePorts(): DeviceRequestPorts {
+    return { ...this.#options, desired: this.#desired, link: this.#contact.link };
+  }
+
   #openStream(): ProjectionStream {
     const { clock, random, logger, onRemoved } = this.#options;
     const ports = { ...this.#options, link: this.#contact.link };
@@ -390,7 +402,10 @@ export class HostAgent {
       },
       check: (projection) => this.#contact.incarnation.check(projection),
       onManagers: (received) => this.#contact.take(received),
-      onStateTime: (stateTimeMs) => this.#condition.setStateTime(stateTimeMs),
+      onStateTime: (stateTimeMs) => {
+        this.#condition.setStateTime(stateTimeMs);
+        this.#options.overlay.devices?.noteLeaderTime(stateTimeMs);
+      },
       onOrder: {
         check: (header) => this.#checker.take(header),
         probe: (header) => void witness(header, this.#options.facts().vtepAddress, ports),
@@ -399,7 +414,10 @@ export class HostAgent {
         count: (header) => void reportRuleCounts(header, ports),
         survey: (header) => void reportUses(header, ports),
         drain: (header) => void reportReplicaUse(header, ports),
-        devices: () => {},
+        devices: async (header) => {
+          const { answerDeviceOrder } = await import("./devices/device_requests.ts");
+          await answerDeviceOrder(header, this.#devicePorts);
+        },
         log: (header) => void reportLog(header, ports),
         trace: (header) => void reportSight(header, ports),
       },

@@ -4,6 +4,7 @@ import type {
   AttachmentRequest,
   CertifyReply,
   CertifyRequest,
+  DeviceStatus,
   EncryptionStatus,
   EndpointNames,
   HostInterface,
@@ -12,6 +13,7 @@ import type {
   MachineChange,
   NodeAddresses,
   PeerPath,
+  ProjectedDevice,
   Projection,
   PublishedPort,
   ReportReply,
@@ -171,6 +173,12 @@ export interface OwnLeader {
 
 /** The data plane of this host. */
 export interface Overlay {
+  /** Absent: it has no tunnels for laptops and phones. */
+  readonly devices?: {
+    load(): Promise<DeviceKernel>;
+    /** The leader has just sent its time. */
+    noteLeaderTime(timeMs: number): void;
+  };
   /** Sets what the kernel should have. Returns at once; only the latest call counts. */
   setDesired(projection: MergedProjection, local: readonly LocalEndpoint[]): void;
   /** Resolves when the latest `setDesired` has been applied as far as possible. */
@@ -316,4 +324,17 @@ export interface RelayPath {
   readonly smoothedRoundTripMs: number | null;
   /** Totals since the agent started. */
   readonly pings: { readonly answered: number };
+}
+
+/** The WireGuard tunnels in this host's kernel. */
+export interface DeviceKernel {
+  /** Why this host could not run a network's tunnel on a port, or null. */
+  preflight(networkId: Id, port: number): Promise<string | null>;
+  /** Why the kernel lacks a tunnel's revision, or null. A null revision stands for no tunnel. */
+  findLag(networkId: Id, revision: number | null): string | null;
+  readStatus(networkId: Id, devices: readonly ProjectedDevice[]): Promise<readonly DeviceStatus[]>;
+  /** Has the next round cut a device off. @returns why the block is not on disk, or null */
+  block(device: ProjectedDevice): string | null;
+  /** Whether the kernel may still pass a device's packets. */
+  mayPass(networkId: Id, device: ProjectedDevice): Promise<boolean>;
 }

@@ -7,7 +7,7 @@
  *    without them. A part that decides what a table has comes before that table.
  * 3. `transport` is the limit on bursts, IPsec, then the far side with its filter. A VXLAN device must not send before they are there.
  * 4. `sandboxes` are the networks' namespaces with their bridges and VXLAN devices. The next phase works in them.
- * 5. `policy` is all that a workload's first packet must meet: rules, balancers, small tables, names and the border.
+ * 5. `policy` is all that a workload's first packet must meet: rules, balancers, small tables, names, the border and the devices' tunnels.
  *    Rules come before the balancers, whose frames they let pass.
  * 6. `workloads` get their interfaces, unless a table above was refused. The host's own then get their routes.
  * 7. `gateway` is the way out and in. Its routes need the workloads' addresses.
@@ -38,6 +38,7 @@ import {
   GatewayPart,
   HostNamespacePart,
   IpsecPart,
+  LazyDevicePart,
   NamePart,
   type NameService,
   NetworkPart,
@@ -80,6 +81,7 @@ export class HostKernel {
   readonly border: Pick<BorderPart, "addCounts" | "names" | "useFile">;
   readonly subnets: Pick<SubnetPart, "hide">;
   readonly refusals: Pick<RefusalPart, "counts">;
+  readonly devices: Pick<LazyDevicePart, "load" | "noteLeaderTime" | "useFile">;
   readonly #parts: readonly KernelPart[];
   readonly #problems = new Problems();
   /** Names of sandboxes that may not be right; "all" means every sandbox that exists or should exist. */
@@ -174,6 +176,12 @@ export class HostKernel {
       clock,
       (desired) => [...tracking.readRefusals(desired), ...farMembers.readRefusals(desired)],
     );
+    const devices = this.devices = new LazyDevicePart({
+      ...ofHost,
+      hostConnection: connection,
+      hostNamespace,
+      clock,
+    });
     const phases: Phases = {
       support: [support],
       hostGuards: [
@@ -199,6 +207,7 @@ export class HostKernel {
         new SandboxTablePart(ECHO_TABLE, host, sandboxes, onChange),
         ...(names === null ? [] : [new NamePart(sandboxes, names)]),
         border,
+        devices,
       ],
       workloads: [
         new EndpointPart({

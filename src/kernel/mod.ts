@@ -51,7 +51,7 @@ export {
   SANDBOX_PREFIX,
   sandboxName,
 } from "./round/mod.ts";
-export { buildDesired } from "./build/mod.ts";
+export { buildDesired, deviceEndpointsOf } from "./build/mod.ts";
 export type {
   FrameChannel,
   FrameChoice,

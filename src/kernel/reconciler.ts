@@ -164,6 +164,11 @@ export class Reconciler {
     return this.#kernel.border.names;
   }
 
+  /** The tunnels of laptops and phones. */
+  get devices(): HostKernel["devices"] {
+    return this.#kernel.devices;
+  }
+
   /** As `BorderPart.useFile`. */
   useBorderFile(file: BorderFile): void {
     this.#kernel.border.useFile(file);
@@ -346,8 +351,13 @@ function textOf(result: ReconcileResult): string {
   return JSON.stringify({ ...result, desired: null, encryption: [...result.encryption] });
 }
 
-/** These follow from what a user has chosen: the networks of a workload, or a module. Nothing has failed. */
-const CHOSEN_FAULTS: readonly string[] = ["egress-undone", "border-bypassed", "esp-offload"];
+/** These follow from what a user has chosen: the networks of a workload, a module, or a block. Nothing has failed. */
+const CHOSEN_FAULTS: readonly string[] = [
+  "egress-undone",
+  "border-bypassed",
+  "esp-offload",
+  "device-blocked",
+];
 
 /** A fault as a line of the log. It leaves out arguments such as counts, so that a lasting fault is logged once. */
 function lineOf({ code, subject, arguments: { reason } }: Fault): string {

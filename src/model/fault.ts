@@ -164,6 +164,12 @@ export interface FaultArguments {
   "border-bypassed": "link";
   /** On the network that is the subject, a datagram that must not be fragmented cannot go to other sites in pieces. */
   "no-pieces": "reason";
+  /** The tunnel for the devices of the network that is the subject cannot be set up. */
+  "device-tunnel-down": "reason";
+  /** The device that is the subject is blocked on this host. */
+  "device-blocked": "network";
+  /** The file with the blocked devices cannot be read, so no device has access. */
+  "device-blocks-unreadable": "reason";
   /** The kernel lacks a part that virtual IPs need. */
   "virtual-ips-unavailable": "reason";
   /** It lacks the part with which a connection leaves a replica that does not answer. */

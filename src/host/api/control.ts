@@ -71,6 +71,8 @@ export interface HostControl {
     /** Rejects with `in-use` while pods run, unless it is forced. */
     disable(options: { readonly force: boolean }): Promise<KubernetesStatus>;
   };
+  /** Resolves when the device is cut off and the block is on disk. Rejects with `not-found` on any host but its device host. */
+  blockDevice(network: string, device: string, signal: AbortSignal): Promise<void>;
   /** What the reconciler would change in the kernel now. */
   plan(): Promise<PlanView>;
   /** What would not come back after a boot without the managers. */

@@ -5,6 +5,7 @@ import { healthView } from "../../protocol/schema/cluster.ts";
 import {
   addressChoice,
   advertisedAddresses,
+  deviceBlockRequest,
   dockerRequest,
   dockerStatus,
   followRequest,
@@ -149,6 +150,24 @@ const disableDocker = hostRoute({
   handle: async ({ context }) => ({ body: await context.host.docker.disable() }),
 });
 
+const blockDevice = hostRoute({
+  method: "POST",
+  path: "/v1/self/device-blocks",
+  operationId: "blockDevice",
+  repeats: "by-content",
+  summary: "Cut a device off at this host until it is renewed, even without a leader",
+  access: "local-root",
+  status: 204,
+  problems: ["not-found", "kernel-refused"],
+  body: deviceBlockRequest,
+  query: noQuery,
+  reply: nothing,
+  handle: async ({ context, body, request }) => {
+    await context.host.blockDevice(body.network, body.name, request.signal);
+    return { body: undefined };
+  },
+});
+
 const getHealth = hostRoute({
   method: "GET",
   path: "/healthz",
@@ -164,7 +183,7 @@ const getHealth = hostRoute({
 });
 
 /** Removes all secrets. Only the kernel needs them, so not even this host's root sees them here. */
-function shownOf({ transit, ...projection }: Projection): ProjectionView {
+function shownOf({ transit, tunnels: _, ...projection }: Projection): ProjectionView {
   const networks = projection.networks.map(({ encryption, ...network }) => ({
     ...network,
     endpoints: walk(network.endpoints),
@@ -191,5 +210,6 @@ export const hostRoutes: readonly Route<HostContext>[] = [
   advertise,
   enableDocker,
   disableDocker,
+  blockDevice,
   getHealth,
 ];

@@ -3,6 +3,7 @@ import type { KeyRing } from "../../kernel/ipsec/mod.ts";
 import {
   buildDesired,
   type Desired,
+  deviceEndpointsOf,
   hasIpv6,
   Reconciler,
   type ReconcileResult,
@@ -16,7 +17,8 @@ import type {
   ReplicaUse,
   RuleCounts,
 } from "../../model/mod.ts";
-import type { Overlay, OverlayStatus } from "../mod.ts";
+import { DEVICES_FILE, JsonFile } from "../files/mod.ts";
+import type { NodeFiles, Overlay, OverlayStatus } from "../mod.ts";
 import type { LastingNames } from "../names/mod.ts";
 import { reduceToIpv4 } from "./ipv4_only.ts";
 import type { LastingSubnets } from "./lasting_subnets.ts";
@@ -53,6 +55,7 @@ export class ReconciledOverlay implements Overlay {
   readonly #subnets: LastingSubnets | undefined;
   readonly #managers: (() => readonly string[]) | undefined;
   readonly #beforeChange: (() => void) | undefined;
+  readonly #beforeTunnels: ((paths: readonly string[]) => void) | undefined;
   readonly #origins = new WeakMap<Desired, Origin>();
   readonly #lacksIpv6: boolean;
   #status = NOTHING;
@@ -71,6 +74,10 @@ export class ReconciledOverlay implements Overlay {
       readonly managers?: () => readonly string[];
       /** Called before the kernel gets a new desired state. */
       readonly beforeChange?: () => void;
+      /** Called with the namespaces of the devices' tunnels, before the kernel gets them. */
+      readonly beforeTunnels?: (paths: readonly string[]) => void;
+      /** The state directory. */
+      readonly files?: NodeFiles;
     },
     onStatus: (status: OverlayStatus) => void,
   ) {
@@ -80,10 +87,17 @@ export class ReconciledOverlay implements Overlay {
     this.#subnets = options.subnets;
     this.#managers = options.managers;
     this.#beforeChange = options.beforeChange;
+    this.#beforeTunnels = options.beforeTunnels;
     this.#lacksIpv6 = !hasIpv6(options.host);
     this.#reconciler = new Reconciler({ ...options, onResult: (result) => this.#take(result) });
     this.#names?.useGate(this.#reconciler.nameGate);
     if (this.#names) this.#reconciler.useBorderFile(this.#names.borderFile);
+    if (options.files) this.devices.useFile(new JsonFile(options.files, DEVICES_FILE));
+  }
+
+  /** The tunnels of laptops and phones. */
+  get devices(): Reconciler["devices"] {
+    return this.#reconciler.devices;
   }
 
   /** The newest status. */
@@ -92,7 +106,10 @@ export class ReconciledOverlay implements Overlay {
   }
 
   /** Sets what the kernel should have. Only the latest call counts. */
-  setDesired(projection: Projection, local: readonly LocalEndpoint[]): void {
+  setDesired(projection: Projection, attached: readonly LocalEndpoint[]): void {
+    const ofDevices = deviceEndpointsOf(projection);
+    const local = ofDevices.length === 0 ? attached : [...attached, ...ofDevices];
+    this.#beforeTunnels?.(ofDevices.map(({ target }) => target.path));
     this.#beforeChange?.();
     this.#names?.update(projection, local);
     const { possible, faults } = this.#lacksIpv6

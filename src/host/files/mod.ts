@@ -16,6 +16,7 @@ export { JsonFile, jsonLine } from "./json_file.ts";
 export { forgetJoin, forgetMembership } from "./membership.ts";
 export {
   BORDER_FILE,
+  DEVICES_FILE,
   FAILURES_FILE,
   FALLBACK_DIRECTORY,
   FALLBACK_VETO_FILE,

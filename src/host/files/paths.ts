@@ -25,6 +25,9 @@ export const SUBNETS_FILE = "subnets.json";
 /** The file that lists what this host must never send in the clear, and its copy. After a restore, nothing else has that list. */
 export const PINS_FILES = ["encryption-pins.json", "encryption-pins.copy.json"] as const;
 
+/** The file in a device host's state directory with the blocked devices and the last known time. */
+export const DEVICES_FILE = "devices.json";
+
 /** The file of both directories with the last projection. */
 export const PROJECTION_FILE = "projection.json";
 
@@ -82,6 +85,8 @@ export const MEMBERSHIP_ENTRIES = [
   TRIALS_FILE,
   `${TRIALS_FILE}.new`,
   SUBNETS_FILE,
+  DEVICES_FILE,
+  `${DEVICES_FILE}.new`,
   ...PINS_FILES.flatMap((name) => [name, `${name}.new`]),
   LAST_ADDRESSES_FILE,
   `${LAST_ADDRESSES_FILE}.new`,

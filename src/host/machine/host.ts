@@ -166,6 +166,11 @@ export class MachineHost implements Host {
     return openNetlinkSocket({ family: "netfilter", namespace: own(namespace) });
   }
 
+  /** A generic netlink socket in a namespace that this object has opened. */
+  openGenericTransport(namespace: Namespace): Transport {
+    return openNetlinkSocket({ family: "generic", namespace: own(namespace) });
+  }
+
   /** Follows multicast groups of xfrm or nf_tables in one namespace. */
   watchOthers(
     namespace: Namespace,

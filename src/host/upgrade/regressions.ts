@@ -15,6 +15,8 @@ const REGRESSIONS: ReadonlySet<string> = new Set<FaultCode>([
   "bridge-names",
   "by-tcp",
   "cleartext-dropped",
+  "device-blocks-unreadable",
+  "device-tunnel-down",
   "docker",
   "endpoint-incomplete",
   "few-descriptors",

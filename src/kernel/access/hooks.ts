@@ -94,6 +94,12 @@ export const HOOKS = {
     forward: closed("forward", FILTER),
     postrouting: nat("postrouting", SRCNAT),
   },
+  devices: {
+    prerouting: filter("prerouting", FILTER),
+    input: filter("input", FILTER),
+    forward: closed("forward", FILTER),
+    postrouting: nat("postrouting", SRCNAT),
+  },
   gateway: {
     sources: closed("prerouting", BEFORE_DEFRAG, "sources"),
     prerouting: nat("prerouting", DSTNAT),

@@ -139,6 +139,8 @@ export interface Host {
   openXfrmTransport(namespace: Namespace): Transport;
   /** An nf_tables socket. @throws when the kernel has no nfnetlink */
   openNftTransport(namespace: Namespace): Transport;
+  /** A generic netlink socket. */
+  openGenericTransport(namespace: Namespace): Transport;
   /**
    * Follows multicast groups (`RTNLGRP_…`) of a namespace, and of all namespaces that have an nsid in it.
    * Callbacks come from the event loop.

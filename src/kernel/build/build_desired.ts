@@ -9,6 +9,7 @@ import {
   subnetsBeside,
 } from "../../protocol/mod.ts";
 import { buildBorder } from "../border/mod.ts";
+import { buildDeviceTunnels } from "./build_devices.ts";
 import { buildGateway } from "./build_gateway.ts";
 import { buildIpsec } from "./build_ipsec.ts";
 import { buildNetworks, type BuiltNetwork } from "./build_networks.ts";
@@ -54,8 +55,13 @@ export function buildDesired(
     ...(network.services &&
       { balancer: buildBalancer(projection, network, routesBehind(network, endpoints)) }),
   }));
-  const gateway = buildGateway(projection, endpoints, built.flatMap(gatewayWorkloadsOf));
-  const border = buildBorder(projection, endpoints, gateway);
+  // Devices get no egress, so their endpoints have no link to the gateway.
+  const { tunnels } = projection;
+  const workloads = tunnels === undefined
+    ? endpoints
+    : endpoints.filter(({ id }) => !tunnels.some(({ endpointId }) => endpointId === id));
+  const gateway = buildGateway(projection, workloads, built.flatMap(gatewayWorkloadsOf));
+  const border = buildBorder(projection, workloads, gateway);
   return {
     ...ipsec,
     networks: built,
@@ -63,6 +69,7 @@ export function buildDesired(
     ...(hostInterfaces.length === 0 ? {} : { hostInterfaces }),
     gateway,
     ...(border && { border }),
+    ...(tunnels && { deviceTunnels: buildDeviceTunnels(projection) }),
     subnets: ipsec.far === undefined ? subnets : withFarPrefix(subnets),
   };
 }

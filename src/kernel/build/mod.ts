@@ -11,3 +11,4 @@
  * @module
  */
 export { buildDesired } from "./build_desired.ts";
+export { deviceEndpointsOf } from "./build_devices.ts";

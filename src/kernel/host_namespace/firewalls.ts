@@ -279,8 +279,10 @@ function describeDrops(
     names.add(`chain ${USER_CHAIN}`);
   }
   const culprits = names.size > 0 ? [...names].join(" or ") : "another program's rules";
+  const links = linksOf(share);
+  const traffic = links.length === 0 ? "them" : `traffic to and from ${links.join(" and ")}`;
   const remedy = others.some(({ table }) => table.name === FIREWALLD.name)
     ? `run: ${firewalldRemedy}`
-    : `configure ${culprits} to accept traffic to and from ${linksOf(share).join(" and ")}`;
+    : `configure ${culprits} to accept ${traffic}`;
   return `this host's firewall drops connections ${where}: ${remedy}`;
 }

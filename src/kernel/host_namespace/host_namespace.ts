@@ -297,7 +297,7 @@ export class HostNamespace {
     const links = [
       ...new Set([...state.links, ...all.flatMap(linksOf), ...ofGateway ? [GATEWAY_LINK] : []]),
     ];
-    if (links.length === 0 && !known?.length) {
+    if (links.length === 0 && !known?.length && !shares.devices) {
       state.polled = [];
       return this.#planTables(family, shares, null, state.table);
     }
@@ -382,6 +382,7 @@ export class HostNamespace {
       all,
       (link): HostFeature => link === GATEWAY_LINK ? "gateway" : "interfaces",
     );
+    if (shares.devices) byFeature.set("devices", []);
     return [...byFeature].map(([feature, links]) => (
       { family, feature, links, share: shares[feature] ?? null }
     ));
@@ -419,7 +420,9 @@ export class HostNamespace {
 
 function initialState(): FamilyState {
   const nothing = { table: null, opened: null, failure: null };
-  return { ...nothing, shares: {}, links: [], hasLostRules: false, polled: [], addressed: "" };
+  // Only a device host makes an offer for devices.
+  const shares = { devices: null };
+  return { ...nothing, shares, links: [], hasLostRules: false, polled: [], addressed: "" };
 }
 
 /** A step that changes nothing in the kernel. It notes that the steps before it were done. */

@@ -31,6 +31,16 @@ export function planWishes(
   { links, waysOut, withIpv4 }: ObservedHost,
 ): readonly FirewallWish[] {
   const { input = [], forward = [] } = openings ?? {};
+  // A feature without links opens nothing. It only needs to know which chains may drop packets for its ports.
+  if (known.length === 0) {
+    return [{
+      hook: "input",
+      families: [family === 4 ? "ip" : "ip6", "inet"],
+      position: "last",
+      known: [],
+      wanted: [],
+    }];
+  }
   const isGateway = known.includes(GATEWAY_LINK);
   const position = isGateway ? "first" : "last";
   const formerWaysOut = family === 4 ? waysOut : [...links.values()].map(({ name }) => name);

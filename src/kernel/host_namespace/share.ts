@@ -1,7 +1,7 @@
 import type { NftChain, NftRule, NftSet } from "../../lib/netlink/mod.ts";
 
 /** What has a share in the host's namespace. At each hook, their rules come in this order. */
-export const FEATURES = ["interfaces", "containers", "gateway"] as const;
+export const FEATURES = ["interfaces", "containers", "gateway", "devices"] as const;
 
 /** One of {@linkcode FEATURES}. */
 export type HostFeature = typeof FEATURES[number];

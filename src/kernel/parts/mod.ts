@@ -24,3 +24,4 @@ export { NetworkPart } from "./network_part.ts";
 export { RefusalPart } from "./refusal_part.ts";
 export { SubnetPart } from "./subnet_part.ts";
 export { TrackingPart } from "./tracking_part.ts";
+export { LazyDevicePart } from "./lazy_device_part.ts";

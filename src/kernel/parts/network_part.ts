@@ -51,12 +51,14 @@ export class NetworkPart implements KernelPart {
     return this.#options.sandboxes.renamed();
   }
 
-  look({ names, isOverAll, full, wanted }: Round): Promise<void> {
+  look({ names, isOverAll, full, wanted, desired }: Round): Promise<void> {
     const { sandboxes } = this.#options;
     if (isOverAll) {
       for (const name of full ? sandboxes.list() : sandboxes.names) names.add(name);
       for (const name of wanted.networks.keys()) names.add(name);
     }
+    // The namespace of a tunnel that is not wanted is removed here, like a leftover sandbox.
+    for (const { namespace } of desired.deviceTunnels ?? []) names.delete(namespace);
     return Promise.resolve();
   }
 

@@ -6,6 +6,7 @@ import type {
   ProjectedOptions,
   ProjectedRoute,
   ProjectedRules,
+  ProjectedTunnel,
   Switchover,
   WorkloadTarget,
 } from "../../model/mod.ts";
@@ -48,6 +49,17 @@ export interface Desired extends DesiredIpsec {
   readonly heldTransit?: IpsecNetwork;
   /** Absent: this host can reach no host of a different site. */
   readonly far?: DesiredFar;
+  /** Absent: this host is no device host. */
+  readonly deviceTunnels?: readonly DesiredDeviceTunnel[];
+}
+
+/** The WireGuard tunnel of a network's laptops and phones. */
+export interface DesiredDeviceTunnel extends ProjectedTunnel {
+  readonly networkName: string;
+  /** The name of its namespace. */
+  readonly namespace: string;
+  /** The address of the network's name server. */
+  readonly nameServer: string;
 }
 
 /**

@@ -17,6 +17,7 @@
  */
 export type {
   Desired,
+  DesiredDeviceTunnel,
   DesiredEndpoint,
   DesiredFar,
   DesiredGrants,
@@ -52,6 +53,9 @@ export { type KernelPart, Round } from "./kernel_part.ts";
 export {
   AT_FRONT,
   BRIDGE,
+  DEVICE_LINK,
+  DEVICE_SUFFIX,
+  DEVICE_UPLINK,
   endpointAlias,
   endpointOfAlias,
   FAR_VXLAN,

@@ -76,3 +76,15 @@ export function maybePortName(name: string): boolean {
 
 /** In a sandbox: the mark of frames that pass the clients' link of the balancer. Rules judge the same packets at its other link. */
 export const AT_FRONT = 0x41474e46;
+
+/**
+ * Follows a sandbox's name in the name of the namespace with that network's WireGuard tunnel. No network has a dot in its name.
+ * The namespace is also marked like a sandbox. So an agent that does not want it, or is too old to know devices, deletes it.
+ */
+export const DEVICE_SUFFIX = ".devices";
+
+/** The WireGuard link there. The kernel would refuse a name that a link of the host has, such as `wg0`. */
+export const DEVICE_LINK = "agent_wg";
+
+/** That namespace's interface on its network. */
+export const DEVICE_UPLINK = "eth0";

@@ -362,6 +362,14 @@ const pin = z.string().regex(/^[a-z2-7]{51}[aq]$/, {
   error: "Copy the pin from `agent ca status`",
 });
 
+export const deviceBlockRequest = named(
+  "DeviceBlockRequest",
+  shape({
+    network: [reference, "ID or name of the network."],
+    name: [reference, "ID or name of the device."],
+  }),
+);
+
 export const followRequest = named(
   "FollowRequest",
   shape({

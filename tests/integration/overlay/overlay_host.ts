@@ -45,6 +45,12 @@ export class TestHost extends MachineHost {
     return super.identifyNamed(this.#prefix + name);
   }
 
+  /** The namespace of a tunnel is both one of the agent's own and a workload. */
+  override openTarget(target: WorkloadTarget): Namespace | null {
+    const [, name] = /^\/run\/netns\/(agent-.*\.devices)$/.exec(target.path ?? "") ?? [];
+    return name === undefined ? super.openTarget(target) : this.openNamed(name);
+  }
+
   override createNamed(name: string, prepare: (namespace: Namespace) => void): NetworkNamespace {
     return super.createNamed(this.#prefix + name, (namespace) => {
       addTunnels(this.openTransport(namespace));

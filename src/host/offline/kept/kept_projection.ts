@@ -87,6 +87,8 @@ export class KeptProjection {
   /** Null: nothing is kept. */
   readonly #files: Readonly<Record<Place, EditedFile<ProjectionFile>>> | null;
   readonly #faults = new Map<Place, string>();
+  /** The copies that could be neither replaced nor deleted. */
+  readonly #outdated = new Set<Place>();
   #found: FoundProjection | null = null;
   /** What the copies should have; null: there should be none, or they are an earlier process's. */
   #newest: Projection | null = null;
@@ -124,6 +126,11 @@ export class KeptProjection {
   /** Why a copy could not be read or written; null: all is well. */
   get fault(): string | null {
     return this.#faults.get("disk") ?? this.#faults.get("run") ?? null;
+  }
+
+  /** The fault, if a restart could bring back a right that was taken away. */
+  get outdatedFault(): string | null {
+    return this.#outdated.size > 0 ? this.fault : null;
   }
 
   /** Takes a projection of the leader. Call it before the kernel gets that. */
@@ -235,6 +242,7 @@ export class KeptProjection {
       if (place === "disk") this.#onDisk = { content, granted: projection };
       this.#unwritten.delete(place);
       this.#faults.delete(place);
+      this.#outdated.delete(place);
     } catch (error) {
       this.#fail(place, `cannot be written: ${shortageOf(error) ?? messageOf(error)}`);
       this.#writes[place].later(RETRY_MS);
@@ -257,7 +265,9 @@ export class KeptProjection {
     try {
       this.#files?.[place].remove();
       if (place === "disk") this.#onDisk = null;
+      this.#outdated.delete(place);
     } catch (error) {
+      this.#outdated.add(place);
       this.#faults.set(
         place,
         `${PROJECTION_FILE} in ${DIRECTORIES[place]} is outdated, and cannot be deleted ` +

@@ -1,0 +1,33 @@
+import type { FaultRows } from "./row.ts";
+
+/** Faults that a device host reports. */
+export const DEVICE_HOST_FAULTS = {
+  "device-tunnel-down": {
+    notice: ({ host, subject, reason }) => ({
+      subject: "kernel",
+      tone: "bad",
+      title: `Devices cannot connect to network ${subject} on ${host}`,
+      text: `${reason}. The agent retries every 30 seconds.`,
+    }),
+  },
+  "device-blocked": {
+    notice: ({ host, subject, network }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `Device ${subject} of network ${network} is blocked on ${host}`,
+      text:
+        "Only that host knows about the block, so moving the tunnel would lift it. Remove the device, or renew it to restore its access.",
+      command: `agent device rm ${network} ${subject}`,
+    }),
+  },
+  "device-blocks-unreadable": {
+    notice: ({ host, reason }) => ({
+      subject: "workloads",
+      tone: "bad",
+      title: `All devices are cut off on ${host}`,
+      text:
+        `The list of blocked devices cannot be read: ${reason}. Remove any devices that you had blocked, ` +
+        "then delete devices.json in that host's state directory.",
+    }),
+  },
+} satisfies Partial<FaultRows>;

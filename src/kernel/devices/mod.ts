@@ -1,0 +1,25 @@
+/**
+ * The WireGuard tunnels through which laptops and phones reach a network. Only a device host loads this folder.
+ *
+ * ```
+ * laptop ═ UDP ═ agent_wg ─ namespace agent-NETWORK.devices ─ eth0 ═ network
+ * ```
+ *
+ * The namespace is an ordinary endpoint that routes the device range. A device is one peer, which binds its address to its
+ * key, and one set element, whose timeout ends its access.
+ *
+ * Contract:
+ * - Devices only open connections. Without the filter, the tunnel has no route in either direction: see `filter.ts`.
+ * - A tunnel that cannot be configured is set down. That is a fault, and does not hold up the rest of the host.
+ * - A change to one device touches no other. A restarted agent keeps the link and its sessions.
+ *
+ * ```ts
+ * import type { DevicePart } from "./mod.ts";
+ *
+ * const obstacle = (devices: DevicePart, networkId: string) => devices.preflight(networkId, 51820);
+ * ```
+ *
+ * @module
+ */
+export { DevicePart, type DevicePartOptions } from "./device_part.ts";
+export type { LedgerFile } from "./ledger.ts";
