@@ -108,6 +108,7 @@ export const Level = {
    *
    * - A switchover records the MTU from before it, and hosts accept that size until all of them send the new one.
    * - A network can have devices, and a rule can name them. Their host gets the tunnel, and answers questions about it.
+   * - The wording of a rejection no longer counts towards a worker's quota of remembered responses.
    * - The leader can ask a host for its log.
    * - A host on a slow line asks for more time between its reports.
    * - Tunnels copy the inner DSCP to the outer header, unless the setting `copyDscp` is `off`.

@@ -134,7 +134,7 @@ export function applyEntry(tables: Tables, requests: AnsweredRequests, entry: un
   tables.timeMs = at;
   tables.steadyMs = Math.max(tables.steadyMs, steadyMs);
   requests.drop(tables.steadyMs);
-  const verdict = requests.judge(envelope.value, tables.steadyMs);
+  const verdict = requests.judge(envelope.value, tables.steadyMs, tables.level);
   if (verdict.kind !== "new") {
     return {
       outcome: verdict.outcome,

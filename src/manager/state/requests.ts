@@ -1,5 +1,6 @@
 import { plainDuration } from "../../base/mod.ts";
 import type { CommandEntry, Outcome, RequestRecord } from "../../model/mod.ts";
+import { RecordQuota } from "./nodes/record_quota.ts";
 
 /** How long a generated id is remembered, and how old its request may be. */
 export const GENERATED_TTL_MS = 60_000;
@@ -16,8 +17,6 @@ export const MAX_AHEAD_MS = 10 * 60 * 1000;
 const MAX_DROPPED = 1000;
 /** Maximum number of records from ahead that an entry moves out of the way. */
 const MAX_MOVED = 4;
-/** Maximum size of the records of one worker, of each kind, in characters of JSON: about 7,000 new endpoints. */
-const MAX_WORKER_SIZE = 4_000_000;
 
 /** The role in the principal of a node. */
 const NODE = /^(manager|worker):/;
@@ -48,11 +47,10 @@ export class AnsweredRequests {
   /** The keyed records that answer for all nodes. */
   readonly #shared = new Map<string, RequestRecord>();
   readonly #keyedCount = new Map<string, number>();
-  /** Size of the records of each worker. */
-  readonly #sizes = { generated: new Map<string, number>(), keyed: new Map<string, number>() };
+  readonly #quotas = { generated: new RecordQuota(), keyed: new RecordQuota() };
 
   /** Tells whether a request is new at this time. Call it before the request is done. */
-  judge(envelope: RequestFields, timeMs: number): Verdict {
+  judge(envelope: RequestFields, timeMs: number, level: number): Verdict {
     const { from, principal } = envelope;
     const ageMs = from === null ? 0 : timeMs - from;
     if (ageMs > GENERATED_TTL_MS) {
@@ -90,9 +88,7 @@ export class AnsweredRequests {
           "day. Try again later, or omit the key",
       );
     }
-    if (
-      (this.#sizes[from === null ? "keyed" : "generated"].get(principal) ?? 0) >= MAX_WORKER_SIZE
-    ) {
+    if (this.#quotas[from === null ? "keyed" : "generated"].isExhausted(principal, level)) {
       return refuse(
         "too-many-requests",
         "This worker has sent too many requests recently. Try again later",
@@ -123,7 +119,7 @@ export class AnsweredRequests {
   /** Adds a record as the newest. */
   restore(record: RequestRecord, records: Map<string, RequestRecord>): void {
     records.set(keyOf(record), record);
-    this.#weigh(record, records, 1);
+    this.#quotaOf(records).add(record);
     if (records === this.keyed) {
       // A worker that guesses a key must not make the request of a different host fail.
       const isShared = record.outcome.ok
@@ -167,21 +163,13 @@ export class AnsweredRequests {
     return record !== undefined && record.expiresAtMs >= timeMs ? record : undefined;
   }
 
-  /**
-   * The size includes a rejection's message, and all managers must reach {@linkcode MAX_WORKER_SIZE} at the same entry.
-   * So a rejection that a worker's command can get must keep its length from one release to the next.
-   */
-  #weigh(record: RequestRecord, records: Map<string, RequestRecord>, sign: 1 | -1): void {
-    if (!record.principal.startsWith("worker:")) return;
-    const sizes = this.#sizes[records === this.keyed ? "keyed" : "generated"];
-    const size = (sizes.get(record.principal) ?? 0) + sign * JSON.stringify(record).length;
-    if (size > 0) sizes.set(record.principal, size);
-    else sizes.delete(record.principal);
+  #quotaOf(records: Map<string, RequestRecord>): RecordQuota {
+    return this.#quotas[records === this.keyed ? "keyed" : "generated"];
   }
 
   #forget(key: string, record: RequestRecord, records: Map<string, RequestRecord>): void {
     records.delete(key);
-    this.#weigh(record, records, -1);
+    this.#quotaOf(records).remove(record);
     if (records !== this.keyed) return;
     if (this.#shared.get(sharedKeyOf(record)) === record) this.#shared.delete(sharedKeyOf(record));
     const left = (this.#keyedCount.get(record.principal) ?? 0) - 1;
