@@ -30,6 +30,12 @@ export function hangingIndent(heading: string, lines: readonly string[]): string
   return lines.map((line, index) => `${index === 0 ? heading : " ".repeat(heading.length)}${line}`);
 }
 
+/** Formats a paragraph after `heading`. Without `columns`, it stays on one line. */
+export function formatParagraph(heading: string, text: string, columns?: number): string {
+  const lines = columns === undefined ? [text] : wrapMessage(text, columns - heading.length);
+  return `${hangingIndent(heading, lines).join("\n")}\n`;
+}
+
 /**
  * Formats an error. On a terminal, the problem, the fix and the details each start on a new line.
  *

@@ -1,4 +1,4 @@
-import { hangingIndent, wrapMessage } from "./layout.ts";
+import { formatParagraph } from "./layout.ts";
 
 /** A table as text: columns as wide as their content, two spaces apart, without lines. */
 export function formatTable(
@@ -20,12 +20,9 @@ export function formatFacts(
   columns?: number,
 ): string {
   const width = Math.max(...facts.map(([name]) => name.length));
-  return facts.flatMap(([name, value]) => {
-    const heading = `${name.padEnd(width)}  `;
-    const cell = inOneCell(value);
-    const lines = columns === undefined ? [cell] : wrapMessage(cell, columns - heading.length);
-    return hangingIndent(heading, lines);
-  }).map((line) => `${line}\n`).join("");
+  return facts.map(([name, value]) =>
+    formatParagraph(`${name.padEnd(width)}  `, inOneCell(value), columns)
+  ).join("");
 }
 
 /** `zone=a,tier=web`, or `-`. A value that could pass for more than one value is in quotes. */

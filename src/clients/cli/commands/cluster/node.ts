@@ -246,7 +246,8 @@ function formatNodes(nodes: readonly NodeView[], columns?: number): string {
     upgradeNotices(nodes),
     tcpNotices(nodes),
   ].map((group) => formatNotices(group, columns));
-  return table + faults.join("") + notices.join("") + nodes.map(formatUnguarded).join("");
+  return table + faults.join("") + notices.join("") +
+    nodes.map((node) => formatUnguarded(node, columns)).join("");
 }
 
 function formatNodeLabels({ labels, claimedLabels }: NodeView): string {
@@ -283,6 +284,6 @@ function formatNode(node: NodeView, columns?: number): string {
     ...(node.machine?.serialNumber === undefined
       ? []
       : [["Claimed serial number", node.machine.serialNumber] as const]),
-  ], columns) + formatIpsec(node.ipsec) + formatUnguarded(node) +
+  ], columns) + formatIpsec(node.ipsec) + formatUnguarded(node, columns) +
     formatNotices(nodeFaultNotices(node), columns);
 }

@@ -1,6 +1,6 @@
 import type { CheckupLine, Notice } from "../../../../health/mod.ts";
 import type { NodeView } from "../../../../protocol/schema/mod.ts";
-import { hangingIndent, wrapMessage } from "../../layout.ts";
+import { formatParagraph, hangingIndent, wrapMessage } from "../../layout.ts";
 import { inOneCell } from "../../table.ts";
 
 /** The sign before a line. */
@@ -37,8 +37,10 @@ export function formatNotices(notices: readonly Notice[], columns?: number): str
 /** A line for each reason why a host does not guard some of its networks; empty when it guards all. */
 export function formatUnguarded(
   { hostname, unguarded }: Pick<NodeView, "hostname" | "unguarded">,
+  columns?: number,
 ): string {
   return unguarded.map(({ networkNames, reason }) =>
-    `\n${hostname} does not guard ${networkNames.join(", ")}: ${reason}\n`
+    "\n" +
+    formatParagraph("", `${hostname} does not guard ${networkNames.join(", ")}: ${reason}`, columns)
   ).join("");
 }

@@ -139,8 +139,8 @@ const create = command("create", {
     const network = await (options.ifNotExists
       ? ensureNetwork(agent, request, { force })
       : agent.createNetwork(request, { force }));
-    print(ports, format, network, () =>
-      formatNetwork(network, new Map()));
+    print(ports, format, network, (columns) =>
+      formatNetwork(network, new Map(), columns));
     for (const warning of labelWarnings(network, labels)) note(ports, warning);
     if (kubernetes) note(ports, `On each Kubernetes node, run: agent kubernetes enable ${name}`);
     if (encrypted && !internal) {
@@ -214,9 +214,10 @@ const inspect = command("inspect", {
       ports,
       options.format,
       { ...network, endpoints, ...(routes.length > 0 && { routes }) },
-      () =>
-        formatNetwork(network, names) + formatWithoutWayOut(network, endpoints, nodes) +
-        formatNewestCheck(check, names) + "\n" + formatTable(
+      (columns) =>
+        formatNetwork(network, names, columns) +
+        formatWithoutWayOut(network, endpoints, nodes, columns) +
+        formatNewestCheck(check, names, columns) + "\n" + formatTable(
           ENDPOINT_HEADINGS,
           endpoints.map((endpoint: EndpointView) => endpointRow(endpoint, names)),
         ) + (routes.length === 0 ? "" : `\n${formatRoutes(routes, names)}`),

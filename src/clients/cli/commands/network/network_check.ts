@@ -7,6 +7,7 @@ import { pause } from "../../api/poll.ts";
 import { argument, command } from "../../command.ts";
 import { CommandError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
+import { formatParagraph } from "../../layout.ts";
 import { client, reference } from "../../options.ts";
 import { note, print } from "../../print.ts";
 import { formatTable } from "../../table.ts";
@@ -34,7 +35,8 @@ export const check = command("check", {
   run: async (ports, { runDir, format, network }) => {
     const agent = await clusterClient(ports, runDir);
     const finished = await finish(agent, await agent.checkNetwork(network));
-    const text = format === "json" ? "" : await describe(agent, finished);
+    const { columns } = ports.process.stdout;
+    const text = format === "json" ? "" : await describe(agent, finished, columns);
     print(ports, format, finished, () => text);
     const { directions, passed } = finished;
     if (directions === 0 && format === "text") {
@@ -45,7 +47,11 @@ export const check = command("check", {
 });
 
 /** The result of a check as text. */
-async function describe(agent: AgentClient, finished: NetworkCheckView): Promise<string> {
+async function describe(
+  agent: AgentClient,
+  finished: NetworkCheckView,
+  columns?: number,
+): Promise<string> {
   const nodes = await agent.nodes();
   const checked = await agent.network(finished.networkId);
   const { id, name, defaultAction } = checked;
@@ -53,8 +59,9 @@ async function describe(agent: AgentClient, finished: NetworkCheckView): Promise
   const refusals = defaultAction === "deny"
     ? refusalNotices(checked, await agent.ruleCounts(id))
     : [];
-  return formatCheck(finished, namesOf([], nodes)) + formatUnguardedOn(name, nodes) +
-    await describeErrors(agent, finished, nodes) + formatNotices(refusals);
+  return formatCheck(finished, namesOf([], nodes), columns) +
+    formatUnguardedOn(name, nodes, columns) +
+    await describeErrors(agent, finished, nodes, columns) + formatNotices(refusals, columns);
 }
 
 /** What the hosts of the network report themselves. No frame shows that a firewall closes the way out. */
@@ -62,23 +69,24 @@ async function describeErrors(
   agent: AgentClient,
   { networkId }: NetworkCheckView,
   nodes: readonly NodeView[],
+  columns?: number,
 ): Promise<string> {
   const faulty = nodes.filter(({ lastError }) => lastError !== null);
   if (faulty.length === 0) return "";
   const members = new Set((await agent.endpoints(networkId)).map(({ nodeId }) => nodeId));
   return faulty.filter(({ id }) => members.has(id)).map(({ hostname, lastError }) =>
-    `\n${hostname}: ${lastError}\n`
+    "\n" + formatParagraph("", `${hostname}: ${lastError}`, columns)
   ).join("");
 }
 
 /** A line for each host that does not guard the network. */
-function formatUnguardedOn(network: string, nodes: readonly NodeView[]): string {
+function formatUnguardedOn(network: string, nodes: readonly NodeView[], columns?: number): string {
   return nodes.map(({ hostname, unguarded }) =>
     formatUnguarded({
       hostname,
       unguarded: unguarded.filter(({ networkNames }) => networkNames.includes(network))
         .map(({ reason }) => ({ networkNames: [network], reason })),
-    })
+    }, columns)
   ).join("");
 }
 
@@ -97,15 +105,25 @@ export async function newestCheck(
 }
 
 /** Known faults between the hosts of a network, or a line that there are none. */
-export function formatNewestCheck(check: NetworkCheckView | null, names: Names): string {
+export function formatNewestCheck(
+  check: NetworkCheckView | null,
+  names: Names,
+  columns?: number,
+): string {
   if (check === null) return "";
   const { faults, finishedAt } = check;
   if (faults.length === 0) {
     const when = finishedAt === null ? "being checked now" : `last checked ${finishedAt}`;
-    return `\nNo known faults between this network's hosts (${when}); run agent network check to test all pairs\n`;
+    const text =
+      `No known faults between this network's hosts (${when}); run agent network check to test all pairs`;
+    return `\n${formatParagraph("", text, columns)}`;
   }
   const lines = faults.map(({ from, to, small, full }) =>
-    `- ${names.get(from) ?? from} to ${names.get(to) ?? to}: ${adviceOf(small) ?? adviceOf(full)}\n`
+    formatFault(
+      `${names.get(from) ?? from} to ${names.get(to) ?? to}: `,
+      small.reason === null ? full : small,
+      columns,
+    )
   );
   return `\nPackets do not arrive:\n${lines.join("")}`;
 }
@@ -133,11 +151,16 @@ async function finish(agent: AgentClient, begun: NetworkCheckView): Promise<Netw
 }
 
 /** A line for each direction, and one for each reason. */
-function formatCheck({ directions, passed, verdicts }: NetworkCheckView, names: Names): string {
+function formatCheck(
+  { directions, passed, verdicts }: NetworkCheckView,
+  names: Names,
+  columns?: number,
+): string {
   const nameOf = (id: string) => names.get(id) ?? id;
   const reasons = new Set(
-    verdicts.flatMap(({ small, full }) => [adviceOf(small), adviceOf(full)])
-      .filter((reason) => reason !== null),
+    verdicts.flatMap(({ small, full }) => [small, full])
+      .filter(({ reason }) => reason !== null)
+      .map((verdict) => formatFault("", verdict, columns)),
   );
   const hasPaths = verdicts.some(({ path }) => path !== undefined);
   const hasLoss = verdicts.some(({ loss }) => loss !== undefined);
@@ -165,11 +188,14 @@ function formatCheck({ directions, passed, verdicts }: NetworkCheckView, names: 
     ),
     left > 0 ? `(and ${left} more)\n` : "",
     `${passed} of ${directions} directions work\n`,
-    ...[...reasons].map((reason) => `- ${reason}\n`),
+    ...reasons,
   ].join("");
 }
 
-/** The reason of a verdict, and its command. */
-function adviceOf({ reason, command }: ProbeVerdict): string | null {
-  return command === undefined ? reason : `${reason}: ${command}`;
+/** A list item with a verdict's reason. On a terminal, its command gets its own line and is never wrapped. */
+function formatFault(prefix: string, { reason, command }: ProbeVerdict, columns?: number): string {
+  const text = `${prefix}${reason}`;
+  if (command === undefined) return formatParagraph("- ", text, columns);
+  if (columns === undefined) return `- ${text}: ${command}\n`;
+  return `${formatParagraph("- ", text, columns)}  → ${command}\n`;
 }

@@ -2,11 +2,13 @@ import assert from "node:assert/strict";
 import { network } from "../../../../health/testing/observation.ts";
 import type { NetworkCheckView } from "../../../../protocol/schema/mod.ts";
 import { EXIT_CODES } from "../../exit.ts";
+import { main } from "../../main.ts";
 import {
   AgentDouble,
   type Answers,
   CLEAN,
   InTurn,
+  portsOf,
   problem,
   type Ran,
   runLine,
@@ -128,3 +130,48 @@ Deno.test("a lost check and a check without hosts are reported", CLEAN, async ()
   assert.equal(empty.code, EXIT_CODES.ok);
   assert.match(empty.stderr, /^Nothing to check/);
 });
+
+for (const verb of ["check", "inspect"]) {
+  Deno.test(
+    `network ${verb} wraps notices on a terminal, and keeps commands whole`,
+    CLEAN,
+    async () => {
+      const reason = "a long explanation ".repeat(8).trim();
+      const command = `ssh host2 ufw allow ${"19999/udp ".repeat(8).trim()}`;
+      const fault = { outcome: "firewall", reason, command };
+      const faults = [{ from: HOST1, to: HOST2, small: OK, full: fault }];
+      const failed = { ...WELL, passed: 1, verdicts: faults, faults };
+      const unguarded = [{ networkNames: ["bank"], reason }];
+      const host = { id: HOST1, hostname: "host1", lastError: reason, gateway: reason, unguarded };
+      const endpoint = {
+        id: "e",
+        nodeId: HOST1,
+        networkId: ID,
+        ip: "10.0.0.2",
+        mac: "-",
+        attachment: "attached",
+        aliases: [],
+        ports: [],
+      };
+      await using agent = new AgentDouble({
+        ...NODES,
+        "GET /v1/nodes?limit=1000": { items: [host], next: null },
+        "GET /v1/networks/bank": network({ id: ID, name: "bank" }, {}),
+        [`GET /v1/networks/${ID}/endpoints?limit=1000`]: { items: [endpoint], next: null },
+        [BEGIN]: failed,
+        [LOOK]: failed,
+      });
+      const line = `network ${verb} bank --run-dir ${agent.runDir}`;
+      const piped = await runLine(line);
+      assert(piped.stdout.includes(`${reason}: ${command}\n`), piped.stderr);
+
+      const { ports, said } = portsOf({});
+      ports.process.stdout.columns = 60;
+      await main(line.split(" "), ports);
+      const lines = said.stdout.split("\n");
+      assert.deepEqual(lines.filter((one) => one.includes("explanation") && one.length > 60), []);
+      assert.equal(said.stdout.match(/explanation/g).length, verb === "check" ? 24 : 16);
+      assert(lines.includes(`  → ${command}`));
+    },
+  );
+}

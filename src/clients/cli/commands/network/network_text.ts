@@ -16,7 +16,7 @@ export const AWAY_MEANS =
   "any that are permanently gone (agent node rm)";
 
 /** A network as text. Hosts are shown by name if `names` has them. */
-export function formatNetwork(network: NetworkView, names: Names): string {
+export function formatNetwork(network: NetworkView, names: Names, columns?: number): string {
   const { id, name, subnet, vni, encryption, allowedNodes, labels, createdAt } = network;
   const { unguardedNodes, internal, kubernetes, subnet6, multicast, defaultAction } = network;
   const facts = formatFacts([
@@ -64,7 +64,7 @@ export function formatNetwork(network: NetworkView, names: Names): string {
       : [["May be unguarded on", formatNames(unguardedNodes, names)] as const]),
     ["Labels", formatLabels(labels)],
     ["Created", createdAt],
-  ]);
+  ], columns);
   return encryption === null ? facts : `${facts}\n${formatEpochs(encryption, names)}`;
 }
 
@@ -73,10 +73,11 @@ export function formatWithoutWayOut(
   { internal }: NetworkView,
   endpoints: readonly EndpointView[],
   nodes: readonly NodeView[],
+  columns?: number,
 ): string {
   if (internal) return "";
   const hosts = new Set(endpoints.map(({ nodeId }) => nodeId));
-  return formatNotices(lackingNotices("gateway", nodes.filter(({ id }) => hosts.has(id))));
+  return formatNotices(lackingNotices("gateway", nodes.filter(({ id }) => hosts.has(id))), columns);
 }
 
 /** Names of hosts, or a dash. */

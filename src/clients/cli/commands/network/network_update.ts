@@ -189,7 +189,7 @@ export const update = command("update", {
     const wanted = cancelEncryption ? "plain" : "encrypted";
     const view = wait ? await untilSwitchoverEnds(ports, agent, changed, wanted) : changed;
     const nodes = format === "json" ? [] : await agent.nodes();
-    print(ports, format, view, () => formatNetwork(view, namesOf([], nodes)));
+    print(ports, format, view, (columns) => formatNetwork(view, namesOf([], nodes), columns));
     const hasGrown = options.grow || options.addedSubnets.length > 0;
     if (
       (hasGrown || (extensions.ipv6 ?? extensions.subnet6) !== undefined) &&
