@@ -54,7 +54,7 @@ Deno.test("a fault that only the leader finds has its line, and no network befor
       ["internal: true", /cannot be changed on an existing network/],
       ["routes: [{prefix: 192.168.7.0/24, node: host9}]", /no node "host9"/],
       ["routes: [{prefix: 10.64.9.0/24, node: host2}]", /overlaps the pool/],
-      ["rules: [{from: a, to: b, ports: [90-80]}]", /ends before it begins/],
+      ["rules: [{from: a, to: b, ports: [90-80]}]", /lower port must come first/],
       ["services: [{name: a, ports: [{port: 1}], addresses: [192.168.7.1]}]", /No route/],
     ] as const
   ) {

@@ -94,8 +94,9 @@ export function checkupOf(observation: Observation): readonly CheckupLine[] {
 function abilitiesOf(host: HostStatus): string {
   const lacks = (["encryption", "gateway"] as const).filter((ability) => host[ability] !== "ok");
   if (lacks.length === 0) return "The kernel supports encryption and published ports";
-  return `The kernel supports this host's networks, but has no ${lacks.join(" and no ")}: see ` +
-    "`agent status`";
+  return `The kernel supports this host's networks, but has no ${
+    lacks.join(" and no ")
+  }. See \`agent status\``;
 }
 
 /** The leader has the results of checks. Where one fault stops the packets, a second one may be behind it. */

@@ -163,7 +163,7 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
   ],
   "a manager that has just departed": [
     { authority: authority({ rotation: "due", knownTo: ["host4"] }) },
-    "warn: The root CA has yet to be replaced",
+    "warn: The root CA has not been replaced yet",
   ],
   "a manager that has departed without a rotation": [
     { authority: authority({ knownTo: ["host4"] }) },

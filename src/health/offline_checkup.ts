@@ -48,8 +48,8 @@ const RISKS: Readonly<Record<string, Words>> = {
     tone: "warn",
     title: `After a reboot with the leader reachable, ${listed(containers)} would change addresses`,
     text: "Docker before version 29 does not tell the agent which container is starting. " +
-      "A host that is powered off when the addresses change, and then boots offline, does not " +
-      "learn the new ones. Use --ip, or upgrade Docker.",
+      "Hosts that miss the change and then boot offline keep using the old addresses. " +
+      "Use --ip, or upgrade Docker.",
   }),
   "no-spares": (networks) => ({
     subject: "workloads",

@@ -8,9 +8,8 @@ export function contestedNotices({ hostname, contestedAddresses }: NodeView): No
     subject: "workloads",
     tone: "warn",
     title: `${hostname} may still use ${listed(contestedAddresses)}`,
-    text: `These addresses were reassigned to workloads on other hosts, and ${hostname} has ` +
-      "not confirmed the change. If it is running offline, hosts that are offline with it " +
-      "still reach the old workloads. This warning clears when the host reconnects to the " +
-      "leader or is removed.",
+    text: `These addresses were reassigned to workloads on other hosts, and ${hostname} has not ` +
+      "confirmed the change. If it is running offline, its offline peers still reach the old " +
+      "workloads. This warning clears when the host reconnects to the leader or is removed.",
   }];
 }

@@ -65,7 +65,8 @@ export function* rolloutNotices(
   for (const one of earlierRollouts.filter(({ hosts }) => hosts.length > 0)) {
     yield* noticesOfRollout(
       one,
-      `Late hosts will not get this version. Run \`agent upgrade resume ${one.version}\` or \`agent upgrade cancel ${one.version}\`.`,
+      "Hosts that reconnect or join later will not get this version. " +
+        `Run \`agent upgrade resume ${one.version}\` or \`agent upgrade cancel ${one.version}\`.`,
     );
   }
 }
@@ -79,7 +80,7 @@ function* noticesOfWithdrawal({ version, hosts }: WithdrawalView): Iterable<Noti
       listed(hosts.map(({ hostname }) => hostname))
     }`,
     text: stuck === undefined
-      ? "Workers return to their previous program once they reach the leader."
+      ? "Workers revert to their previous version once they reach the leader."
       : `On ${stuck.hostname}: ${sentence(stuck.detail)} Roll out a newer release.`,
   };
 }

@@ -63,9 +63,10 @@ function withheldNotices({ hostname, withheldNetworks }: NodeView): Notice[] {
     subject: "versions",
     tone: "bad",
     title: `${hostname} is excluded from ${listed(withheldNetworks)}`,
-    text: "The host's agent is too old for these networks' routes, IPv6, multicast or rules, " +
-      "and would allow traffic that it should block, so its workloads are disconnected from " +
-      `them. Upgrade ${hostname}, and restart the workloads.`,
+    text:
+      "The host's workloads are disconnected from these networks, because its agent is too old " +
+      "to enforce their routes, IPv6, multicast or rules. " +
+      `Upgrade ${hostname}, and restart the workloads.`,
   }];
 }
 

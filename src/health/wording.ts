@@ -259,7 +259,7 @@ export const countersUnread = (host: string, reason: string): Notice => ({
   subject: "keys",
   tone: "warn",
   title: `${host} cannot read its IPsec counters`,
-  text: `${sentence(reason)} Dropped packets on that host will go unnoticed.`,
+  text: `${sentence(reason)} Packet drops on this host are not being monitored.`,
 });
 
 // Certificates
@@ -267,7 +267,7 @@ export const countersUnread = (host: string, reason: string): Notice => ({
 export const rotationDue = (): Notice => ({
   subject: "certificates",
   tone: "warn",
-  title: "The root CA has yet to be replaced",
+  title: "The root CA has not been replaced yet",
   text: "No host can join until the root CA is replaced. " +
     "This normally takes a few seconds. If it takes longer, check the leader's log.",
 });

@@ -102,7 +102,8 @@ export function notesOnDeploy({ services }: ComposeFile): string[] {
     ...noteOn(
       (one) => (one?.ports ?? []).flatMap(ingressOf).length > MAX_SERVICE_ITEMS,
       (names) =>
-        `The ports of ${names} stay on one host, because a service publishes at most ${MAX_SERVICE_ITEMS}.`,
+        `The ports of ${names} are published only on their own host, because a service can ` +
+        `publish at most ${MAX_SERVICE_ITEMS} ports.`,
     ),
   ];
 }

@@ -48,7 +48,7 @@ export const MEMBERSHIP_FAULTS = {
       subject: "managers",
       tone: "warn",
       title: `${host} has been offline since ${since}`,
-      text: "Workloads that ran here can start again. " +
+      text: "Workloads that ran here before can restart. " +
         (spares
           ? `New ones use a spare endpoint: ${spares}. All other changes`
           : "New workloads, new names or ports, and all other changes") +
@@ -78,8 +78,8 @@ export const MEMBERSHIP_FAULTS = {
       subject: "keys",
       tone: "bad",
       title: `${host} is missing keys for ${subject}`,
-      text: `${reason} Its workloads on that network cannot reach all hosts. Nothing is sent in ` +
-        "the clear.",
+      text: `${reason} The host's workloads on this network cannot reach some of their peers. ` +
+        "Nothing is sent in the clear.",
     }),
   },
   "key-worn": {

@@ -55,8 +55,9 @@ export const PACKET_FAULTS = {
       subject: "hosts",
       tone: "bad",
       title: `Replies from relay ${host} do not reach ${subject}`,
-      text: `Pings from ${subject} arrive, so only the return path is blocked. Allow UDP from ` +
-        `port ${CARRIER_PORT} to leave ${host}'s network and to enter ${subject}'s.`,
+      text: `Pings from ${subject} arrive, so only the return path is blocked. ` +
+        `Allow UDP with source port ${CARRIER_PORT} out of ${host}'s network and into ` +
+        `${subject}'s.`,
     }),
   },
   "packets-lost": {

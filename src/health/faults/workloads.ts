@@ -75,9 +75,9 @@ export const WORKLOAD_FAULTS = {
       subject: "workloads",
       tone: "warn",
       title: `${client} bypasses the service ${subject} on ${network}`,
-      text: `It reaches the replica on ${host} through ${other}, where the name also resolves ` +
-        `to replicas that the service does not use. Add the same service to ${other}, or ` +
-        `connect ${client} to ${network}.`,
+      text: `The client reaches the replica on ${host} through ${other}, where the name also ` +
+        "resolves to replicas that are out of service. " +
+        `Add the same service to ${other}, or connect ${client} to ${network}.`,
       command: `agent service ls ${network}`,
     }),
   },
@@ -86,9 +86,10 @@ export const WORKLOAD_FAULTS = {
       subject: "workloads",
       tone: "warn",
       title: `The name ${subject} on ${network} resolves to several Nomad jobs`,
-      text: `A client of ${subject} may reach any of the groups ${groups}, on ${host} or ` +
-        "elsewhere. Point clients at these names, and give the groups different names or " +
-        "networks.",
+      text:
+        `A client of ${subject} may reach any of the groups ${groups}, on ${host} or elsewhere. ` +
+        "Point clients at one of these names instead, and rename the groups or put them on " +
+        "separate networks.",
     }),
   },
   "bridge-names": {

@@ -154,7 +154,7 @@ async function attach(
   const isUnnamed = needsPlace && container === null && host.worksAlone();
   const refuseUnnamed = (): never => {
     listener.onStranded();
-    throw new Error(`${PASSING.unnamed}. Restart this container separately from the others`);
+    throw new Error(`${PASSING.unnamed}. Restart this container while no others are starting`);
   };
   // dockerd itself is starting, and no command waits. One by one, each container gets its own address.
   if (isUnnamed && together.length === 0) refuseUnnamed();

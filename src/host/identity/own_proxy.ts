@@ -96,7 +96,7 @@ function useVariable(setting: ProxySetting, sources: ProxySources, origin: Origi
     use(setting, sources, origin);
     return true;
   } catch (error) {
-    sources.warn(`${messageOf(error)}. The variable is ignored`);
+    sources.warn(`${messageOf(error)}. Ignoring the variable`);
     return false;
   }
 }

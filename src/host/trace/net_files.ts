@@ -20,12 +20,12 @@ const MEANINGS: Readonly<Record<string, string>> = {
   IpInTooBigErrors: "a packet was too large for its link",
   TcpExtIPReversePathFilter:
     "rp_filter dropped a packet because the return route uses a different interface",
-  TcpExtListenOverflows: "a server did not accept its connections",
+  TcpExtListenOverflows: "a server was not accepting connections",
   TcpExtListenDrops: "a listening socket dropped a SYN",
-  TcpInErrs: "a segment was damaged",
+  TcpInErrs: "a TCP segment was corrupt",
   UdpNoPorts: "a datagram arrived for a closed port",
   UdpRcvbufErrors: "a socket's queue was full",
-  UdpInCsumErrors: "a datagram was damaged",
+  UdpInCsumErrors: "a UDP datagram was corrupt",
 };
 
 /** The present values of the counters of lost packets. Those of links are called `eth0/tx_dropped`. */

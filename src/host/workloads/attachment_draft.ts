@@ -177,7 +177,7 @@ function chooseNames(
       const who = interfaceNames.includes(wanted)
         ? "The workload"
         : "Another network in this request";
-      throw new HostError("interface-taken", `${who} already has an interface ${wanted}`, {
+      throw new HostError("interface-taken", `${who} already has an interface named ${wanted}`, {
         field: `/networks/${index}/interface`,
       });
     }

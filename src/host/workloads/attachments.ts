@@ -394,5 +394,8 @@ export class Attachments {
 }
 
 function reused(): HostError {
-  return new HostError("request-reused", "This request id was used for a different attachment");
+  return new HostError(
+    "request-reused",
+    "This request ID was already used for a different attachment",
+  );
 }

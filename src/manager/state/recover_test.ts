@@ -73,9 +73,9 @@ Deno.test("no projection has a key of an earlier incarnation, and none is made a
   for (const old of ["one", "secret 2 of shop"]) assert.ok(!bytes.includes(hashOf(old)), old);
   c.check(`
     > publish host4 number=8
-    stale-key /incarnation: The boot key of host4 is of a different incarnation of the cluster: it has to make a new one
+    stale-key /incarnation: The boot key of host4 is of a different incarnation of the cluster. It must create a new one
     > publish host4 number=8 incarnation=second
-    stale-key /bootKey/publicKey: host4 has used this boot key before, with a different boot or in a different incarnation: it has to make a new one
+    stale-key /bootKey/publicKey: host4 has used this boot key before, with a different boot or in a different incarnation. It must create a new one
     > publish host4 number=8 incarnation=second key=fresh
     <host4> | rev 16 | changed <host2> <host4>
   `);

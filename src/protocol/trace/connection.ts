@@ -32,7 +32,7 @@ export function judgeConnection(
   }
   if (protocol !== "tcp") return protocol === "udp" ? judgeDatagramQueue(plan, seen) : null;
   if (connection === null || connection.stage === "unsent") {
-    const why = whyUntried(plan, seen) ?? `the socket fails with ${connection?.error}`;
+    const why = whyUntried(plan, seen) ?? `connecting failed with ${connection?.error}`;
     return unknown("connect", `only the first two packets of the handshake were tried: ${why}`);
   }
   if (!isConnected(seen)) return broken(plan, seen, connection);
@@ -47,7 +47,9 @@ export function judgeConnection(
   if (connection.stage === "served") {
     return ok(connection, "connect", `${whole}, and the server accepted the connection`);
   }
-  if (connection.error !== null) return warn("connect", `${whole}, and then a reset`);
+  if (connection.error !== null) {
+    return warn("connect", `${whole}, but the connection was then reset`);
+  }
   const queued = seen.receiver.detail?.queued ?? null;
   if (queued === null) {
     return unknown("connect", `${whole}; could not see whether a program accepted the connection`);
@@ -98,7 +100,7 @@ function broken(
   if (isReset && last?.sighting.hasPassed !== false) {
     return {
       cause: "refused",
-      step: unknown("connect", "a reset follows the handshake"),
+      step: unknown("connect", "the connection was reset after the handshake"),
       summary: `${to.label} responds, but the connection is reset immediately. Either the server ` +
         "resets clients that send nothing, or a firewall does.",
       isUncertain: true,

@@ -31,7 +31,7 @@ export function judgeCount(plan: TracePlan, seen: Observations): TraceStep | Tra
   }
   const losses = rounds.map((round) => TRACE_LIMITS.ports - passedIn(round, plan, seen));
   const [sent, lost] = [rounds.length * TRACE_LIMITS.ports, losses.reduce((sum, one) => sum + one)];
-  const how = plan.service.protocol === "udp" ? "on the way there" : "there and back";
+  const how = plan.service.protocol === "udp" ? "on the forward path" : "there and back";
   if (lost === 0) return ok(detail, "loss", `none of ${sent} probes, ${how}`);
   const share = `${lost} of ${sent} probes are lost (${Math.round(100 * lost / sent)} %)`;
   if (lost < FAULTY_LOSS || losses.length < 2 || losses.includes(0)) {

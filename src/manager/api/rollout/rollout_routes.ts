@@ -54,7 +54,7 @@ const startRollout = clusterRoute({
     if (view.state.level < Level.fleets) {
       throw new ApiProblem(
         "upgrade-needed",
-        "A rollout needs 0.6.0 on all managers. See agent node ls",
+        "Rollouts require version 0.6.0 on all managers. See agent node ls",
       );
     }
     requireStartable(view, rollout);
@@ -224,14 +224,14 @@ function requireStartable({ state }: View, { version, window, trialMs }: NewRoll
   if (state.rollouts.isWithdrawn(version)) {
     throw new ApiProblem(
       "invalid-value",
-      `Version ${version} was withdrawn: release the fix with a higher version`,
+      `Version ${version} was withdrawn. Release the fix with a higher version`,
     );
   }
   if (window === undefined) return;
   if (state.level < Level.unattended) {
     throw new ApiProblem(
       "upgrade-needed",
-      "A window needs 0.7.0 on all managers: see agent node ls",
+      "A maintenance window requires version 0.7.0 on all managers. See agent node ls",
     );
   }
   try {

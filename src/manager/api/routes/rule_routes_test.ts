@@ -61,7 +61,7 @@ Deno.test("a rule is read as people write it, and refused or warned of with the 
       [{ nodeLabels: {} }, /^invalid-value \/rules\/0\/nodes: Specify a trusted host/],
       [{ from: "any", to: "any", nodes: ["host2"] }, /this rule has none/],
       [{ ports: [port(0)] }, /^invalid-value \/rules\/0\/ports\/0\/first: .*1 to 65535/],
-      [{ ports: [port(90, 80)] }, /The range 90-80 ends before it begins/],
+      [{ ports: [port(90, 80)] }, /Invalid range 90-80/],
       [{ ports: [port(80)], protocol: "icmp" }, /Only TCP and UDP have ports/],
       [{ from: "10.64.0.9", to: "fd00::9" }, /A rule cannot mix IPv4 and IPv6/],
     ] as const

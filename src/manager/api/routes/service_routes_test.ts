@@ -55,7 +55,7 @@ Deno.test("a bad or clashing option is refused with its cause, and changes nothi
       [{ addresses: ["192.168.7.20"] }, /No route of shop covers 192.168.7.20/],
       [{ addresses: ["192.168.7.20"], check: {} }, /fixed addresses cannot have/],
       [{ ip: "10.64.0.2" }, /is taken/],
-      [{ ip: "10.64.0.1" }, /never given out/],
+      [{ ip: "10.64.0.1" }, /cannot be assigned/],
       [{ name: "api", ip: "10.64.0.5" }, /which its clients may have cached\. To change it/],
     ] as const
   ) assert.match((await post(SERVICES, { ...WEB, ...more })).detail, cause);

@@ -193,7 +193,10 @@ function windowStatus({ id, window }: NewRollout, node: Node, context: RolloutCo
   const hours = `${window} ${report?.utcOffsetMinutes === undefined ? "UTC" : "local time"}`;
   const wait = windowWaits.get(node.id);
   return wait?.rolloutId === id && nowMs - wait.sinceMs >= MISSED_WINDOWS_MS
-    ? ["unable", `It keeps missing the window, ${hours}: leave it on, or choose other hours`]
+    ? [
+      "unable",
+      `It keeps missing the window, ${hours}. Leave it powered on, or choose a different window`,
+    ]
     : ["waiting", `Its window is ${hours}`];
 }
 

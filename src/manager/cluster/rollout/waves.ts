@@ -38,7 +38,7 @@ export function holdOf(
   const { rollout, open } = run;
   const overdue = [...open.values()].filter((turn) => isOverdue(rollout, turn, nowMs));
   if (overdue.length > MAX_OVERDUE + rollout.maxFailures) {
-    return "Too many hosts have gone silent in their trials";
+    return "Too many hosts stopped responding during their trials";
   }
   const passed: RolloutTurn[] = [];
   for (let wave = rollout.wave; wave >= 0 && passed.length < SILENCE_SAMPLE; wave--) {
@@ -47,7 +47,8 @@ export function holdOf(
     passed.push(...turns.filter(({ result, isExcused }) => result === "passed" && !isExcused));
   }
   return 2 * passed.filter(({ id }) => !isReachable(id)).length > passed.length
-    ? "Most upgraded hosts have gone silent. If the release is not the cause, start the rollout again"
+    ? "Most upgraded hosts have stopped responding. " +
+      "If the release is not the cause, start the rollout again"
     : null;
 }
 
@@ -91,11 +92,12 @@ export function obstacleOf(
   if (said === undefined) return null;
   if (said?.obstacle) return said.obstacle;
   if (said === null || said.keys.length === 0) {
-    return "It has no release key: run agent upgrade trust there";
+    return "It has no release key. Run agent upgrade trust on that host";
   }
   if (said.withdrawn?.includes(rollout.version)) return `Version ${rollout.version} was withdrawn`;
   if (!said.keys.includes(rollout.signer)) {
-    return `${rollout.signer} is not one of its release keys: sign the release with a current key, and start it again`;
+    return `${rollout.signer} is not one of its release keys. ` +
+      "Sign the release with a current key, and restart the rollout";
   }
   return rollout.programs.some(({ architecture }) => architecture === said.architecture)
     ? null

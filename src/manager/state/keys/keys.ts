@@ -47,7 +47,7 @@ export function planRotation(
 ): () => NetworkKeys {
   const newest = newestEpoch(keys);
   const refuse = (why: string): never =>
-    reject("epoch-conflict", `Epoch ${epoch} of ${name} cannot begin: ${why}`, {
+    reject("epoch-conflict", `Cannot start epoch ${epoch} of ${name}: ${why}`, {
       field: "/epoch",
       details: { newest },
     });
@@ -56,7 +56,7 @@ export function planRotation(
     refuse("a live epoch has the same SPI tag");
   }
   if (keys.epochs.length >= LIVE_EPOCHS_MAX) {
-    refuse(`${LIVE_EPOCHS_MAX} epochs are live, and one has to end first`);
+    refuse(`${LIVE_EPOCHS_MAX} epochs are live, so one must be retired first`);
   }
   return () => {
     const next = withNewStances(tables, beginEpoch(keys, epoch, tables.now));
@@ -113,8 +113,8 @@ export const publishKey: Decide<"node.publish-key"> = (tables, { id, incarnation
   if (incarnation !== cluster.incarnation) {
     reject(
       "stale-key",
-      `The boot key of ${node.facts.hostname} is of a different incarnation of the cluster: it has to make ` +
-        "a new one",
+      `The boot key of ${node.facts.hostname} is of a different incarnation of the cluster. ` +
+        "It must create a new one",
       { field: "/incarnation" },
     );
   }
@@ -199,8 +199,8 @@ function requireNewKey(
   if (committed.publicKey === publicKey) {
     reject(
       "stale-key",
-      `${hostname} has used this boot key before, with a different boot or in a different incarnation: it has ` +
-        "to make a new one",
+      `${hostname} has used this boot key before, with a different boot or in a different ` +
+        "incarnation. It must create a new one",
       { field: "/bootKey/publicKey" },
     );
   }

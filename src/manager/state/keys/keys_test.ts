@@ -15,9 +15,9 @@ Deno.test("an encrypted network gets the next slot and begins with epoch 1; late
     > rotate shop 2
     shop 10.64.0.0/24 vni 4096 slot 0 epochs 2,1 | rev 5
     > rotate shop 2
-    epoch-conflict /epoch: Epoch 2 of shop cannot begin: the newest epoch is 2 | {"newest":2}
+    epoch-conflict /epoch: Cannot start epoch 2 of shop: the newest epoch is 2 | {"newest":2}
     > rotate shop 10
-    epoch-conflict /epoch: Epoch 10 of shop cannot begin: the newest epoch is 2 | {"newest":2}
+    epoch-conflict /epoch: Cannot start epoch 10 of shop: the newest epoch is 2 | {"newest":2}
     > rotate plain 2
     not-encrypted /id: plain is not encrypted, so it has no keys to rotate
     > retire shop 2
@@ -47,15 +47,15 @@ Deno.test("at most six epochs are live, and no two have the same tag in SPIs", (
   const c = after("network shop encrypted=one", ...[2, 3, 4, 5, 6].map((n) => `rotate shop ${n}`));
   c.check(`
     > rotate shop 7
-    epoch-conflict /epoch: Epoch 7 of shop cannot begin: 6 epochs are live, and one has to end first | {"newest":6}
+    epoch-conflict /epoch: Cannot start epoch 7 of shop: 6 epochs are live, so one must be retired first | {"newest":6}
     > retire shop 2 3
     shop 10.64.0.0/24 vni 4096 slot 0 epochs 6,5,4,1 | rev 11
     > rotate shop 8
-    epoch-conflict /epoch: Epoch 8 of shop cannot begin: a live epoch has the same SPI tag | {"newest":6}
+    epoch-conflict /epoch: Cannot start epoch 8 of shop: a live epoch has the same SPI tag | {"newest":6}
     > rotate shop 9
     shop 10.64.0.0/24 vni 4096 slot 0 epochs 9,6,5,4,1 | rev 12
     > rotate shop 7
-    epoch-conflict /epoch: Epoch 7 of shop cannot begin: the newest epoch is 9 | {"newest":9}
+    epoch-conflict /epoch: Cannot start epoch 7 of shop: the newest epoch is 9 | {"newest":9}
   `);
 });
 
@@ -132,9 +132,9 @@ Deno.test("a boot key is published once for each boot, and an old report changes
     > publish host2 key=k0 number=4
     stale-key /bootKey/reportNumber: Report 4 of host2 is not after 5, with which its present boot key came: it is late, or the machine was copied or restored
     > publish host2 key=k1 boot=boot2 number=8
-    stale-key /bootKey/publicKey: host2 has used this boot key before, with a different boot or in a different incarnation: it has to make a new one
+    stale-key /bootKey/publicKey: host2 has used this boot key before, with a different boot or in a different incarnation. It must create a new one
     > publish host2 key=k2 boot=boot2 number=8 incarnation=old
-    stale-key /incarnation: The boot key of host2 is of a different incarnation of the cluster: it has to make a new one
+    stale-key /incarnation: The boot key of host2 is of a different incarnation of the cluster. It must create a new one
     > publish host2 key=k2 boot=boot2 number=8
     <host2> | rev 8 | changed <host1> <host2>
     > publish host3 key=k3

@@ -154,10 +154,11 @@ function automaticAddress(tables: Tables, one: Planned, all: readonly Planned[])
   if (ip === undefined) {
     reject(
       "subnet-exhausted",
-      `All addresses of ${
-        [network.ipRange ?? network.subnet, ...network.addedSubnets ?? []].join(", ")
-      } are taken in ${network.name}: delete endpoints, or ` +
-        (network.ipRange === undefined ? "" : "widen its --ip-range, or ") + howToGrow(network) +
+      "All addresses of " +
+        `${[network.ipRange ?? network.subnet, ...network.addedSubnets ?? []].join(", ")} are ` +
+        `taken in ${network.name}. Delete endpoints, or ` +
+        (network.ipRange === undefined ? "" : "widen its --ip-range, or ") +
+        howToGrow(network) +
         spareAdvice(tables, network),
       { field },
     );

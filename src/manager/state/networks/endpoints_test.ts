@@ -35,11 +35,11 @@ Deno.test("a chosen address must be in the subnet, free and not reserved", () =>
     > endpoint a/b@host1 ip=10.64.1.9
     address-outside-subnet /endpoints/0/ip: 10.64.1.9 is not in 10.64.0.0/24
     > endpoint a/b@host1 ip=10.64.0.0
-    invalid-value /endpoints/0/ip: 10.64.0.0 is never given out: in 10.64.0.0/24 the lowest address, the one above it and the highest are reserved
+    invalid-value /endpoints/0/ip: 10.64.0.0 cannot be assigned: in 10.64.0.0/24, the two lowest IP addresses and the highest address are reserved
     > endpoint a/b@host1 ip=10.64.0.1
-    invalid-value /endpoints/0/ip: 10.64.0.1 is never given out: in 10.64.0.0/24 the lowest address, the one above it and the highest are reserved
+    invalid-value /endpoints/0/ip: 10.64.0.1 cannot be assigned: in 10.64.0.0/24, the two lowest IP addresses and the highest address are reserved
     > endpoint a/b@host1 ip=10.64.0.255
-    invalid-value /endpoints/0/ip: 10.64.0.255 is never given out: in 10.64.0.0/24 the lowest address, the one above it and the highest are reserved
+    invalid-value /endpoints/0/ip: 10.64.0.255 cannot be assigned: in 10.64.0.0/24, the two lowest IP addresses and the highest address are reserved
     > endpoint a/b@host1 ip=10.64.0.999
     invalid-value /endpoints/0/ip: "10.64.0.999" is not an IP address
     > endpoint a/b@host1 ip=fd00::9
@@ -160,11 +160,11 @@ Deno.test("a request for an address in a full subnet is refused", () => {
     > endpoint a/a@host1 a/b@host1 a/c@host1 a/d@host1
     a 10.9.0.2 02:00:0a:09:00:02, b 10.9.0.3 02:00:0a:09:00:03, c 10.9.0.4 02:00:0a:09:00:04, d 10.9.0.5 02:00:0a:09:00:05 | rev 3 | changed <host1>
     > endpoint a/e@host1 a/f@host1
-    subnet-exhausted /endpoints/1: All addresses of 10.9.0.0/29 are taken in a: delete endpoints, or run \`agent network update a --grow\`
+    subnet-exhausted /endpoints/1: All addresses of 10.9.0.0/29 are taken in a. Delete endpoints, or run \`agent network update a --grow\`
     > endpoint a/e@host1
     e 10.9.0.6 02:00:0a:09:00:06 | rev 4 | changed <host1>
     > endpoint a/f@host1
-    subnet-exhausted /endpoints/0: All addresses of 10.9.0.0/29 are taken in a: delete endpoints, or run \`agent network update a --grow\`
+    subnet-exhausted /endpoints/0: All addresses of 10.9.0.0/29 are taken in a. Delete endpoints, or run \`agent network update a --grow\`
     > drop c
     ids <c> | rev 5 | changed <host1>
     > endpoint a/f@host1

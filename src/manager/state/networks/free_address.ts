@@ -22,10 +22,8 @@ export function requireUsableAddress(
   if (isReserved(prefix, ip)) {
     rejectValue(
       field,
-      `${address} is never given out: in ${
-        subnetAt(network, address)
-      } the lowest address, the one above it ` +
-        "and the highest are reserved",
+      `${address} cannot be assigned: in ${subnetAt(network, address)}, the two lowest IP ` +
+        "addresses and the highest address are reserved",
     );
   }
   const service = tables.services.at(address);

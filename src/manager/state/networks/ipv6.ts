@@ -74,7 +74,7 @@ export function requireChosenIpv6Mtu(
   { name, subnet6, mtuBytes }: Pick<Network, "name" | "subnet6" | "mtuBytes">,
 ): void {
   if (subnet6 === undefined || mtuBytes === null || mtuBytes >= MIN_IPV6_MTU_BYTES) return;
-  rejectValue("/mtuBytes", `${NEEDED}, and that of ${name} would be ${mtuBytes}`);
+  rejectValue("/mtuBytes", `${NEEDED}, but the MTU of ${name} would be ${mtuBytes}`);
 }
 
 /**

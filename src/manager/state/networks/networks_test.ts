@@ -84,11 +84,11 @@ Deno.test("a chosen subnet overlaps no network", () => {
     > network shop subnet=10.64.1.0/24
     shop 10.64.1.0/24 vni 4096 | rev 2
     > network b subnet=10.64.1.0/24
-    subnet-taken /subnet: 10.64.1.0/24 overlaps 10.64.1.0/24 of the network shop: choose a different one | {"network":"<shop>"}
+    subnet-taken /subnet: 10.64.1.0/24 overlaps 10.64.1.0/24 of the network shop. Choose a different prefix | {"network":"<shop>"}
     > network b subnet=10.64.0.0/16
-    subnet-taken /subnet: 10.64.0.0/16 overlaps 10.64.1.0/24 of the network shop: choose a different one | {"network":"<shop>"}
+    subnet-taken /subnet: 10.64.0.0/16 overlaps 10.64.1.0/24 of the network shop. Choose a different prefix | {"network":"<shop>"}
     > network b subnet=10.64.1.128/25
-    subnet-taken /subnet: 10.64.1.128/25 overlaps 10.64.1.0/24 of the network shop: choose a different one | {"network":"<shop>"}
+    subnet-taken /subnet: 10.64.1.128/25 overlaps 10.64.1.0/24 of the network shop. Choose a different prefix | {"network":"<shop>"}
     > network b subnet=10.64.2.0/24
     b 10.64.2.0/24 vni 4097 | rev 3
   `);
@@ -109,7 +109,7 @@ Deno.test("a subnet overlaps no route and no address of a host", () => {
     > network b subnet=10.70.8.0/24
     subnet-in-use-on-host /subnet: 10.70.8.0/24 overlaps the route 10.70.0.0/16 of the host host1. Choose a different one | {"node":"<host1>","route":"10.70.0.0/16"}
     > network b subnet=10.0.0.0/8
-    subnet-taken /subnet: 10.0.0.0/8 overlaps 10.64.3.0/24 of the network a: choose a different one | {"network":"<a>"}
+    subnet-taken /subnet: 10.0.0.0/8 overlaps 10.64.3.0/24 of the network a. Choose a different prefix | {"network":"<a>"}
     > network b subnet=10.64.2.0/25
     subnet-in-use-on-host /subnet: 10.64.2.0/25 overlaps the address or route 10.64.2.9/32 of the host host2. Choose a different one | {"node":"<host2>","route":"10.64.2.9/32"}
     > network b subnet=192.0.2.0/24

@@ -154,13 +154,13 @@ function requireIngress(
       `${field}/mode`,
       `${facts.hostname} is in the spoke ${
         siteOf(node)
-      }, which has no ingress ports. Publish in mode host`,
+      }, which has no ingress ports. Publish in host mode`,
     );
   }
   if (port.hostAddress !== null && port.hostAddress !== ALL_OF_IPV6) {
     rejectValue(
       `${field}/hostAddress`,
-      "An ingress port is published at all addresses of every host",
+      "An ingress port is published on all addresses of every host",
     );
   }
   requireNoClusterPort(tables, port, `${field}/hostPort`);

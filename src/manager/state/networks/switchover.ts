@@ -164,7 +164,7 @@ function requireAble(
   const sentences = [
     `${name} cannot be encrypted yet`,
     older.length > 0 && `Upgrade ${hostnamesOf(older)} to 0.6.0`,
-    unable.length > 0 && `${hostnamesOf(unable)} cannot encrypt: see agent node inspect`,
+    unable.length > 0 && `${hostnamesOf(unable)} cannot encrypt. See agent node inspect`,
     entries.length > 0 &&
     `Only its ingress ports need ${hostnamesOf(entries)}. Use --give-up to continue without them`,
   ];

@@ -55,6 +55,7 @@ export function requireNotCancelled({ name, switchover }: Network): void {
   if (!switchover?.isCancelled) return;
   rejectValue(
     "/encrypted",
-    `The encryption of ${name} is being cancelled. Wait for that first: agent network update ${name} --cancel-encryption --wait`,
+    `The encryption of ${name} is being cancelled. To wait until that finishes, run: agent ` +
+      `network update ${name} --cancel-encryption --wait`,
   );
 }

@@ -20,7 +20,8 @@ interface Usage {
  * `Level.unattended` on, every message counts the same. Both totals are kept, so that the level can rise at any entry.
  *
  * Below that level the real length counts, as it does in older releases. There, a rejection that `apply` can give to a
- * worker's command must keep its length: reword it only behind `tables.level`.
+ * worker's command must keep its length: reword it only behind `tables.level`. That includes the feature names in
+ * `levels.ts`, and the messages of the body checks, whose failures are in logs of level 2.
  */
 export class RecordQuota {
   readonly #usage = new Map<string, Usage>();

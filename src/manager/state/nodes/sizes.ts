@@ -40,8 +40,8 @@ export function requireWithinSizes(tables: Tables, { kind, body }: Command): voi
     if (all.length <= most) continue;
     reject(
       "quota-exceeded",
-      `The network ${network.name} may be on at most ${most} hosts. ` +
-        "Use a host that is already on it, or add a new network",
+      `The network ${network.name} is limited to ${most} hosts. ` +
+        "Use a host that is already on it, or create another network",
     );
   }
 }

@@ -36,7 +36,7 @@ Deno.test("a leader proposes no worker and no host of a network beyond its limit
   const further = endpoint("further", MAX_NETWORK_HOSTS + 1);
   assert.match(
     refusal(further) ?? "",
-    /^quota-exceeded: The network shop may be on at most 3000 hosts/,
+    /^quota-exceeded: .* 3000 hosts/,
   );
   apply(further);
   assert.equal(

@@ -83,8 +83,8 @@ export function refusalOfVtep(vtepAddress: string, ofMembers: readonly string[])
   const isApart = isIn(LOOPBACK, own) && others.length > 0 &&
     !others.some((address) => isIn(LOOPBACK, address));
   if (isApart || isIn(UNROUTABLE, own)) {
-    return `The hosts of this cluster cannot exchange packets with ${own}: give a different address ` +
-      "(--advertise, --vtep)";
+    return `The hosts of this cluster cannot exchange packets with ${own}. ` +
+      "Pick a different address (--advertise, --vtep)";
   }
   return null;
 }

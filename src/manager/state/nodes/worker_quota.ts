@@ -28,12 +28,12 @@ export function requireWithinQuota(tables: Tables, asked: readonly NewEndpoint[]
     const count = networks.keys()
       .reduce((sum, id) => sum + countNotKept(tables.networkIndex(id), nodeId), 0);
     if (count + added.length > MAX_WORKER_ENDPOINTS) {
-      rejectOver(node, `${MAX_WORKER_ENDPOINTS} endpoints: use a further host`);
+      rejectOver(node, `${MAX_WORKER_ENDPOINTS} endpoints. Try another worker`);
     }
     requireAddressesLeft(tables, node, added);
     if (ingressPortCount(own) === 0) continue;
     if (ingressPortCount([...endpoints.ordered(), ...own]) > MAX_WORKER_INGRESS_PORTS) {
-      rejectOver(node, `${MAX_WORKER_INGRESS_PORTS} ingress ports: publish in mode host`);
+      rejectOver(node, `${MAX_WORKER_INGRESS_PORTS} ingress ports. Publish in host mode`);
     }
   }
 }

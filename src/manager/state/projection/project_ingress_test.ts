@@ -175,6 +175,6 @@ Deno.test("a port for IPv6 clients needs level 8, and leads to the same as its p
   }
   assert.match(
     c.say("endpoint shop/x@host1 ports=2001:db8::1:90:90/ingress"),
-    /at all addresses of every host/,
+    /^invalid-value \/endpoints\/0\/ports\/0/,
   );
 });

@@ -56,7 +56,7 @@ export const updateRollout: Decide<"rollout.update"> = ({ rollouts }, { state, v
       "not-found",
       version === undefined
         ? "There is no rollout. Start one with `agent upgrade start`"
-        : `There is no rollout of version ${version}: see agent upgrade status`,
+        : `There is no rollout of version ${version}. See agent upgrade status`,
     );
   }
   const changed = runs.filter(({ rollout }) =>
@@ -117,7 +117,7 @@ export const withdrawRelease: Decide<"release.withdraw"> = ({ rollouts }, body) 
   if (last !== undefined && last.number >= body.number) {
     reject(
       "name-taken",
-      `This key has already signed withdrawal ${last.number}: use a higher number`,
+      `This key has already signed withdrawal ${last.number}. Use a higher number`,
     );
   }
   return change(() => {

@@ -256,7 +256,7 @@ function wordsOf({ kind, prefix, network }: Claim): string {
 }
 
 function rejectOverlap(prefix: string, claim: Claim, field: string): never {
-  reject("subnet-taken", `${prefix} overlaps ${wordsOf(claim)}: choose a different one`, {
+  reject("subnet-taken", `${prefix} overlaps ${wordsOf(claim)}. Choose a different prefix`, {
     field,
     details: { network: claim.network.id },
   });

@@ -53,7 +53,9 @@ const portRanges = array(object({ first: port, last: port }, {}), 0, MAX_RULES.p
 const ports: Check<readonly PortRange[]> = (value, at) => {
   const joined: PortRange[] = [];
   for (const { first, last } of portRanges(value, at).toSorted((a, b) => a.first - b.first)) {
-    if (last < first) rejectValue(at, `The range ${first}-${last} ends before it begins`);
+    if (last < first) {
+      rejectValue(at, `Invalid range ${first}-${last}: the lower port must come first`);
+    }
     const before = joined.at(-1);
     if (before === undefined || first > before.last + 1) joined.push({ first, last });
     else joined.splice(-1, 1, { first: before.first, last: Math.max(before.last, last) });

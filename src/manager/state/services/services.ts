@@ -195,8 +195,8 @@ function requireMatchingPorts({ ports, published = [], keepsSource }: Asked): vo
   if (keepsSource && !published.some(({ protocol }) => protocol === "tcp")) {
     rejectValue(
       "/keepsSource",
-      "Keeping client addresses applies only to published TCP ports, and the service has none. " +
-        "Add one with --publish",
+      "Client addresses can be preserved only on published TCP ports, and the service has " +
+        "none. Add one with --publish",
     );
   }
   requireDistinct(published.map(formatServiceIngress), "/published");

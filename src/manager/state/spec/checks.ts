@@ -91,7 +91,7 @@ function distinct<Item>(
     const seen = new Set<unknown>();
     for (const [index, item] of items.entries()) {
       if (seen.has(item[key])) {
-        rejectValue(`${at}/${index}/${key}`, `${item[key]} is in the list twice`);
+        rejectValue(`${at}/${index}/${key}`, `${item[key]} is listed twice`);
       }
       seen.add(item[key]);
     }

@@ -171,8 +171,8 @@ function requireSameRules(tables: Tables, endpoint: Endpoint, spoke: Spoke): voi
   const text = formatRule(spellRule(rule, (id) => hostnameOf(tables, id)));
   rejectInUse(
     [endpoint],
-    `The rule ${quote(text)} would no longer cover ${describe(tables, endpoint)}, whose name ` +
-      `in rules would become ${after[0]}. Add rules with the new names, then use --force`,
+    `The rule ${quote(text)} would no longer cover ${describe(tables, endpoint)}, which ` +
+      `rules would have to call ${after[0]}. Add rules with the new names, then use --force`,
   );
 }
 

@@ -77,7 +77,7 @@ Deno.test("a site becomes a spoke only when nothing of it would stop working una
   const steps = [
     [/has endpoints on open/, "drop web"],
     [/cannot have ingress ports, but door/, "drop door"],
-    [/would no longer cover till .* become spoke:till/, "site shop9 spoke force=yes"],
+    [/would no longer cover till .* spoke:till/, "site shop9 spoke force=yes"],
   ];
   for (const [reason, remedy] of steps) {
     assertRefused(talk, { "site shop9 spoke": reason });

@@ -25,6 +25,6 @@ export function noteOpenTokens(ports: Ports, whom: string, tokens: readonly Toke
     ports,
     `Anyone with access to ${whom} could join again with ` +
       `${ids.length === 1 ? "the token" : "the tokens"} ${listed(ids)}. ` +
-      `To prevent that: agent token rm ${ids.join(" ")}`,
+      `To prevent this, run: agent token rm ${ids.join(" ")}`,
   );
 }

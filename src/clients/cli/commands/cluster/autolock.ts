@@ -119,7 +119,7 @@ async function describe({ lockKey, pending }: AutolockView): Promise<string> {
   const { keyIdOf } = await import("../../../../lib/autolock/mod.ts");
   const setting = lockKey === null
     ? "Autolock is off."
-    : `Autolock is on, with the key that ends with ${keyIdOf(lockKey)}.`;
+    : `Autolock is on. The unlock key ends with ${keyIdOf(lockKey)}.`;
   return pending.length === 0
     ? setting
     : `${setting} Still pending on ${pending.join(", ")}, so keep any previous unlock key.`;

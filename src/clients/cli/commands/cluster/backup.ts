@@ -32,7 +32,7 @@ export const backup = command("backup", {
     } catch (error) {
       throw new CommandError(
         EXIT_CODES.failed,
-        `The backup cannot be written to ${path}: ${messageOf(error)}`,
+        `Cannot write the backup to ${path}: ${messageOf(error)}`,
         { cause: error },
       );
     }

@@ -48,7 +48,7 @@ Deno.test("the key of a backup that cannot be written is not printed", CLEAN, as
   assert.equal(ran.stdout, "");
   assert.match(
     ran.stderr,
-    /^agent: The backup cannot be written to \/root\/b: File exists[^\n]+\n$/,
+    /^agent: Cannot write the backup to \/root\/b: File exists[^\n]+\n$/,
   );
 });
 

@@ -57,7 +57,9 @@ export function formatProgress({ rotation, rootNumber, nodes, pending }: Authori
   const silent = awaited.filter(({ alive }) => !alive).map(({ hostname }) => hostname);
   return [
     `${moved} of ${nodes} hosts have moved`,
-    ...(rotation === "none" ? ["the rotation is complete, and the old root CA is dropped"] : []),
+    ...(rotation === "none"
+      ? ["the rotation is complete, and the old root CA is no longer trusted"]
+      : []),
     ...(awaited.length > 0 ? [formatWaiting(awaited)] : []),
     ...(silent.length > 0 && silent.length === awaited.length
       ? [`to finish now: agent ca give-up ${silent.join(" ")}`]

@@ -112,7 +112,7 @@ const list = command("ls", {
     if (items.length === 0) {
       note(
         ports,
-        "This host itself is not attached to any network. To list the cluster's hosts, run `agent node ls`.",
+        "This host is not attached to any network. To list the cluster's hosts, run `agent node ls`.",
       );
     }
     for (const { names } of items) if (names !== "ok") note(ports, names);

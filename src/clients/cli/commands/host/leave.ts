@@ -34,7 +34,12 @@ export const leave = command("leave", {
       },
     );
     await lifecycle.leave({ stateDir, runDir }, say);
-    print(ports, format, { left: true, clusterTold: isTold }, () => "This host has left.\n");
+    print(
+      ports,
+      format,
+      { left: true, clusterTold: isTold },
+      () => "This host has left the cluster.\n",
+    );
     return EXIT_CODES.ok;
   },
 });

@@ -44,7 +44,7 @@ Deno.test("a wrong line is named, with its cause", () => {
     const [line, why] of [
       ["allow from web to db port 0", /not in the range 1 to 65535/],
       ["allow from web to db port 65536", /not in the range 1 to 65535/],
-      ["allow from web to db port 90-80", /ends before it begins/],
+      ["allow from web to db port 90-80", /lower port must come first/],
       ["allow from web to db port 80 443", /"443" is not one of from, to/],
       ["allow from web to db port 80,", /is not a port/],
       ["allow from web to db port 53,5353/udp", /is ambiguous/],

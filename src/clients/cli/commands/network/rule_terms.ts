@@ -116,6 +116,6 @@ function parsePorts(text: string): GivenPorts {
       `${quote(text)} is not in the range 1 to 65535. To match all ports, omit the port`,
     );
   }
-  if (last < first) throw new SyntaxError(`The range ${text} ends before it begins`);
+  if (last < first) throw new SyntaxError(`Invalid range ${text}: the lower port must come first`);
   return { first, last, protocol: protocol === "tcp" || protocol === "udp" ? protocol : undefined };
 }

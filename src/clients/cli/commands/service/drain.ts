@@ -108,8 +108,7 @@ export const drain = command("drain", {
       const hosts = listed(silentNodes.map((one) => names.get(one) ?? one).sort());
       note(
         ports,
-        `Skipped unreachable hosts: ${hosts}. ` +
-          "A host that is still up while its agent is stopped keeps using the replica.",
+        `Skipped unreachable hosts: ${hosts}. If only its agent is down, such a host keeps using the replica.`,
       );
     }
     print(

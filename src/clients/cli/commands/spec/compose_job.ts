@@ -196,8 +196,8 @@ export class ComposeJob {
         ...(["internal", "encrypted"] as const).filter((word) => found?.[word] && !spec[word]).map((
           word,
         ) =>
-          `networks.${key} stays ${word}, although the file does not say so. ` +
-          "To change this, create a new network by using a different name."
+          `networks.${key} stays ${word}, although the file does not ask for it. ` +
+          "To change this, create a network with a different name."
         ),
         ...found?.subnet6 && !spec.ipv6
           ? [`networks.${key} keeps IPv6 enabled, although the file does not ask for it.`]

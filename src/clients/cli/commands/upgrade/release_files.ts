@@ -136,7 +136,7 @@ export async function pinKeys({ stateDir, runDir }: Directories, list: KeyList):
 }
 
 function readUpTo(path: string, maxBytes: number): Bytes {
-  if (!existsSync(path)) throw new ReleaseError("There is no such file");
+  if (!existsSync(path)) throw new ReleaseError("No such file");
   if (Deno.statSync(path).size <= maxBytes) return Deno.readFileSync(path);
   throw new ReleaseError(`The file is larger than ${plainBytes(maxBytes)}`);
 }

@@ -46,12 +46,13 @@ export function* warningsOf(plan: StartPlan): Iterable<string> {
   }
   const oldHosts = pending.filter(({ agentVersion }) => agentVersion.startsWith("0.6."));
   if (oldHosts.length > 0) {
-    yield `The trial has no probes on ${
-      namesOf(oldHosts)
-    }, because 0.6 runs it. Check DNS and traffic there after the upgrade.`;
+    yield `Version 0.6 runs no probes during the trial on ${namesOf(oldHosts)}. ` +
+      "Check DNS and traffic there after the upgrade.";
   }
   if (window !== undefined && oldHosts.length > 0) {
-    yield `The window is in UTC for ${namesOf(oldHosts)}, because 0.6 reports no time zone.`;
+    yield `The window is in UTC for ${
+      namesOf(oldHosts)
+    }, because version 0.6 does not report a time zone.`;
   }
   for (const one of kept) {
     yield one.state === "running"
@@ -84,7 +85,7 @@ export function reasonNotToStore(plan: StartPlan): string | null {
   );
   return displaced === undefined
     ? null
-    : `Storing it would replace the rollout of ${displaced.version}: cancel that first`;
+    : `Storing it would replace the rollout of ${displaced.version}. Cancel that rollout first`;
 }
 
 function storedIn({ rollout, earlier = [] }: UpgradeView): readonly RolloutView[] {

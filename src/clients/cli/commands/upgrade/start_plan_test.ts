@@ -41,7 +41,10 @@ Deno.test("a release that no host needs now is stored, unless that would displac
 Deno.test("a start first names hosts without a fallback, probes or a time zone", () => {
   const hosts = [host("cloud", "waiting", "0.7.0"), host("box", "unreachable", "0.6.0")];
   const text = [...warningsOf(planOf({ hosts, window: "02:00-05:00" }, null))].join("\n");
-  assert.match(text, /^No fallback .*: cloud\.[^]*no probes on box,[^]*in UTC for box,/);
+  assert.match(
+    text,
+    /^No fallback .*: cloud\.[^]*no probes during the trial on box\.[^]*in UTC for box,/,
+  );
 });
 
 Deno.test("a start warns that managers of 0.6.0 cannot withdraw the release", () => {

@@ -134,7 +134,7 @@ const start = command("start", {
     if (isBlocked(rollout)) {
       throw new CommandError(
         EXIT_CODES.failed,
-        "No host can install this release now. It was stored for hosts that come later",
+        "No host can install this release now. It was stored for hosts that reconnect or join later",
       );
     }
     const unable = (all: RolloutView["hosts"] = []): number =>
@@ -312,7 +312,10 @@ function announce(
       );
       return false;
     }
-    note(ports, "There is no host to upgrade now. The rollout will serve hosts that come later.");
+    note(
+      ports,
+      "There is no host to upgrade now. Hosts that reconnect or join later will get this release.",
+    );
   }
   for (const line of warningsOf(plan)) note(ports, line);
   return true;

@@ -13,7 +13,7 @@ export function formatUpgrade(
       hosts.length > 0 || version === rollout?.version || at === withdrawals.length - 1
     ).map(formatWithdrawal),
     ...earlier.map((one) => `Kept for ${lateHostsOf(one)}:\n${formatRollout(one)}`),
-    keys.length === 0 ? "No host has a release key: see agent upgrade trust --help\n" : formatTable(
+    keys.length === 0 ? "No host has a release key. See agent upgrade trust --help\n" : formatTable(
       ["RELEASE KEY", "HOSTS"],
       keys.map(({ fingerprint, hostnames }) => [fingerprint, listed(hostnames)]),
     ),
