@@ -112,7 +112,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "clients/dashboard": "health protocol protocol/schema:type lib/sys",
   "clients/spec": "protocol protocol/http protocol/schema",
   "clients/cli":
-    "clients/cni clients/dashboard clients/login clients/spec health protocol protocol/http:type protocol/schema:type lib/autolock lib/ca lib/releases",
+    "clients/cni clients/dashboard clients/login clients/spec health protocol protocol/http:type protocol/schema:type lib/autolock lib/ca lib/esp lib/releases",
 };
 
 /**

@@ -12,6 +12,7 @@ import type {
   SwitchoverStep,
   TokenGrants,
 } from "./cluster.ts";
+import type { DeviceCommands } from "./devices/state.ts";
 import type { NetworkOptionChanges, NetworkOptions, NetworkPut } from "./network_options.ts";
 import type { NewOperator } from "./operator.ts";
 import type { RolloutCommands } from "./releases/rollout.ts";
@@ -110,7 +111,7 @@ export interface NewNode extends Pick<NodePlace, "site" | "publicAddresses"> {
  * serials) and signatures into the body. `ifRevision` makes a command conditional on the object's revision.
  */
 export interface CommandBodies
-  extends AuthorityCommands, RolloutCommands, ServiceCommands, SiteCommands {
+  extends AuthorityCommands, DeviceCommands, RolloutCommands, ServiceCommands, SiteCommands {
   /** The hosts have confirmed this step of a switchover, so the next begins. After the last, `back` are no longer given up. */
   readonly "network.step": {
     readonly id: Id;

@@ -29,6 +29,8 @@ export interface RecoveryReport {
     readonly tokens: number;
     /** Their names; absent if there were none. */
     readonly operators?: readonly string[];
+    /** Number of devices whose access has ended; absent if there were none. */
+    readonly devices?: number;
     /** Names of the networks whose rules have named one of those managers; absent if there were none. */
     readonly rulesOf?: readonly string[];
   };

@@ -16,12 +16,14 @@ export interface NetworkRoute {
   readonly to?: string;
   /** True when it is the node's part of the network's pod range. */
   readonly isPods?: boolean;
+  /** True when it is the network's device range. Hosts see an ordinary route. */
+  readonly isDevices?: boolean;
   /** The routers that take over, in their order. Each router is on a different node. Absent: none. */
   readonly standbys?: readonly StandbyRouter[];
 }
 
 /** A router that a person asks for. */
-export interface NewNetworkRoute extends Omit<NetworkRoute, "isPods" | "standbys"> {
+export interface NewNetworkRoute extends Omit<NetworkRoute, "isPods" | "isDevices" | "standbys"> {
   /** True: it goes to the end of the standbys of a route that exists. */
   readonly standby?: boolean;
 }
@@ -45,7 +47,7 @@ export interface KubernetesRanges {
 
 /** A route as the members of its network see it. */
 export interface ProjectedRoute
-  extends Omit<NetworkRoute, "networkId" | "nodeId" | "via" | "standbys"> {
+  extends Omit<NetworkRoute, "networkId" | "nodeId" | "via" | "isDevices" | "standbys"> {
   /** One of the network's endpoints. Null: there is none now, so the prefix is closed. */
   readonly endpointId: Id | null;
   /** The host of its only router, if that is a workload. */

@@ -131,6 +131,7 @@ export {
   DEFAULT_KUBERNETES_RANGES,
   hasTakenOver,
   isLan,
+  isManagedRoute,
   isMapped,
   isRouterEndpoint,
   mapAddress,
@@ -299,3 +300,4 @@ export {
 } from "./switchover/steps.ts";
 export { growthWarnings, labelWarnings } from "./warnings/network_warnings.ts";
 export * from "./devices/terms.ts";
+export * from "./devices/file.ts";

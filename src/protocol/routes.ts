@@ -69,6 +69,13 @@ export function isLan({ via, isPods }: Pick<NetworkRoute, "via" | "isPods">): bo
   return via === null && isPods !== true;
 }
 
+/** Whether the cluster manages a route itself, within a range that its network owns. Specifications leave it out. */
+export function isManagedRoute(
+  { isPods, isDevices }: Pick<NetworkRoute, "isPods" | "isDevices">,
+): boolean {
+  return isPods === true || isDevices === true;
+}
+
 /** Whether a route maps its prefix to a different one. */
 export function isMapped({ to }: Pick<NetworkRoute, "to">): boolean {
   return to !== undefined;

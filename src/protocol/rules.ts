@@ -2,7 +2,7 @@
  * The limits of rules, and their text. The API, the command line, a file of rules and the events spell a rule in one way:
  * `from web to db port 5432/tcp`.
  */
-import { addressBits, Cidr, type Id, IpAddress, isAlias, quote, shellQuote } from "../base/mod.ts";
+import { addressBits, Cidr, type Id, IpAddress, isAlias, isName, quote, shellQuote } from "../base/mod.ts";
 import type {
   BorderDirection,
   DefaultAction,
@@ -14,6 +14,7 @@ import type {
   SpelledRule,
 } from "../model/mod.ts";
 import { isNamePattern, OUTSIDE, parseNamePattern } from "./border/ends.ts";
+import { DEVICE_PREFIX } from "./devices/terms.ts";
 import { isSiteName } from "./places.ts";
 import { ANY_HOST, splitSpokeRuleName, SPOKE_PREFIX, spokeRuleName } from "./spokes/spokes.ts";
 
@@ -70,8 +71,9 @@ export function ruleNamesOf(
   return [undefined, spoke].flatMap((site) => plain.map((one) => spokeRuleName(one, site)));
 }
 
-/** Whether a text is among the names that {@linkcode ruleNamesOf} can return. */
+/** Whether a text is among the names that {@linkcode ruleNamesOf} can return, or selects devices. */
 export function isRuleName(text: string): boolean {
+  if (text.startsWith(DEVICE_PREFIX)) return isName(text.slice(DEVICE_PREFIX.length));
   const { name, site } = splitSpokeRuleName(text) ?? { name: text };
   return (isAlias(name) || (name === ANY_HOST && name !== text)) &&
     (site === undefined || isSiteName(site));
@@ -83,7 +85,7 @@ export type NamedEnd =
   | { readonly kind: "host"; readonly node: string };
 
 /**
- * Reads `web`, `spoke:till`, `spoke:till@shop7`, `spoke:host:any`, `host:host2`, `10.64.0.0/28`, an address, `any` or `outside:…`. `name:any` is the workload of that name.
+ * Reads `web`, `spoke:till`, `spoke:till@shop7`, `spoke:host:any`, `device:alice`, `host:host2`, `10.64.0.0/28`, an address, `any` or `outside:…`. `name:any` is the workload of that name.
  *
  * @throws {SyntaxError} when it is none of these
  */
@@ -93,6 +95,12 @@ export function parseRuleEnd(given: string): NamedEnd {
   if (text.startsWith(OUTSIDE)) return parseOutside(text.slice(OUTSIDE.length));
   if (/^host:./.test(text)) return { kind: "host", node: given.slice("host:".length) };
   if (text.startsWith(SPOKE_PREFIX)) return { kind: "name", name: parseSpokeName(text) };
+  if (text.startsWith(DEVICE_PREFIX)) {
+    if (isRuleName(text)) return { kind: "name", name: text };
+    throw new SyntaxError(
+      `${quote(given)} is not valid. Write device:NAME, device:GROUP or device:any`,
+    );
+  }
   const name = text.replace(/^name:/, "");
   if (name === text && isLikeAddress(text)) {
     return { kind: "subnet", prefix: parseRulePrefix(text) };

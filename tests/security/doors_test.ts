@@ -5,6 +5,7 @@ import { newId } from "../../src/base/mod.ts";
 import { systemRandom } from "../../src/lib/sys/mod.ts";
 import {
   ALLOWED_CALLERS,
+  LACKS_DEVICES,
   makeSubjects,
   requestFor,
   type Subjects,
@@ -85,6 +86,7 @@ function verdictOf({ text }: Answer): "admitted" | "refused" | "unclear" {
   if (/No host with the fingerprint|no waiting host/.test(text)) return "admitted";
   // The node may be stopped.
   if (/"log-unavailable"/.test(text)) return "admitted";
+  if (LACKS_DEVICES.test(text)) return "admitted";
   // The cluster has no release.
   if (/no program with the hash|signature was not created by/.test(text)) return "admitted";
   return text === "" || /^HTTP\/1\.1 40[13] /.test(text) ? "refused" : "unclear";

@@ -5,6 +5,8 @@ import { TestClient } from "../../manager/api/testing/client.ts";
 /** The command line against the real API and state. The file `f` has the given text. */
 export class Scene extends TestClient implements AsyncDisposable {
   requests = 0;
+  /** The files that commands have created. */
+  readonly written: Record<string, string> = {};
   onWrite = async (): Promise<unknown> => await null;
   readonly #runDir = Deno.makeTempDirSync();
   readonly #server = Deno.serve(
@@ -30,7 +32,10 @@ export class Scene extends TestClient implements AsyncDisposable {
   }
 
   run(line: string, text = "", files = {}) {
-    return runLine(`${line} --run-dir ${this.#runDir}`, { files: { f: text, ...files } });
+    return runLine(`${line} --run-dir ${this.#runDir}`, {
+      files: { f: text, ...this.written, ...files },
+      onFile: (path, bytes) => this.written[path] = new TextDecoder().decode(bytes),
+    });
   }
 
   async must(line: string, text = ""): Promise<string> {

@@ -10,6 +10,7 @@ import { operator } from "./commands/cluster/operator.ts";
 import { settings } from "./commands/cluster/settings.ts";
 import { site } from "./commands/cluster/site.ts";
 import { token } from "./commands/cluster/token.ts";
+import { device } from "./commands/device/device.ts";
 import { advertise } from "./commands/host/advertise.ts";
 import { cni } from "./commands/host/cni.ts";
 import { completionsOf } from "./commands/host/completions.ts";
@@ -45,7 +46,7 @@ const sections: readonly Section[] = [
   },
   {
     heading: "Attach workloads",
-    commands: [docker, cni, kubernetes, netns, attachment, host],
+    commands: [docker, cni, kubernetes, netns, attachment, host, device],
   },
   { heading: "Addresses, routes and network policy", commands: [endpoint, service, route, rule] },
   { heading: "Networks as files", commands: [apply, exportNetworks] },

@@ -189,7 +189,7 @@ export interface ExecHost {
 /** An output stream for text. */
 export interface TextOutput {
   /** Writes all of `text`. It is no error when the reader has closed the stream. */
-  write(text: string): void;
+  write(text: string, style?: "black-on-white"): void;
   /** True after a write has found that the reader has closed the stream. */
   readonly isClosed?: boolean;
   /** Width of the terminal; undefined if the stream is a pipe or a file. */
@@ -219,6 +219,8 @@ export interface Process {
    * file exists, and leaves no partial file when it fails.
    */
   writeNewFile(path: string, bytes: Uint8Array): void;
+  /** Throws if `writeNewFile` could not create this file now. Leaves nothing behind. */
+  probeNewFile(path: string): void;
   /** Makes or replaces a text file in one step. */
   replaceText(path: string, text: string): void;
   /** Runs a program to its end, without input. Null: there is no such program. */

@@ -23,6 +23,10 @@ export const systemProcess: Process = {
     return value;
   },
   hideArgument,
+  probeNewFile: (path) => {
+    Deno.openSync(path, { write: true, createNew: true, mode: 0o600 }).close();
+    Deno.removeSync(path);
+  },
   writeNewFile,
   replaceText: (path, text) => {
     const partial = `${path}.${Deno.pid}.partial`;
@@ -63,8 +67,8 @@ function outputTo(stream: typeof Deno.stdout): TextOutput {
         return DEFAULT_COLUMNS;
       }
     },
-    write(text: string) {
-      let rest = new TextEncoder().encode(visible(text));
+    write(text: string, style?: "black-on-white") {
+      let rest = new TextEncoder().encode(style ? inBlackOnWhite(visible(text)) : visible(text));
       try {
         while (rest.length > 0) rest = rest.subarray(stream.writeSync(rest));
       } catch (error) {
@@ -75,6 +79,11 @@ function outputTo(stream: typeof Deno.stdout): TextOutput {
     },
   };
   return output;
+}
+
+/** Themes redefine the first 16 colours, so this uses black and white from the 256-colour cube. */
+function inBlackOnWhite(text: string): string {
+  return text.replaceAll(/.+/g, (line) => `\x1b[38;5;16;48;5;231m${line}\x1b[0m`);
 }
 
 /** `ps` reads the arguments from the memory of the process. Field 48 of `stat` says where they are: proc(5). */

@@ -1,5 +1,6 @@
 import { checkupOf, type Observation } from "../../health/mod.ts";
 import type { HostStatus } from "../../model/mod.ts";
+import { ofDevices } from "./device_families.ts";
 import { family, type Sample } from "./exposition.ts";
 import { MAX_NETWORKS, type Measurements } from "./measurements.ts";
 import { MAX_PATH_PEERS, ofPaths } from "./path_families.ts";
@@ -24,6 +25,7 @@ export function formatMetrics(measurements: Measurements): string {
     ...ofRaft(observation.host),
     ...ofCluster(observation),
     ...ofSites(observation),
+    ...ofDevices(observation),
     ...ofRollout(observation),
   ].join("");
 }

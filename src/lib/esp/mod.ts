@@ -104,3 +104,4 @@ export {
   type Spi,
   type SpiParts,
 } from "./spi.ts";
+export { wireGuardKeys } from "./wireguard_keys.ts";

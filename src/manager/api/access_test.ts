@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { formatPrincipal } from "../../base/mod.ts";
 import { DEFAULT_SETTINGS } from "../../protocol/mod.ts";
-import { ALLOWED_CALLERS, makeSubjects, requestFor } from "./testing/access.ts";
+import { ALLOWED_CALLERS, LACKS_DEVICES, makeSubjects, requestFor } from "./testing/access.ts";
 import { CLUSTER_ROUTES, TestClient } from "./testing/client.ts";
 import { principalsOf, refusal } from "./testing/control.ts";
 
@@ -47,7 +47,8 @@ for (const [route, allowed] of Object.entries(ALLOWED_CALLERS)) {
           const waitsNot = route.endsWith("/approve") && code === "not-found";
           const lacksRelease = /no rollout|no program|signature was not/.test(answer.json?.detail);
           assert.ok(
-            answer.status < 400 || code === "token-unknown" || waitsNot || lacksRelease,
+            answer.status < 400 || code === "token-unknown" || waitsNot || lacksRelease ||
+              LACKS_DEVICES.test(answer.text),
             answer.text,
           );
           return;

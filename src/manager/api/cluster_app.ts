@@ -15,6 +15,8 @@ import { Header } from "../../protocol/mod.ts";
 import type { ClusterContext } from "./cluster_context.ts";
 import type { Control } from "./control.ts";
 import { serveDespiteDemotion } from "./demoted.ts";
+import { deviceAccessRoutes } from "./devices/access_routes.ts";
+import { deviceRoutes } from "./devices/device_routes.ts";
 import { programRoutes } from "./rollout/program_routes.ts";
 import { rolloutRoutes } from "./rollout/rollout_routes.ts";
 import { authorityRoutes } from "./routes/authority_routes.ts";
@@ -69,6 +71,8 @@ export function clusterAppRoutes(
     ...trafficRoutes,
     ...endpointRoutes,
     ...routeRoutes,
+    ...deviceAccessRoutes,
+    ...deviceRoutes,
     ...serviceRoutes,
     listTargets,
     ...ruleRoutes,

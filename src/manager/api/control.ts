@@ -8,6 +8,8 @@ import type {
   CertifyRequest,
   ClosingPrefix,
   CommandBodies,
+  DeviceQuestion,
+  DeviceReport,
   DirectionVerdict,
   DrainOrder,
   Endpoint,
@@ -48,6 +50,7 @@ import type {
   TraceRequest,
   UnchangedReport,
   WaitingHost,
+  WireGuardKeys,
   WriteRequest,
 } from "../../model/mod.ts";
 import type { HostPace, HostUse } from "../../protocol/mod.ts";
@@ -132,6 +135,14 @@ export interface LeaderControl {
   trace(request: TraceRequest): Promise<Trace>;
   /** Asks the hosts of a network what its rules have counted, and waits some seconds at most. */
   countRules(networkId: Id): Promise<NetworkCounts>;
+  /** Asks a node about a network's tunnel. If it does not answer, that is the `problem`. */
+  askDeviceHost(
+    node: Node,
+    question: DeviceQuestion & { readonly networkId: Id },
+    timeoutMs: number,
+  ): Promise<Pick<DeviceReport, "problem" | "devices">>;
+  /** Draws the keys for a tunnel. */
+  newWireGuardKeys(): WireGuardKeys;
   /** Asks a node for the last lines of its log, and waits some seconds at most. */
   fetchLog(node: Node, tail: number): Promise<NodeLog | { readonly problem: string }>;
   /** Asks hosts what they would lose if prefixes were closed, and waits some seconds at most. */
@@ -169,6 +180,8 @@ export interface LeaderControl {
 export interface View {
   /** The replicated state, without the authority's secret key. */
   readonly state: Omit<ClusterState, "apply" | "authority">;
+  /** The leader's wall clock. */
+  stateTimeMs(): number;
   /** What the leader knows of a node from its reports. */
   liveness(nodeId: Id): Liveness;
   /** The endpoints of a network that are not ready. */

@@ -8,6 +8,7 @@ import {
   type Random,
 } from "../../base/mod.ts";
 import { describeRoot } from "../../lib/ca/mod.ts";
+import { wireGuardKeys } from "../../lib/esp/mod.ts";
 import type {
   Approval,
   Backup,
@@ -41,6 +42,7 @@ import type {
   Trace,
   TraceRequest,
   UnchangedReport,
+  WireGuardKeys,
   WriteRequest,
 } from "../../model/mod.ts";
 import { faultIf, type HostUse, Level, sameAddresses, spreadMsOf } from "../../protocol/mod.ts";
@@ -67,6 +69,7 @@ import { LevelRaise } from "./managers/level_raise.ts";
 import { requireNoVote } from "./managers/role_changes.ts";
 import { Voters } from "./managers/voters.ts";
 import { Copies } from "./nodes/copies.ts";
+import { askDeviceHost } from "./nodes/device_questions.ts";
 import { HostQuestions } from "./nodes/host_questions.ts";
 import { IncarnationCheck } from "./nodes/incarnation_check.ts";
 import { LastContacts } from "./nodes/last_contacts.ts";
@@ -334,6 +337,7 @@ export class Leader implements LeaderControl {
       traffic: () => this.#traffic.ask(this.#log.state),
       paths: () => reportedPaths(this.#log.state, (nodeId) => this.#presence.pathsOf(nodeId)),
       faultsOfNode: (nodeId) => this.#checks.faults.linesFor(nodeId),
+      stateTimeMs: () => this.#log.stateTimeMs(),
       roots: () => this.#log.state.authority.roots.map(decodeBase64url).map(describeRoot),
       quorum: () => {
         const { id: leaderId, term, commitIndex, members, mayLose } = this.#options.store.status();
@@ -447,6 +451,18 @@ export class Leader implements LeaderControl {
     const { random } = this.#options;
     const isReachable = (nodeId: Id): boolean => this.#isReachable(nodeId);
     return fetchLog({ random, isReachable, questions: this.#questions }, node, tail);
+  }
+
+  askDeviceHost(
+    ...asked: Parameters<LeaderControl["askDeviceHost"]>
+  ): ReturnType<typeof askDeviceHost> {
+    const { random } = this.#options;
+    const isReachable = (nodeId: Id): boolean => this.#isReachable(nodeId);
+    return askDeviceHost({ random, isReachable, questions: this.#questions }, ...asked);
+  }
+
+  newWireGuardKeys(): WireGuardKeys {
+    return wireGuardKeys(this.#options.random.bytes(32));
   }
 
   surveyPrefixes(

@@ -14,6 +14,8 @@ import { createOperator, deleteOperator, logInOperator } from "./authority/opera
 import { checkBody, isCommandKind } from "./bodies.ts";
 import { createCluster, updateCluster } from "./cluster.ts";
 import type { Decide } from "./decision.ts";
+import { addDevice, removeDevice, renewDevice } from "./devices/devices.ts";
+import { disableDevices, enableDevices } from "./devices/gateways.ts";
 import { checkEnvelope, levelOfEntry, type UncheckedEntry } from "./entry.ts";
 import { beginEvent } from "./events/events.ts";
 import { freeNumbers, publishKey, retireEpochs, rotateNetwork } from "./keys/keys.ts";
@@ -104,6 +106,11 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "rules.change": conditional("rules", changeRules),
   "service.set": conditional("services", setService),
   "service.delete": conditional("services", deleteService),
+  "devices.enable": enableDevices,
+  "devices.disable": disableDevices,
+  "device.add": addDevice,
+  "device.renew": renewDevice,
+  "device.remove": removeDevice,
   "endpoint.drain": drainEndpoint,
   "verdicts.set": setVerdicts,
   "endpoints.create": createEndpoints,

@@ -2,6 +2,7 @@ import { SLOTS } from "../../lib/esp/mod.ts";
 import type { CommandBodies, CommandKind, NewEndpoint, NewNode } from "../../model/mod.ts";
 import { DURATIONS_MS, Level, OWN_LEVEL, SWITCHOVER_STEPS } from "../../protocol/mod.ts";
 import { array, type Check, flag, integer, nullable, object, oneOf, text } from "./check.ts";
+import { deviceBodies } from "./devices/checks.ts";
 import { optionChangeChecks, optionChecks } from "./networks/options.ts";
 import { subnet } from "./networks/subnet.ts";
 import { lastContact } from "./nodes/contacts.ts";
@@ -122,6 +123,7 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
   "site.rename": object({ site, name: site }, { ifRevision: revision }),
   "site.delete": object({ site }, { force: flag, ifRevision: revision }),
   ...rolloutBodies,
+  ...deviceBodies,
   "contacts.set": object({
     silent: array(lastContact, 0, MAX_DELETED),
     back: array(id, 0, MAX_DELETED),

@@ -6,6 +6,7 @@ import type {
   CommandBodies,
   CommandEntry,
   CommandKind,
+  DeviceGateway,
   Endpoint,
   KeyHolder,
   Moment,
@@ -28,6 +29,10 @@ import type {
   WorkloadVerdict,
 } from "../../model/mod.ts";
 import { ruleNamesOf, type Spoke } from "../../protocol/mod.ts";
+import type { NetworkDevices } from "./devices/device_table.ts";
+import { type EnablePlan, planGateway } from "./devices/gateways.ts";
+import { deviceHostOf, tunnelHostsOf } from "./devices/placement.ts";
+import { resolvedRules } from "./devices/selectors.ts";
 import { addressShortageOf, type AddressUsage } from "./networks/address_usage.ts";
 import { type SwitchoverHosts, switchoverHostsOf } from "./networks/switchover.ts";
 import { hostsOn } from "./nodes/sites.ts";
@@ -433,6 +438,31 @@ export class ClusterState {
     return endpointOfRoute(this.#tables, route);
   }
 
+  /** The gateways and devices, by network. */
+  get devices(): ReadonlyMap<Id, NetworkDevices> {
+    return this.#tables.devices;
+  }
+
+  /** The device host, or undefined if that node was removed. */
+  deviceHostOf(gateway: DeviceGateway): Node | undefined {
+    return deviceHostOf(this.#tables, gateway);
+  }
+
+  /** A network's device host, and earlier ones that may still run its tunnel. */
+  tunnelHostsOf(networkId: Id): readonly Id[] {
+    return tunnelHostsOf(this.#tables, networkId);
+  }
+
+  /** A network's rules as hosts receive them, with subnets in place of `device:` selectors. */
+  resolvedRules(networkId: Id): readonly Rule[] {
+    return resolvedRules(this.#tables, networkId);
+  }
+
+  /** Whether a node's host is attached to a network. */
+  hasHostInterface(networkId: Id, nodeId: Id): boolean {
+    return this.networks.has(networkId) && this.#tables.networkIndex(networkId).hosts.has(nodeId);
+  }
+
   /** The services of all networks, or those of one. */
   services(networkId?: Id): readonly NetworkService[] {
     const { services } = this.#tables;
@@ -488,6 +518,18 @@ export class ClusterState {
       return plan.result;
     });
     return { ...outcome, ...(network && { network }) };
+  }
+
+  /** The same for `devices.enable`. There is a plan unless it is rejected. */
+  tryEnableDevices(
+    body: CommandBodies["devices.enable"],
+  ): { readonly outcome: Outcome; readonly plan: Omit<EnablePlan, "place"> | undefined } {
+    let plan: EnablePlan | undefined;
+    const outcome = tryCommand(this.#tables, "devices.enable", body, (checked) => {
+      plan = planGateway(this.#tables, checked);
+      return {};
+    });
+    return { outcome, plan };
   }
 
   /** Whether a command would be accepted now, and would change something. It changes nothing. */

@@ -33,6 +33,7 @@ import {
   type WithOptions,
 } from "../../protocol/mod.ts";
 import type { Decide } from "./decision.ts";
+import { namesDevices } from "./devices/selectors.ts";
 import { reject, Rejected } from "./rejected.ts";
 import { migrateSites } from "./sites/site_table.ts";
 import type { Tables } from "./tables.ts";
@@ -231,6 +232,10 @@ const KEPT_PLACE: Feature = { level: Level.services, what: "A kept endpoint" };
 export const SWITCHOVER: Feature = { level: Level.fleets, what: "Encryption of a running network" };
 const STORED_SITE = [{ level: Level.fleets, what: "This change of a site", isIn: () => true }];
 
+/** Only managers and the device host must know it. Other hosts see a route, and rules for subnets. */
+export const DEVICE_ACCESS: Feature = { level: Level.unattended, what: "Access for devices" };
+const DEVICE_COMMAND = [{ ...DEVICE_ACCESS, isIn: () => true }];
+
 const ROLLOUT = [{ level: Level.fleets, what: "A rollout", isIn: () => true }];
 const EARLIER_ROLLOUT: Feature = { level: Level.unattended, what: "An earlier rollout" };
 const TRANSIT = [{ level: Level.sites, what: "A transit key", isIn: () => true }];
@@ -295,6 +300,11 @@ const COMMAND_FEATURES: {
   "rollout.settle": ROLLOUT,
   "release-keys.add": ROLLOUT,
   "release.withdraw": [{ level: Level.unattended, what: "A withdrawal", isIn: () => true }],
+  "devices.enable": DEVICE_COMMAND,
+  "devices.disable": DEVICE_COMMAND,
+  "device.add": DEVICE_COMMAND,
+  "device.renew": DEVICE_COMMAND,
+  "device.remove": DEVICE_COMMAND,
   "site.create": STORED_SITE,
   "site.update": [{ ...SPOKE, isIn: () => true }],
   "site.rename": STORED_SITE,
@@ -362,6 +372,7 @@ const COMMAND_FEATURES: {
     { ...MANY_ROUTES, isIn: ({ routes = [] }) => routes.length > FORMER_MAX_ROUTES },
     { ...SPOKE_RULE, isIn: ({ rules = [] }) => rules.some(namesSpoke) },
     { ...SPOKE_HOSTS_RULE, isIn: ({ rules = [] }) => rules.some(namesHosts) },
+    { ...DEVICE_ACCESS, isIn: ({ rules = [] }) => rules.some(namesDevices) },
     { ...PUBLIC_RULE, isIn: ({ rules = [] }) => rules.some(namesPublic) },
     { ...SINGLE_LABEL, isIn: ({ rules = [] }) => rules.some(namesSingleLabel) },
     { ...SERVICE_OPTION, isIn: ({ services = [] }) => services.some(hasLaterOptions) },
@@ -385,6 +396,7 @@ const COMMAND_FEATURES: {
     },
     { ...SPOKE_RULE, isIn: ({ add }) => add.some(namesSpoke) },
     { ...SPOKE_HOSTS_RULE, isIn: ({ add }) => add.some(namesHosts) },
+    { ...DEVICE_ACCESS, isIn: ({ add }) => add.some(namesDevices) },
     { ...PUBLIC_RULE, isIn: ({ add }) => add.some(namesPublic) },
     { ...SINGLE_LABEL, isIn: ({ add }) => add.some(namesSingleLabel) },
   ],

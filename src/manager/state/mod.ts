@@ -71,3 +71,8 @@ export { coversRollout, isChosen } from "./rollout/selection.ts";
 export type { SwitchoverHosts } from "./networks/switchover.ts";
 export type { AddressUsage } from "./networks/address_usage.ts";
 export type { SizedNetwork } from "./nodes/underlay.ts";
+export { isIpLiteral } from "./devices/checks.ts";
+export type { NetworkDevices } from "./devices/device_table.ts";
+export { noSuchDevice } from "./devices/devices.ts";
+export { devicesNotEnabled } from "./devices/gateways.ts";
+export { currentProfile, type StalePart, stalePartsOf } from "./devices/profiles.ts";

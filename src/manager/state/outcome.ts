@@ -13,6 +13,7 @@ import type {
   Settings,
   Site,
   SpecResult,
+  StoredDevice,
   Token,
 } from "../../model/mod.ts";
 
@@ -125,6 +126,16 @@ export interface CommandValues
     /** Absent: `allow`. */
     readonly ingress?: DefaultAction;
   };
+  /** Nothing, because a gateway has a private key. */
+  readonly "devices.enable": Readonly<Record<never, never>>;
+  /** The nodes that may have been running the tunnel. */
+  readonly "devices.disable": { readonly nodeIds: readonly Id[] };
+  /** With its address. */
+  readonly "device.add": StoredDevice;
+  /** With its new expiry. */
+  readonly "device.renew": StoredDevice;
+  /** Nothing. */
+  readonly "device.remove": Readonly<Record<never, never>>;
   /** With its address. */
   readonly "service.set": NetworkService;
   /** The deleted service. */

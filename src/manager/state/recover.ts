@@ -3,6 +3,7 @@ import type { CommandBodies, Node } from "../../model/mod.ts";
 import { siteOf } from "../../protocol/mod.ts";
 import { noteDeparture } from "./authority/root_history.ts";
 import type { Decide } from "./decision.ts";
+import { expireAllDevices } from "./devices/devices.ts";
 import { beginEpoch, newestEpoch, retire } from "./keys/holders.ts";
 import { discardTransit } from "./keys/transit.ts";
 import { dropMember, newMember } from "./nodes/nodes.ts";
@@ -50,6 +51,7 @@ export const recoverCluster: Decide<"cluster.recover"> = (tables, body) => {
         .filter(({ needsApproval, operatorId }) => !needsApproval || operatorId !== undefined);
       for (const token of tokens) tables.deleteToken(token);
       tables.operators.clear();
+      expireAllDevices(tables, revision);
       // The lost writes may have stopped a rollout, or withdrawn its release.
       tables.rollouts.cancel(() => true);
       for (const [place, networkId] of encrypted.entries()) {

@@ -2,6 +2,7 @@ import { assert, Cidr, type Id, IpAddress, type Piece, present } from "../../bas
 import type {
   Authority,
   Autolock,
+  DeviceGateway,
   Endpoint,
   LastContact,
   Moment,
@@ -19,6 +20,7 @@ import type {
   Transit,
 } from "../../model/mod.ts";
 import {
+  isManagedRoute,
   isMapped,
   Level,
   routersOf,
@@ -28,6 +30,7 @@ import {
   spokeOf,
   UNNAMED_LEVEL,
 } from "../../protocol/mod.ts";
+import { DeviceTable } from "./devices/device_table.ts";
 import { EventList } from "./events/event_list.ts";
 import { changedHolders } from "./keys/holders.ts";
 import { KeyTables } from "./keys/key_tables.ts";
@@ -153,6 +156,8 @@ export class Tables {
   readonly routes: RouteTable = new RouteTable();
   readonly rules: RuleTable = new RuleTable();
   readonly services: ServiceTable = new ServiceTable();
+  /** By network. Only those that have devices enabled. */
+  readonly devices: Map<Id, DeviceTable> = new Map();
   readonly tokens: Map<Id, Token> = new Map();
   /** By name. Read them through `sites/site_table.ts`. */
   readonly storedSites: Map<string, Site> = new Map();
@@ -171,7 +176,7 @@ export class Tables {
   readonly memberAddresses: Map<string, number> = new Map();
   readonly networkByName: Map<string, Network> = new Map();
   readonly tokenBySecret: Map<string, Token> = new Map();
-  /** Subnets, pod ranges and other routes than those of pods, each held by its network. */
+  /** Subnets, pod ranges, device ranges and the routes outside those, each held by its network. */
   readonly subnets: PrefixIndex = new PrefixIndex();
   /** The networks with IPv6, by the lowest address of their prefixes. */
   readonly subnets6: Map<bigint, Id> = new Map();
@@ -433,7 +438,7 @@ export class Tables {
     for (const one of [this.routes.get(route.prefix) ?? route, route]) this.#touchRouters(one);
     this.#noteRoute(route);
     this.routes.put(route);
-    if (route.isPods === true) return;
+    if (isManagedRoute(route)) return;
     this.subnets.add(ipv4Prefix(route.prefix), route.networkId);
     this.projectedSubnets.clear();
   }
@@ -442,8 +447,27 @@ export class Tables {
     this.#touchRouters(route);
     this.#noteRoute(route);
     this.routes.delete(route);
-    if (route.isPods === true) return;
+    if (isManagedRoute(route)) return;
     this.subnets.remove(ipv4Prefix(route.prefix), route.networkId);
+    this.projectedSubnets.clear();
+  }
+
+  /** Adds a network's gateway, or replaces it. Its range never changes. */
+  putGateway(gateway: DeviceGateway): void {
+    const devices = this.devices.get(gateway.networkId);
+    if (devices !== undefined) {
+      devices.gateway = gateway;
+      return;
+    }
+    this.devices.set(gateway.networkId, new DeviceTable(gateway));
+    this.subnets.add(ipv4Prefix(gateway.range), gateway.networkId);
+    this.projectedSubnets.clear();
+  }
+
+  /** Removes a gateway with its devices, and frees its range. */
+  deleteGateway({ networkId, range }: DeviceGateway): void {
+    this.devices.delete(networkId);
+    this.subnets.remove(ipv4Prefix(range), networkId);
     this.projectedSubnets.clear();
   }
 

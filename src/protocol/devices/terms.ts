@@ -1,4 +1,5 @@
 /** Constants and selectors of devices that managers, hosts and clients share. */
+import type { RuleEnd } from "../../model/mod.ts";
 
 /** Defaults and limits of devices. */
 export const DEVICES = {
@@ -18,3 +19,13 @@ export const DEVICES = {
   /** How long a host waits for a revision that it was asked to confirm. The leader waits a little longer. */
   confirmMs: 7_000,
 } as const;
+
+/** In a rule, it precedes the name of a device, the name of a group, or `any`. */
+export const DEVICE_PREFIX = "device:";
+
+/** `alice` for `device:alice`, or null if this end of a rule does not select devices. */
+export function deviceSelectorOf(end: RuleEnd): string | null {
+  return end.kind === "name" && end.name.startsWith(DEVICE_PREFIX)
+    ? end.name.slice(DEVICE_PREFIX.length)
+    : null;
+}

@@ -20,6 +20,8 @@ export type ApiCode =
   | "host-exhausted"
   | "token-already-shown"
   | "log-unavailable"
+  | "device-host-failed"
+  | "not-confirmed"
   | "locked"
   | "unlock-refused"
   | "netns-not-found"
@@ -125,6 +127,8 @@ export const PROBLEMS: Readonly<Record<ProblemCode, ProblemKind>> = {
   "token-already-shown": { status: 409, title: "The token was shown already" },
   // Not 503, which would make the caller look for a different leader.
   "log-unavailable": { status: 409, title: "The node's log is unavailable" },
+  "device-host-failed": { status: 409, title: "The node cannot host devices" },
+  "not-confirmed": { status: 409, title: "The change is stored, but a host has not confirmed it" },
   "locked": { status: 503, title: "The manager is locked" },
   "unlock-refused": { status: 403, title: "The key does not open this disk" },
   "netns-not-found": { status: 422, title: "No such network namespace" },

@@ -402,6 +402,17 @@ export const networkView = named(
       wholeNumber.optional(),
       "Number of services. Present only in responses to a `GET`, and omitted if zero.",
     ],
+    devices: [
+      shape({
+        nodeId: [id.nullable(), "The device host, or null if that node was removed."],
+        range: [addressText, "Addresses of all devices."],
+        port: [wholeNumber, "UDP port of the tunnel."],
+        count: [wholeNumber, "Number of devices."],
+        expiredCount: [wholeNumber, "How many of them have expired."],
+        staleCount: [wholeNumber, "How many of them need a new file."],
+      }).optional(),
+      "Present only in responses to a `GET`, and omitted unless devices are enabled.",
+    ],
     routeCount: [
       wholeNumber.optional(),
       "Number of routes. Present only in responses to a `GET`, and omitted if zero.",

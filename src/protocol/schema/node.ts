@@ -243,6 +243,10 @@ export const nodeView = named(
       "Ingress ports that the node does not serve, because the traffic would be unencrypted or " +
       "an agent on an IPv6 underlay is too old. Omitted if empty.",
     ],
+    deviceNetworks: [
+      z.array(z.string()).exactOptional(),
+      "Names of the networks whose device host it is. Omitted if empty.",
+    ],
     ruleCount: [
       wholeNumber.exactOptional(),
       "Number of rules that refer to the node as a source, destination or trusted host. Omitted if zero.",

@@ -33,7 +33,21 @@ const fields = {
   revision: common.revision,
 } as const;
 
-export const operatorView = named("Operator", modelShape("Operator", fields));
+export const operatorView = named(
+  "Operator",
+  modelShape("Operator", {
+    ...fields,
+    devices: [
+      z.array(
+        shape({
+          network: [z.string(), "Name of its network."],
+          name: [name, "Name of the device."],
+        }),
+      ).optional(),
+      "The devices whose keys the operator supplied. They outlast the operator. Omitted if empty.",
+    ],
+  }),
+);
 export type OperatorView = z.output<typeof operatorView>;
 
 export const operatorCreated = modelShape("Operator", {

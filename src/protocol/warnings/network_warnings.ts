@@ -1,6 +1,7 @@
 /** Warnings that the `agent network` commands and `agent apply` share. */
 import { type NetworkProtections, protectiveOptions, quote } from "../../base/mod.ts";
 import type { Labels } from "../../model/mod.ts";
+import { DEVICES } from "../devices/terms.ts";
 
 /** Maximum number of routes that a warning lists. A fleet has one per shop. */
 const MAX_LISTED_ROUTES = 3;
@@ -9,9 +10,11 @@ const MAX_LISTED_ROUTES = 3;
 export function growthWarnings(
   { name, multicast }: { readonly name: string; readonly multicast?: object | undefined },
   added: readonly string[],
-  routes: readonly { readonly prefix: string }[],
+  allRoutes: readonly { readonly prefix: string; readonly via?: string | null }[],
 ): string[] {
   if (added.length === 0) return [];
+  // Devices get a warning of their own.
+  const routes = allRoutes.filter(({ via }) => via !== DEVICES.endpointName);
   const subnets = added.join(", ");
   const warnings: string[] = [];
   if (routes.length > 0) {

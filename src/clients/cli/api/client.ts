@@ -27,6 +27,11 @@ import type {
   BackupView,
   CheckDigestView,
   ClusterView,
+  DeviceAccessRequest,
+  DeviceAccessView,
+  DeviceRenewal,
+  DeviceRequest,
+  DeviceView,
   DrainView,
   EndpointRequest,
   EndpointView,
@@ -569,6 +574,59 @@ export class AgentClient extends ApiCaller {
     await this.request({ method: "POST", target: "/v1/self/unlock", body: { key } });
   }
 
+  /** `PUT /v1/networks/{network}/device-access` */
+  enableDevices(
+    network: string,
+    body: DeviceAccessRequest,
+    { force = false } = {},
+  ): Promise<DeviceAccessView> {
+    return this.send("PUT", `${deviceAccessPath(network)}?force=${force}`, body);
+  }
+
+  /** `DELETE /v1/networks/{network}/device-access` */
+  disableDevices(network: string, { force = false } = {}): Promise<void> {
+    return this.delete(`${deviceAccessPath(network)}?force=${force}`);
+  }
+
+  /** `GET /v1/networks/{network}/device-access` */
+  deviceAccess(network: string): Promise<DeviceAccessView> {
+    return this.get(deviceAccessPath(network));
+  }
+
+  /** All pages of `GET /v1/device-access`. */
+  deviceAccesses(): Promise<DeviceAccessView[]> {
+    return this.list("/v1/device-access");
+  }
+
+  /** The devices of one network, or of all. With `status`, the leader asks their hosts. */
+  devices(network?: string, { status = false } = {}): Promise<DeviceView[]> {
+    return this.list(
+      network === undefined ? "/v1/devices" : devicesPath(network),
+      status ? "&status=true" : "",
+    );
+  }
+
+  /** One device, with its status and its file. */
+  async device(network: string, name: string): Promise<DeviceView> {
+    const target = `${devicesPath(network)}?status=true&name=${encodeURIComponent(name)}`;
+    return (await this.get<{ readonly items: [DeviceView] }>(target)).items[0];
+  }
+
+  /** `POST /v1/networks/{network}/devices` */
+  addDevice(network: string, body: DeviceRequest): Promise<DeviceView> {
+    return this.send("POST", devicesPath(network), body);
+  }
+
+  /** `POST /v1/networks/{network}/devices/renew` */
+  renewDevice(network: string, body: DeviceRenewal): Promise<DeviceView> {
+    return this.send("POST", `${devicesPath(network)}/renew`, body);
+  }
+
+  /** `DELETE /v1/networks/{network}/devices` */
+  removeDevice(network: string, name: string): Promise<void> {
+    return this.delete(`${devicesPath(network)}?name=${encodeURIComponent(name)}`);
+  }
+
   /** `POST /v1/operators` */
   createOperator(body: OperatorRequest): Promise<OperatorCreated> {
     return this.send("POST", "/v1/operators", body);
@@ -619,4 +677,12 @@ function rulesPath(network: string, trial?: Trial): string {
 
 function servicesPath(network: string): string {
   return `/v1/networks/${encodeURIComponent(network)}/services`;
+}
+
+function deviceAccessPath(network: string): string {
+  return `/v1/networks/${encodeURIComponent(network)}/device-access`;
+}
+
+function devicesPath(network: string): string {
+  return `/v1/networks/${encodeURIComponent(network)}/devices`;
 }

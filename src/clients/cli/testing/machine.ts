@@ -52,6 +52,9 @@ export function portsOf(given: Given): { ports: Ports; said: { stdout: string; s
       replaceText: () => {
         throw new TypeError("no file is expected here");
       },
+      probeNewFile: (path) => {
+        if (given.files?.[path] !== undefined) throw new Deno.errors.AlreadyExists(path);
+      },
       writeNewFile: (path, bytes) => {
         if (given.onFile === undefined) throw new TypeError("no file is expected here");
         given.onFile(path, bytes);

@@ -45,7 +45,7 @@ const UNSET: ReadonlyMap<string, string> = new Map([
 export function formatEvent(
   { actor, action, object, changes, omittedChanges }: ClusterEvent,
 ): string {
-  if (action === "renewed") {
+  if (action === "renewed" && object.kind !== "device") {
     return `${formatActor(actor)} asked for new certificates for ${formatObject(object)}`;
   }
   const isOwn = actor.id === object.id && action !== "removed" && actor.user === null;

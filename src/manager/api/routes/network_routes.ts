@@ -37,6 +37,7 @@ import {
   submit,
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
+import { DeviceViews } from "../devices/views.ts";
 import { pageOf } from "../page.ts";
 import {
   allowedNodesOf,
@@ -347,6 +348,8 @@ function presentViewOf(network: Network, view: View): NetworkView {
   const addresses = view.state.addressShortageOf(network);
   return {
     ...liveViewOf(network, view),
+    ...(view.state.devices.has(network.id) &&
+      { devices: new DeviceViews(view, network.id).summary() }),
     ...(routeCount > 0 && { routeCount }),
     ...(serviceCount > 0 && { serviceCount }),
     ...(ruleCount > 0 && { ruleCount }),

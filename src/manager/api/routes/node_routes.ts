@@ -294,6 +294,9 @@ function viewOf(node: Node, view: View): NodeView {
   const { reportMs } = view.pace(id);
   const unservedPorts = view.state.unservedPortsOf(node);
   const ruleCount = view.state.ruleCountOfNode(node.id);
+  const deviceNetworks = view.state.routesOfNode(id).filter(({ isDevices }) => isDevices).flatMap((
+    { networkId },
+  ) => view.state.networks.get(networkId)?.name ?? []);
   const contestedAddresses = view.state.contestedAddressesOf(id);
   const withheldNetworks = view.state.withheldNetworksOf(node).map(({ name }) => name).sort();
   return {
@@ -315,6 +318,7 @@ function viewOf(node: Node, view: View): NodeView {
     encryption: facts.encryption,
     gateway: facts.gateway,
     ...(unservedPorts.length > 0 && { unservedPorts }),
+    ...(deviceNetworks.length > 0 && { deviceNetworks }),
     ...(ruleCount > 0 && { ruleCount }),
     ...(contestedAddresses.length > 0 && { contestedAddresses }),
     ...(withheldNetworks.length > 0 && { withheldNetworks }),

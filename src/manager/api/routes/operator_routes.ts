@@ -72,7 +72,17 @@ const listOperators = clusterRoute({
   handle: async ({ context: { control }, query }) => {
     const { state } = await control.leader().read();
     const now = { timeMs: control.stateTimeMs(), steadyMs: control.steadyMs() };
-    return { body: pageOf(state.operators.values(), query, (one) => viewOf(one, now)) };
+    const byOperator = Map.groupBy(
+      state.devices.values().flatMap((table) => table.all()),
+      ({ operatorId }) => operatorId,
+    );
+    const body = pageOf(state.operators.values(), query, (one) => {
+      const devices = byOperator.get(one.id)?.map(({ networkId, name }) => (
+        { network: state.networks.get(networkId)?.name ?? networkId, name }
+      ));
+      return { ...viewOf(one, now), ...(devices && { devices }) };
+    });
+    return { body };
   },
 });
 

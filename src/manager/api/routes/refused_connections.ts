@@ -3,6 +3,7 @@ import { addressBits, Cidr, type Id, IpAddress, walk } from "../../../base/mod.t
 import type { Network, NetworkCounts, PortRange, Rule, RuleEnd } from "../../../model/mod.ts";
 import {
   CLIENT_PORTS,
+  DEVICE_PREFIX,
   formatRuleCommand,
   formatRuleEnd,
   ipv4AddressOf,
@@ -33,6 +34,8 @@ const PROTOCOLS: ReadonlyMap<number, Rule["protocol"]> = new Map([
 
 /** One end of a connection. */
 interface Party extends RuleParty {
+  /** Its address is in the device range. */
+  readonly isDevice?: true;
   /** How a rule would name it. Null: only by an address that may pass to a different workload. */
   readonly end: RuleEnd | null;
 }
@@ -54,7 +57,7 @@ export function viewOfCounts(
 ): RuleCountsView {
   const subjects = new RuleSubjects(state, network.id, state.rules(network.id));
   const partyOf = partyFinder(state, network, subjects);
-  const rules = state.rules(network.id).map((rule) => ({ rule, fits: matcherOf(rule) }));
+  const rules = state.resolvedRules(network.id).map((rule) => ({ rule, fits: matcherOf(rule) }));
   const tries: Try[] = [];
   let { refusedCount } = counts;
   for (const kind of counts.refused.slice(0, MAX_KINDS.compared)) {
@@ -195,6 +198,8 @@ function remedyOf(
   hostnameOf: (nodeId: Id) => string,
 ): Pick<RefusedView, "command" | "advice"> {
   const advise = (advice: string) => ({ command: null, advice });
+  if (to.isDevice) return advise("No rule can allow a connection to a device");
+  if (from.isDevice && from.end === null) return advise("The device has been removed");
   if (distrusting !== undefined) {
     return advise(`The rule ${distrusting.id} allows it, but only on the hosts that it trusts`);
   }
@@ -227,8 +232,15 @@ function partyFinder(
   const endpoints = walk(state.endpointsOf(network.id));
   const byAddress = new Map(endpoints.map((one) => [one.ip, one]));
   if (subnet6 !== null) { for (const one of endpoints) byAddress.set(linkLocalOf(one.mac), one); }
+  const devices = state.devices.get(network.id);
+  const deviceRange = devices && Cidr.parse(devices.gateway.range);
   return (text) => {
     const address = IpAddress.parse(text);
+    if (deviceRange?.contains(address)) {
+      const device = devices?.at(text);
+      const end = device && { kind: "name", name: DEVICE_PREFIX + device.name } as const;
+      return { address, names: [], isDevice: true, end: end ?? null };
+    }
     const own = ipv4AddressOf(network, address) ?? address;
     const subnet = Cidr.parse(subnetAt(network, `${own}`));
     const endpoint = byAddress.get(`${own}`);

@@ -9,6 +9,7 @@ import type {
   RuleTerms,
 } from "../../../model/mod.ts";
 import {
+  deviceSelectorOf,
   directionOf,
   findStackService,
   formatRuleEnd,
@@ -24,7 +25,7 @@ import {
   subnetAt,
 } from "../../../protocol/mod.ts";
 import type { RuleView } from "../../../protocol/schema/mod.ts";
-import { isAllowed } from "../../state/mod.ts";
+import { devicesNotEnabled, isAllowed } from "../../state/mod.ts";
 import type { View } from "../control.ts";
 
 /** Maximum number of unknown names for which one answer looks for a similar one. */
@@ -125,6 +126,8 @@ export class RuleSubjects {
       const hostname = this.hostnameOf(end.nodeId);
       return `${hostname} has no interface on ${network}. On that host, run: agent host attach ${network}`;
     }
+    const selector = deviceSelectorOf(end);
+    if (selector !== null) return this.#deviceWarning(selector);
     const holders = this.#workloads.get(end.name);
     if (namesSpokeHosts(end)) {
       return holders === undefined
@@ -137,6 +140,14 @@ export class RuleSubjects {
     }
     if (holders.some(({ nodeId }) => this.isTrusted(rule, nodeId))) return null;
     return `No workload named ${end.name} is on a host that the rule trusts.`;
+  }
+
+  #deviceWarning(selector: string): string | null {
+    if (this.#network === undefined) return null;
+    const devices = this.#state.devices.get(this.#network.id);
+    if (devices === undefined) return devicesNotEnabled(this.#network);
+    if (devices.prefixOf(selector) !== undefined) return null;
+    return `No device or group on ${this.#network.name} is currently named ${selector}.`;
   }
 
   #spokesWarning({ from, to }: RuleTerms): string | null {
@@ -233,6 +244,7 @@ export class RuleSubjects {
 
   /** The end that stands for the same workloads in IPv6; null: there is none. */
   #inIpv6(end: RuleEnd): RuleEnd | null {
+    if (deviceSelectorOf(end) !== null) return null;
     if (end.kind !== "subnet") return end;
     if (this.#network?.subnet6 === undefined) return null;
     const prefix = Cidr.parse(end.prefix);
@@ -248,6 +260,9 @@ export class RuleSubjects {
   }
 
   #guess(name: string): string {
+    if (this.#state.devices.get(this.#network?.id ?? "")?.prefixOf(name)) {
+      return ` For devices, write device:${name}.`;
+    }
     if (this.#state.nodeByName(name) !== undefined) return ` The host itself is host:${name}.`;
     if (this.#hostNames.has(name)) {
       return " For the spoke hosts themselves, write spoke:host:any.";

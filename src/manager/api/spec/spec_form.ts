@@ -7,7 +7,7 @@ import type {
   SpecLists,
   SpelledRule,
 } from "../../../model/mod.ts";
-import { formatRule, settingsOf, spellRule } from "../../../protocol/mod.ts";
+import { formatRule, isManagedRoute, settingsOf, spellRule } from "../../../protocol/mod.ts";
 import type { NetworkSpec, RuleSpec } from "../../../protocol/schema/mod.ts";
 import { clusterPrefixOf } from "../../state/mod.ts";
 import type { Found } from "../cluster_context.ts";
@@ -50,7 +50,7 @@ export function specOf(
         one.text < other.text ? -1 : 1
       )
       .map(({ rule }) => ruleSpecOf(rule)),
-    routes: state.routes(network.id).filter(({ isPods }) => !isPods).map((route) => ({
+    routes: state.routes(network.id).filter((route) => !isManagedRoute(route)).map((route) => ({
       prefix: route.prefix,
       ...routerOf(route),
       ...(route.standbys && { standbys: route.standbys.map(routerOf) }),

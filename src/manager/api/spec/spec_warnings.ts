@@ -5,10 +5,12 @@ import {
   formatIdleRules,
   growthWarnings,
   idleDirections,
+  isManagedRoute,
   labelWarnings,
+  staleFileWarnings,
 } from "../../../protocol/mod.ts";
 import type { SpecChange } from "../../../protocol/schema/spec.ts";
-import { canonicalTerms } from "../../state/mod.ts";
+import { canonicalTerms, stalePartsOf } from "../../state/mod.ts";
 import type { View } from "../control.ts";
 import { RuleSubjects } from "../routes/rule_subjects.ts";
 
@@ -21,6 +23,7 @@ export function warningsOf(state: View["state"], network: Network, put: NetworkP
   return [
     ...ruleWarnings(state, network, put),
     ...at("/addedSubnets", warningsOfGrowth(state, network, put)),
+    ...at(put.routes ? "/routes" : "/addedSubnets", deviceWarnings(state, network, put)),
     ...at("/labels", labelWarnings({ ...network, encrypted: network.keys !== null }, put.labels)),
   ];
 }
@@ -38,11 +41,22 @@ function warningsOfGrowth(state: View["state"], network: Network, put: NetworkPu
   ];
 }
 
+/** Names the devices whose files lack one of the specification's routes or subnets. */
+function deviceWarnings(state: View["state"], network: Network, put: NetworkPut): string[] {
+  const devices = state.devices.get(network.id);
+  if (devices === undefined || (put.routes ?? put.addedSubnets) === undefined) return [];
+  const stale = stalePartsOf(devices.gateway, network, put.routes ?? state.routes(network.id));
+  return staleFileWarnings(
+    network.name,
+    devices.all().filter(({ profileId }) => stale.get(profileId)?.includes("prefixes")),
+  );
+}
+
 function ruleWarnings(state: View["state"], network: Network, put: NetworkPut): Warnings {
   const rules = (put.rules ?? []).map(canonicalTerms);
   if (rules.length === 0) return [];
-  const ofPods = state.routes(network.id).filter(({ isPods }) => isPods);
-  const routes = put.routes && [...put.routes, ...ofPods];
+  const managed = state.routes(network.id).filter(isManagedRoute);
+  const routes = put.routes && [...put.routes, ...managed];
   const subjects = new RuleSubjects(state, network.id, rules, routes, network);
   // A file comes before the workloads. Until the first is there, each name would be warned of.
   const isInUse = walk(state.endpointsOf(network.id)).some(({ isSpare }) => !isSpare);

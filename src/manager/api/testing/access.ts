@@ -47,6 +47,15 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "GET /v1/networks/{network}/services": READ,
   "DELETE /v1/networks/{network}/services": WRITE,
   "GET /v1/services": READ,
+  "PUT /v1/networks/{network}/device-access": "manager",
+  "GET /v1/networks/{network}/device-access": READ,
+  "DELETE /v1/networks/{network}/device-access": "manager",
+  "GET /v1/device-access": READ,
+  "POST /v1/networks/{network}/devices": WRITE,
+  "POST /v1/networks/{network}/devices/renew": WRITE,
+  "GET /v1/networks/{network}/devices": READ,
+  "DELETE /v1/networks/{network}/devices": WRITE,
+  "GET /v1/devices": READ,
   "GET /v1/targets": READ,
   "POST /v1/endpoints/{endpoint}/drain": "worker* manager operator",
   "GET /v1/endpoints/{endpoint}/drain": "worker* manager operator viewer",
@@ -110,6 +119,9 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "GET /openapi.json": "worker manager operator viewer",
 };
 
+/** What the routes of devices tell an allowed caller. No subject has devices, because those need WireGuard. */
+export const LACKS_DEVICES = /Devices are not enabled|has no device host/;
+
 /** Ids of the objects that requests are about. */
 export interface Subjects {
   readonly node: string;
@@ -147,6 +159,7 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
       `bank/routes${method === "DELETE" ? "?prefix=192.168.7.0/24" : ""}`,
     )
     .replace("{network}/services", `bank/services${method === "DELETE" ? "?name=old" : ""}`)
+    .replace("{network}/devices", `bank/devices${method === "DELETE" ? "?name=phone" : ""}`)
     .replace("{network}/rules", method === "DELETE" ? `bank/rules?id=${ANY_TO_ANY}` : "shop/rules")
     .replace("{network}", method === "DELETE" ? "empty" : "shop")
     .replace("{endpoint}", endpoint)
@@ -189,6 +202,9 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     "POST /v1/waiting-hosts/{host}/approve": {},
     "POST /v1/sites/{site}/convert": { isSpoke: false },
     "PATCH /v1/endpoints/{endpoint}": { name: "web" },
+    "PUT /v1/networks/{network}/device-access": {},
+    "POST /v1/networks/{network}/devices": { name: "phone", publicKey: `${"E".repeat(43)}=` },
+    "POST /v1/networks/{network}/devices/renew": { name: "phone" },
     "POST /v1/tokens": {},
     "POST /v1/operators": { name: "bob" },
     "PATCH /v1/autolock": { lockKey: null },

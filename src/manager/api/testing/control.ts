@@ -201,6 +201,7 @@ export class TestControl implements Control, LeaderControl {
             attached: new Set(),
           },
       members: (networkId) => this.memberReports.get(networkId) ?? [],
+      stateTimeMs: () => this.stateTimeMs(),
       roots: () =>
         this.state.authority.roots.map((pin) => ({ pin, notAfterMs: Date.UTC(2100, 0) })),
       quorum: () => ({
@@ -353,6 +354,14 @@ export class TestControl implements Control, LeaderControl {
 
   findUsers(): Promise<{ readonly hosts: [] }> {
     return Promise.resolve({ hosts: [] });
+  }
+
+  /** Tests replace it. */
+  askDeviceHost = (_node, _question) => Promise.resolve({});
+
+  newWireGuardKeys() {
+    const draw = () => crypto.getRandomValues(new Uint8Array(32)).toBase64();
+    return { privateKey: draw(), publicKey: draw() };
   }
 
   fetchLog() {

@@ -72,16 +72,21 @@ export class NodeReports {
     if (this.#equalFacts.get(report.facts) !== node.facts) {
       await this.#describeProved(node, report.facts, principal);
     }
-    const { endpoints } = this.#log.state;
-    // A node deletes no endpoint but its own, whatever it reports.
-    const gone = [...new Set(report.gone)].filter((id) => endpoints.get(id)?.nodeId === node.id);
+    const { endpoints, devices } = this.#log.state;
+    // A node deletes no endpoint but its own, whatever it reports. A gateway's endpoint is the leader's.
+    const isOwn = (id: Id): boolean => {
+      const endpoint = endpoints.get(id);
+      return endpoint?.nodeId === node.id &&
+        devices.get(endpoint.networkId)?.gateway.endpointId !== id;
+    };
+    const gone = [...new Set(report.gone)].filter(isOwn);
     for (let start = 0; start < gone.length; start += MAX_IDS) {
       const ids = gone.slice(start, start + MAX_IDS);
       await this.#log.commit(principal, { kind: "endpoints.delete", body: { ids } });
     }
     const stopped = (report.stopped ?? []).filter((id) => {
       const endpoint = endpoints.get(id);
-      return endpoint?.nodeId === node.id && !endpoint.kept && !endpoint.isHost &&
+      return endpoint !== undefined && isOwn(id) && !endpoint.kept && !endpoint.isHost &&
         !endpoint.isSpare;
     });
     const released = this.#log.state.revokedOn(node.id).filter((id) => report.gone.includes(id));

@@ -117,6 +117,7 @@ export function beginAnew(
       endpoints: removedEndpoints,
       tokens: removedTokens,
       ...(before.operators.length > 0 && { operators: before.operators }),
+      ...(before.devices > 0 && { devices: before.devices }),
       ...(rulesOf.length > 0 && { rulesOf }),
     },
     rekeyed,
@@ -144,6 +145,7 @@ function describe(state: ClusterState) {
     revision: state.revision,
     writtenAtMs: state.timeMs,
     operators: [...state.operators.values()].map(({ name }) => name).sort(),
+    devices: [...state.devices.values()].reduce((sum, { size }) => sum + size, 0),
     rules: new Map([...state.networks.keys()].map((id) => [id, state.rules(id)])),
     hostnames: new Map([...state.nodes.values()].map(({ id, facts }) => [id, facts.hostname])),
   };

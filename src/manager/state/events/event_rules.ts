@@ -16,6 +16,7 @@ import {
 import { fieldsOf } from "../spec/fields.ts";
 import { siteNamed } from "../sites/site_table.ts";
 import type { Tables } from "../tables.ts";
+import { showDevice, showGateway } from "./show_devices.ts";
 import { showNewestRollout, showRollout } from "./show_rollouts.ts";
 import { showRules } from "./show_rules.ts";
 import { showDrain, showService } from "./show_services.ts";
@@ -123,6 +124,11 @@ export const EVENT_RULES: {
   "rules.change": { action: "changed", show: showRules },
   "service.set": { action: "set", show: showService },
   "service.delete": { action: "removed", show: showService },
+  "devices.enable": { action: "changed", show: showGateway },
+  "devices.disable": { action: "changed", show: showGateway },
+  "device.add": { action: "added", show: showDevice },
+  "device.renew": { action: "renewed", show: showDevice },
+  "device.remove": { action: "removed", show: showDevice },
   "endpoint.drain": { action: "changed", show: showDrain },
   "endpoints.create": {
     ...ENDPOINTS,

@@ -2,6 +2,7 @@ import { type Id, present } from "../../../base/mod.ts";
 import type { CommandBodies, Endpoint, Network, Node, SilentNodes } from "../../../model/mod.ts";
 import { MAX_KEPT_PLACES, spokeOf } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
+import { isGatewayEndpoint, requireNoGateway, requireUnreserved } from "../devices/guards.ts";
 import { attach, holderOf, leave } from "../keys/holders.ts";
 import { withFirstStances } from "../keys/stances.ts";
 import { knowsSites, requireReachOn } from "../nodes/sites.ts";
@@ -21,6 +22,12 @@ import { nodesWithPortsOf, requireFreePorts } from "./published_ports.ts";
 import { requireRoomForSpares } from "./spares.ts";
 
 export const createEndpoints: Decide<"endpoints.create"> = (tables, body) => {
+  body.endpoints.forEach((one, at) => requireUnreserved(tables, one, `/endpoints/${at}`));
+  return decideEndpoints(tables, body);
+};
+
+/** Like {@linkcode createEndpoints}, but allows reserved names. */
+export const decideEndpoints: Decide<"endpoints.create"> = (tables, body) => {
   const hosts = new HostDraft(tables);
   const planned = plan(tables, body, hosts);
   requireReach(tables, planned);
@@ -102,6 +109,8 @@ export const renameEndpoint: Decide<"endpoint.rename"> = (tables, body) => {
   }
   requireRevision(before.revision, body.ifRevision);
   const { name = before.name, aliases = before.aliases, claim } = body;
+  requireNoGateway(tables, before);
+  requireUnreserved(tables, { ...before, name, aliases }, "");
   // A host repeats its claim until a projection shows it.
   if (claim !== undefined && before.isSpare !== true) return { value: before };
   if (claim === undefined && before.isSpare === true) {
@@ -150,6 +159,7 @@ export const deleteEndpoints: Decide<"endpoints.delete"> = (tables, body) => {
     const endpoint = tables.endpoints.get(id);
     if (endpoint === undefined) continue;
     requireRevision(endpoint.revision, body.ifRevision);
+    requireNoGateway(tables, endpoint);
     found.push(endpoint);
   }
   const ids = found.map((endpoint) => endpoint.id);
@@ -168,7 +178,9 @@ export const deleteEndpoints: Decide<"endpoints.delete"> = (tables, body) => {
 export const reportPlaces: Decide<"places.report"> = (tables, body) => {
   const { nodeId } = body;
   const stopped = [...new Set(body.stopped)].flatMap((id) => tables.endpoints.get(id) ?? [])
-    .filter((one) => one.nodeId === nodeId && isNotKept(one) && !one.isHost && !one.isSpare);
+    .filter((one) => one.nodeId === nodeId && isNotKept(one) && !one.isHost && !one.isSpare).filter(
+      (one) => !isGatewayEndpoint(tables, one),
+    );
   const released = tables.revoked.ofNode(nodeId).filter(({ id }) => body.released.includes(id));
   const ids = [...stopped, ...released].map(({ id }) => id);
   if (ids.length === 0) return { value: { ids } };

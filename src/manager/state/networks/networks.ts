@@ -170,6 +170,12 @@ export const updateNetwork = (
 export const deleteNetwork: Decide<"network.delete"> = (tables, body) => {
   const network = findNetwork(tables, body.id);
   requireRevision(network.revision, body.ifRevision);
+  if (tables.devices.has(network.id)) {
+    reject(
+      "in-use",
+      `The network ${network.name} has devices enabled. First run: agent device disable ${network.name}`,
+    );
+  }
   const { endpoints, hosts } = tables.networkIndex(network.id);
   const inTheWay = endpoints.ordered().filter(holdsNetwork);
   if (inTheWay.length > 0) {

@@ -14,6 +14,7 @@ import {
   refusesCleartext,
   siteOf,
 } from "../../../protocol/mod.ts";
+import { requireNoTunnelAt } from "../devices/guards.ts";
 import { ENCRYPTED_INGRESS, INGRESS_OVER_IPV6, IPV6_PORT, requireLevel } from "../levels.ts";
 import { hasIpv6Underlay } from "../nodes/site_index.ts";
 import { reject, rejectValue } from "../rejected.ts";
@@ -47,6 +48,12 @@ export function requireFreePorts(
       const one = { port, holder };
       if (isForIpv6(port)) requireLevel(tables, IPV6_PORT, node, `${field}/${index}/hostAddress`);
       if (port.mode === "ingress") requireIngress(tables, one, node, `${field}/${index}`);
+      requireNoTunnelAt(
+        tables,
+        port,
+        port.mode === "ingress" ? null : nodeId,
+        `${field}/${index}/hostPort`,
+      );
       // A spoke has no ingress ports, so only those of the same host are in the way.
       if (!node.isSpoke) requireNoService(tables, port, `${field}/${index}/hostPort`);
       const among = node.isSpoke ? tables.nodeIndex(nodeId).endpoints.ordered() : undefined;
@@ -79,10 +86,40 @@ export function requireFreeServicePorts(
     const port: PublishedPort = { ...asked, mode: "host", hostAddress: null };
     const field = `/published/${index}/hostPort`;
     requireNoClusterPort(tables, port, field);
+    requireNoTunnelAt(tables, port, null, field);
     requireNoService(tables, port, field, tables.services.of(networkId).get(name));
     const clash = publicationsOf(tables, port).find((one) => one.port.protocol === port.protocol);
     if (clash !== undefined) rejectTaken(tables, port, clash, field);
   });
+}
+
+/** Rejects a UDP port for a node's device tunnel if the cluster has a different use for it, now or later. */
+export function requireFreeTunnelPort(
+  tables: Tables,
+  nodeId: Id,
+  hostPort: number,
+  field: string,
+): void {
+  const port: PublishedPort = {
+    mode: "host",
+    protocol: "udp",
+    hostAddress: null,
+    hostPort,
+    port: hostPort,
+  };
+  if (hostPort === CARRIER_PORT) {
+    rejectValue(
+      field,
+      `UDP port ${hostPort} is reserved for traffic between sites. Choose a different one`,
+    );
+  }
+  requireNoClusterPort(tables, port, field);
+  requireNoService(tables, port, field);
+  requireNoTunnelAt(tables, port, nodeId, field);
+  const clash = publicationsOf(tables, port).find(({ port: { protocol, mode }, holder }) =>
+    protocol === "udp" && (mode === "ingress" || holder.nodeId === nodeId)
+  );
+  if (clash !== undefined) rejectTaken(tables, port, clash, field);
 }
 
 /** Rejects a port that a service other than `own` has on every host. */

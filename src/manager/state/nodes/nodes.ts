@@ -5,6 +5,7 @@ import { noteLockedDisk } from "../authority/autolock.ts";
 import { noteDeparture } from "../authority/root_history.ts";
 import { checkBody } from "../bodies.ts";
 import type { Decide } from "../decision.ts";
+import { gatewaysOn, passOnGateways } from "../devices/placement.ts";
 import { exchangesKeys, remove, signsStatements } from "../keys/holders.ts";
 import { withSharedKeys, withSharedNetworks } from "../keys/keys.ts";
 import { dropLostStances } from "../keys/stances.ts";
@@ -99,13 +100,19 @@ function replaceMember(
   return {
     commit: (revision) => {
       const routes = passedRoutes(tables, old.id, node.id);
-      const subnets = isInSubnet(tables, old) || isInSubnet(tables, node) || routes.length > 0;
+      const gateways = gatewaysOn(tables, old.id);
+      const subnets = isInSubnet(tables, old) || isInSubnet(tables, node) ||
+        routes.length + gateways.length > 0;
       tables.putToken({ ...token, usesLeft: token.usesLeft - 1, revision });
       const enforcers = passOnGrants(tables, old.id, node.id, revision);
       const { others } = dropMember(tables, old, revision);
       addMember(revision);
       tables.putNode({ ...findNode(tables, node.id), ownHostname: joining.facts.hostname });
       for (const route of routes) tables.putRoute(route);
+      // Only root on a manager may hand out a tunnel's key.
+      if (token.operatorId === undefined) {
+        passOnGateways(tables, gateways, findNode(tables, node.id), revision);
+      }
       const nodes = new Set([node.id, ...others, ...enforcers]);
       nodes.delete(old.id);
       return {

@@ -64,7 +64,7 @@ export function passOnGrants(tables: Tables, from: Id, to: Id, revision: number)
 export function passedRoutes(tables: Tables, from: Id, to: Id): readonly NetworkRoute[] {
   const passed = <Target extends RouteTarget>(target: Target): Target =>
     target.nodeId === from ? { ...target, nodeId: to } : target;
-  return tables.routes.ofNode(from).map((route) => ({
+  return tables.routes.ofNode(from).filter(({ isDevices }) => !isDevices).map((route) => ({
     ...passed(route),
     ...(route.standbys && { standbys: route.standbys.map(passed) }),
   }));

@@ -13,6 +13,7 @@ import type {
   RuleEnd,
 } from "../../../model/mod.ts";
 import { knowEachOther, splitSpokeRuleName, type Spoke } from "../../../protocol/mod.ts";
+import { resolvedRules } from "../devices/selectors.ts";
 import { projectKept } from "../networks/kept_places.ts";
 import { formatIpv4Prefix, toIpv4Prefix } from "../networks/prefix_index.ts";
 import { hostsOn } from "../nodes/sites.ts";
@@ -48,7 +49,7 @@ export interface HubsPart extends ListsPart {
 
 /** Everything. */
 export function wholePart(tables: Tables, networkId: Id): ListsPart {
-  const [nodes, rules] = [hostsOn(tables, networkId), tables.rules.of(networkId)];
+  const [nodes, rules] = [hostsOn(tables, networkId), resolvedRules(tables, networkId)];
   return { ...listsOf(tables, networkId, null), nodes, rules };
 }
 
@@ -66,7 +67,7 @@ export function partsOfSpoke(tables: Tables, networkId: Id, spoke: string): read
 }
 
 function hubsPart(tables: Tables, networkId: Id): HubsPart {
-  const all = tables.rules.of(networkId);
+  const all = resolvedRules(tables, networkId);
   const rulesOfSpokes = Map.groupBy(all, (rule) => spokeOfRule(tables, rule));
   const common = rulesOfSpokes.get(undefined) ?? [];
   return {

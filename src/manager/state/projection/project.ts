@@ -10,6 +10,7 @@ import { type InstalledSource, projectRetained, usableBootKey } from "./project_
 import { projectNetwork } from "./project_network.ts";
 import { projectSites, projectTransit } from "./project_sites.ts";
 import { projectSubnets } from "./project_subnets.ts";
+import { projectTunnels } from "./project_tunnels.ts";
 
 /** What a node should have, ready to be sent: a list with its {@linkcode Projection} alone, without digest. */
 export type PiecedProjection = Piece & Pick<Projection, "goneUpTo">;
@@ -57,6 +58,7 @@ export function project(
   const installed = [...networks, transit].flatMap((one) => one?.keyed ?? [])
     .sort((one, other) => one.networkId < other.networkId ? -1 : 1)
     .flatMap((known) => source.installed(known.networkId, node.isSpoke ? known : undefined) ?? []);
+  const tunnels = projectTunnels(tables, node, ids);
   const ingress = projectIngress(tables, node, serving);
   const addresses = projectSubnets(tables, siteOf(node));
   const absent = ids.flatMap((networkId) => absentOn(networkId, spoke));
@@ -90,6 +92,7 @@ export function project(
     ...(routed.length > 0 && { routedNetworks: namePieces(routed) }),
     ...(extended.length > 0 && { extendedNetworks: namePieces(extended) }),
     ...(levelled.length > 0 && { levelledNetworks: namePieces(levelled) }),
+    ...(tunnels.length > 0 && { tunnels: namePieces(tunnels) }),
     ...projectPublished(tables.nodeIndex(nodeId).endpoints.table()),
     ingress: namePieces([ingress.ports]),
     ...(ingress.ports6.length > 0 && { ingress6: namePieces(ingress.ports6) }),
@@ -103,6 +106,7 @@ export function project(
   };
   const pieces = [
     ...networks,
+    ...tunnels,
     ingress.ports,
     ...ingress.ports6,
     ...ingress.hosts,

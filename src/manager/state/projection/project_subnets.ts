@@ -1,6 +1,15 @@
 import { makePiece, namePieces, type Piece, present } from "../../../base/mod.ts";
 import type { NetworkRoute, RealPrefix } from "../../../model/mod.ts";
-import { isLan, isMapped, routersOf, siteOf, type Spoke, spokeOf } from "../../../protocol/mod.ts";
+import {
+  isLan,
+  isManagedRoute,
+  isMapped,
+  routersOf,
+  siteOf,
+  type Spoke,
+  spokeOf,
+} from "../../../protocol/mod.ts";
+import { deviceRanges } from "../devices/device_table.ts";
 import { isInside } from "../networks/ipam.ts";
 import { closedPrefixes6 } from "../networks/ipv6.ts";
 import {
@@ -40,7 +49,7 @@ interface Blocked {
 
 /** Looks at all routes and nodes once. A cluster may have a site for each route. */
 function prepareSubnets(tables: Tables): (site: string) => Piece {
-  const routes = tables.routes.all().filter(({ isPods }) => isPods !== true);
+  const routes = tables.routes.all().filter((route) => !isManagedRoute(route));
   const blockedIn = prepareBlocked(tables, routes);
   const serviceRanges = tables.serviceRanges.all().map(formatIpv4Prefix);
   const subnets6 = closedPrefixes6(tables);
@@ -75,7 +84,10 @@ function prepareBlocked(
   routes: readonly NetworkRoute[],
 ): (spoke: Spoke) => Blocked {
   const networks = [...tables.networks.values()];
-  const podRanges = networks.flatMap(({ kubernetes }) => kubernetes?.podRange ?? []);
+  const ranges = [
+    ...networks.flatMap(({ kubernetes }) => kubernetes?.podRange ?? []),
+    ...deviceRanges(tables.devices),
+  ];
   // No host has a reason for a route of its own to a mapped prefix.
   const isRealLan = (route: NetworkRoute): boolean => isLan(route) && !isMapped(route);
   const block = (known: readonly NetworkRoute[], prefixes: readonly Ipv4Prefix[]): Blocked => ({
@@ -84,7 +96,7 @@ function prepareBlocked(
     lans: cutTexts(known.filter(isRealLan).map(({ prefix }) => prefix)),
     behindEndpoints: cutTexts([
       ...known.filter((route) => !isRealLan(route)).map(({ prefix }) => prefix),
-      ...podRanges,
+      ...ranges,
     ]),
   });
   const bySpoke = Map.groupBy(routes, ({ nodeId }) => tables.spokeOfNode(nodeId));
@@ -94,7 +106,7 @@ function prepareBlocked(
     if (spoke === undefined) return ofHubs ??= block(routes, tables.subnets.merged());
     ofNetworks ??= merge([
       ...networks.flatMap(({ id }) => tables.networkIndex(id).prefixes),
-      ...podRanges.map(ipv4Prefix),
+      ...ranges.map(ipv4Prefix),
     ]);
     const known = [...bySpoke.get(undefined) ?? [], ...bySpoke.get(spoke) ?? []];
     return block(known, merge([...ofNetworks, ...known.map(({ prefix }) => ipv4Prefix(prefix))]));

@@ -35,6 +35,7 @@ export const savedRoute: Check<NetworkRoute> = object(fields, {
   keepsSource: flag,
   to: routePrefix,
   isPods: flag,
+  isDevices: flag,
   standbys: array(object(target, { since: revision }), 1, MAX_STANDBYS),
 });
 

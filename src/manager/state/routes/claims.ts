@@ -36,7 +36,7 @@ type Placed = Pick<Node, "id" | "facts" | "site" | "isSpoke" | "publicAddresses"
 
 /** A prefix that a network has. */
 interface Claim {
-  readonly kind: "subnet" | "route" | "pod range" | "service range";
+  readonly kind: "subnet" | "route" | "pod range" | "device range" | "service range";
   readonly prefix: string;
   readonly network: Network;
 }
@@ -79,10 +79,14 @@ export function requireOutsidePool(tables: Tables, prefix: string, field: string
 export function requirePoolFree(tables: Tables, pool: string, field: string): void {
   for (const id of [...tables.networks.keys()].sort()) {
     const network = present(tables.networks.get(id), "The network");
-    const ranges = [network.kubernetes?.podRange ?? [], network.kubernetes?.serviceRange ?? []];
+    const ranges = [
+      network.kubernetes?.podRange ?? [],
+      network.kubernetes?.serviceRange ?? [],
+      tables.devices.get(id)?.gateway.range ?? [],
+    ];
     const taken = [...ranges.flat(), ...tables.routes.ofNetwork(id).map(({ prefix }) => prefix)]
       .find((prefix) => overlap(prefix, pool));
-    if (taken !== undefined) rejectOverlap(pool, claimOf(network, taken), field);
+    if (taken !== undefined) rejectOverlap(pool, claimOf(tables, network, taken), field);
   }
   requireOutsideRealPrefixes(tables, pool, field);
 }
@@ -239,14 +243,17 @@ function claimOn(tables: Tables, prefix: Ipv4Prefix): Claim | null {
     const found = index.overlap(prefix);
     if (found === null) continue;
     const network = tables.networks.get(present(index.holderOf(found), "The holder of a prefix"));
-    return claimOf(present(network, "The holder of a prefix"), formatIpv4Prefix(found));
+    return claimOf(tables, present(network, "The holder of a prefix"), formatIpv4Prefix(found));
   }
   return null;
 }
 
-function claimOf(network: Network, prefix: string): Claim {
+function claimOf(tables: Tables, network: Network, prefix: string): Claim {
   const { kubernetes } = network;
   if (subnetsOf(network).includes(prefix)) return { kind: "subnet", prefix, network };
+  if (prefix === tables.devices.get(network.id)?.gateway.range) {
+    return { kind: "device range", prefix, network };
+  }
   if (prefix === kubernetes?.podRange) return { kind: "pod range", prefix, network };
   return { kind: prefix === kubernetes?.serviceRange ? "service range" : "route", prefix, network };
 }

@@ -1,6 +1,6 @@
 import { Cidr, type Id } from "../../../base/mod.ts";
 import type { NetworkRoute } from "../../../model/mod.ts";
-import { isMapped, routersOf } from "../../../protocol/mod.ts";
+import { isManagedRoute, isMapped, routersOf } from "../../../protocol/mod.ts";
 import { type Ipv4Prefix, PrefixIndex, toIpv4Prefix } from "../networks/prefix_index.ts";
 
 /** Numbers of an IPv4 prefix in canonical text. */
@@ -23,7 +23,7 @@ export class RouteTable {
   /** By network and by node, each by its lowest address. */
   readonly #byNetwork = new Map<Id, Map<number, NetworkRoute>>();
   readonly #byNode = new Map<Id, Map<number, NetworkRoute>>();
-  /** By network: those that are not of pods, and those that are mapped. */
+  /** By network: those that people have added, and those that are mapped. */
   readonly #chosen = new Map<Id, Map<number, NetworkRoute>>();
   readonly #mapped = new Map<Id, Map<number, NetworkRoute>>();
   /** The real prefixes. Each is held by the prefixes of its routes. */
@@ -48,7 +48,7 @@ export class RouteTable {
     return this.#byNetwork.get(networkId)?.size ?? 0;
   }
 
-  /** Of all networks, without those of pods. */
+  /** Of all networks, without those of pods and devices. */
   get chosenCount(): number {
     return this.#chosen.values().reduce((sum, { size }) => sum + size, 0);
   }
@@ -112,7 +112,7 @@ export class RouteTable {
   #groupsOf(route: NetworkRoute) {
     return [
       [this.#byNetwork, route.networkId],
-      ...route.isPods === true ? [] : [[this.#chosen, route.networkId] as const],
+      ...isManagedRoute(route) ? [] : [[this.#chosen, route.networkId] as const],
       ...isMapped(route) ? [[this.#mapped, route.networkId] as const] : [],
       ...routersOf(route).map(({ nodeId }) => [this.#byNode, nodeId] as const),
     ] as const;

@@ -2,6 +2,7 @@ import { present } from "../../../base/mod.ts";
 import type { Endpoint, Network, NetworkRoute, Node } from "../../../model/mod.ts";
 import { isMapped, isRouterEndpoint, MAX_ROUTES, spokeOf } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
+import { rejectUsedByDevices } from "../devices/guards.ts";
 import { FORMER_MAX_ROUTES, MANY_ROUTES, MAPPED_ROUTE, requireKnownOn, ROUTES } from "../levels.ts";
 import { requireAllowed } from "../networks/allowed.ts";
 import { requireFreeOnHosts } from "../networks/free_subnets.ts";
@@ -26,6 +27,7 @@ export const addRoute: Decide<"route.add"> = (
     );
   }
   const before = tables.routes.get(route.prefix);
+  if (before?.isDevices) requireUnclaimed(tables, route.prefix, "/prefix");
   if (standby) {
     const next = withStandby(tables, network, route);
     return next === before ? { value: before } : putting(tables, next);
@@ -70,6 +72,7 @@ export const deleteRoute: Decide<"route.delete"> = (tables, body) => {
       },
     );
   }
+  if (route.isDevices) rejectUsedByDevices(tables, network.id, `The route ${route.prefix}`);
   if (body.nodeId !== undefined) {
     return putting(tables, withRouterRemoved(tables, route, body.nodeId));
   }
@@ -102,7 +105,11 @@ export function endpointOfRoute(tables: Tables, route: NetworkRoute): Endpoint |
   return route.isPods === true && host?.hasPods !== true ? undefined : host;
 }
 
-function findNetwork(tables: Tables, { networkId }: Pick<NetworkRoute, "networkId">): Network {
+/** The network that a command names. @throws {Rejected} */
+export function findNetwork(
+  tables: Tables,
+  { networkId }: Pick<NetworkRoute, "networkId">,
+): Network {
   const network = tables.networks.get(networkId);
   if (network === undefined) {
     reject("not-found", `There is no network ${networkId}`, { field: "/networkId" });

@@ -9,6 +9,7 @@ import type {
   TrustedHosts,
 } from "../../../model/mod.ts";
 import {
+  deviceSelectorOf,
   isNamePattern,
   isRuleName,
   knowEachOther,
@@ -96,10 +97,30 @@ export const terms: Check<RuleTerms> = (value, at) => {
     from.kind === "subnet" && to.kind === "subnet" &&
     Cidr.parse(from.prefix).family !== Cidr.parse(to.prefix).family
   ) rejectValue(`${at}/to`, "A rule cannot mix IPv4 and IPv6");
+  requireDevicesAsSource(rule, at);
   requireOneCrossing(rule, at);
   requireOneSpoke(rule, at);
   return rule;
 };
+
+function requireDevicesAsSource({ from, to, trusted }: RuleTerms, at: string): void {
+  if (deviceSelectorOf(to) !== null) {
+    rejectValue(`${at}/to`, "A device cannot be a destination: devices only open connections");
+  }
+  if (deviceSelectorOf(from) === null) return;
+  if (to.kind === "outside") {
+    rejectValue(
+      `${at}/to`,
+      "Devices have no egress. To reach a LAN, add a route and name its prefix",
+    );
+  }
+  if (to.kind === "subnet" && to.prefix.includes(":")) {
+    rejectValue(`${at}/to`, "Devices have only IPv4 addresses");
+  }
+  if (trusted !== undefined && to.kind !== "name") {
+    rejectValue(`${at}/trusted`, "Trusted hosts apply only to workload names, not to devices");
+  }
+}
 
 function requireOneSpoke({ from, to }: RuleTerms, at: string): void {
   const [one, other] = [from, to].map((end) =>

@@ -1,8 +1,16 @@
-import { assert, type Bytes, concatBytes, type Id, InvariantError } from "../../../base/mod.ts";
+import {
+  assert,
+  type Bytes,
+  concatBytes,
+  type Id,
+  InvariantError,
+  present,
+} from "../../../base/mod.ts";
 import { OWN_LEVEL } from "../../../protocol/mod.ts";
 import { type Check, pointer } from "../check.ts";
 import { type ClusterState, type Internals, internalsOf, stateOf } from "../cluster_state.ts";
 import { notUnderstood, StateDecodeError } from "../decode_error.ts";
+import { savedDevice, savedGateway } from "../devices/checks.ts";
 import { requireLevel } from "../entry.ts";
 import { event } from "../events/event_list.ts";
 import { revokedPlace } from "../networks/revoked_places.ts";
@@ -56,6 +64,8 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
   const rules = tables.rules.all();
   const revoked = tables.revoked.all();
   const services = tables.services.all();
+  const deviceGateways = [...tables.devices.values()].map(({ gateway }) => gateway);
+  const devices = [...tables.devices.values()].flatMap((table) => table.all());
   const drained = [...tables.services.drained];
   const verdicts = [...tables.services.verdicts.values()];
   const sites = [...tables.storedSites.values()];
@@ -78,6 +88,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     ...(routes.length > 0 && { routes }),
     ...(rules.length > 0 && { rules }),
     ...(services.length > 0 && { services }),
+    ...(deviceGateways.length > 0 && { deviceGateways, devices }),
     ...(drained.length > 0 && { drained }),
     ...(verdicts.length > 0 && { verdicts }),
     ...(revoked.length > 0 && { revoked }),
@@ -185,6 +196,8 @@ const LATER_LISTS = [
   "routes",
   "rules",
   "services",
+  "deviceGateways",
+  "devices",
   "drained",
   "verdicts",
   "revoked",
@@ -204,6 +217,12 @@ const LISTS = {
   routes: list(savedRoute, ({ tables }, one) => tables.putRoute(one)),
   rules: list(savedRules, ({ tables }, one) => tables.putRules(one.networkId, one.rules)),
   services: list(savedService, ({ tables }, one) => tables.putService(one)),
+  deviceGateways: list(savedGateway, ({ tables }, one) => tables.putGateway(one)),
+  devices: list(
+    savedDevice,
+    ({ tables }, one) =>
+      present(tables.devices.get(one.networkId), "The gateway of a device").put(one),
+  ),
   drained: list(id, ({ tables }, one) => tables.services.drained.add(one)),
   verdicts: list(verdict, ({ tables }, one) => tables.services.verdicts.set(one.id, one)),
   revoked: list(revokedPlace, ({ tables }, one) => tables.revoked.add(one)),

@@ -1,6 +1,12 @@
 import { canonicalJson, type Id, type Json } from "../../../base/mod.ts";
 import type { Network, NetworkRoute, NetworkService, Rule, SpecLists } from "../../../model/mod.ts";
-import { formatRule, routersOf, settingsOf, spellRule } from "../../../protocol/mod.ts";
+import {
+  formatRule,
+  isManagedRoute,
+  routersOf,
+  settingsOf,
+  spellRule,
+} from "../../../protocol/mod.ts";
 import { showService } from "../events/show_services.ts";
 import type { Tables } from "../tables.ts";
 
@@ -25,7 +31,7 @@ export function fieldsOf(
   const lists: Record<keyof SpecLists | "labels", (readonly [key: string, text: string])[]> = {
     labels: Object.entries(labels),
     rules: rules.map((rule) => [rule.id, formatRule(spellRule(rule, hostnameOf))]),
-    routes: tables.routes.ofNetwork(network.id).filter(({ isPods }) => !isPods).map((
+    routes: tables.routes.ofNetwork(network.id).filter((route) => !isManagedRoute(route)).map((
       route,
     ) => [route.prefix, formatRoute(route, hostnameOf)]),
     services: [...tables.services.of(network.id)].map((

@@ -19,6 +19,7 @@ import type {
 } from "../../../model/mod.ts";
 import {
   FIXED_SETTINGS,
+  isManagedRoute,
   Level,
   optionsOf,
   settingsOf,
@@ -161,7 +162,7 @@ function* decideRoutes(tables: Tables, networkId: Id, { routes }: NetworkPut): I
   if (routes === undefined) return;
   const wanted = new Map(routes.map((route) => [route.prefix, { ...route, networkId }]));
   for (const route of tables.routes.ofNetwork(networkId)) {
-    if (route.isPods || isSameRoute(route, wanted.get(route.prefix))) continue;
+    if (isManagedRoute(route) || isSameRoute(route, wanted.get(route.prefix))) continue;
     yield deleteRoute(tables, { networkId, prefix: route.prefix });
   }
   for (const [at, route] of [...wanted.values()].entries()) {

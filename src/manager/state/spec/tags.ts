@@ -11,6 +11,7 @@ import {
   sha256,
 } from "../../../base/mod.ts";
 import type { Network, TagCondition } from "../../../model/mod.ts";
+import { isManagedRoute } from "../../../protocol/mod.ts";
 import { type Check, integer } from "../check.ts";
 import { reject } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
@@ -23,7 +24,7 @@ const CONTENTS: Readonly<Record<TaggedPart, (tables: Tables, network: Network) =
     { rules },
     { id, defaultAction, egress, ingress },
   ) => [defaultAction, egress, ingress, rules.of(id).map((rule) => rule.id)],
-  routes: ({ routes }, { id }) => routes.ofNetwork(id).filter(({ isPods }) => !isPods),
+  routes: ({ routes }, { id }) => routes.ofNetwork(id).filter((route) => !isManagedRoute(route)),
   services: ({ services }, { id }) => Object.fromEntries(services.of(id)),
   spec: (
     tables,

@@ -12,6 +12,7 @@ import {
   spokeOf,
 } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
+import { requireNoGateway } from "../devices/guards.ts";
 import { makeRotationsDue } from "../keys/transit.ts";
 import { rejectInUse, requireStillAllowed } from "../networks/allowed.ts";
 import { nameHolders } from "../networks/endpoint_names.ts";
@@ -74,6 +75,8 @@ export function planConversion(
   const spoke = spokeOf(nodes[0]);
   if (spoke !== undefined) requireFitForSpoke(nodes, spoke, "/isSpoke");
   const endpoints = endpointsOn(tables, nodes);
+  // A device host must be in a hub.
+  for (const endpoint of spoke === undefined ? [] : endpoints) requireNoGateway(tables, endpoint);
   const lost = nodes.flatMap((node) =>
     requireStillAllowed(
       tables,

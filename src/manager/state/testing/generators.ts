@@ -10,6 +10,7 @@ const SIGNED = { text: "text", signature: "signature", signer: "key" };
 const pair = (
   { host, network },
 ) => [`endpoint ${network}/x1@host1`, `endpoint ${network}/x2@${host}`];
+const keyOf = (text) => Uint8Array.fromBase64(hashOf(text), { alphabet: "base64url" }).toBase64();
 const epochOf = (state, name) => state.keysOf(idOf(name))?.epochs[0].epoch ?? 0;
 
 /**
@@ -189,6 +190,35 @@ export const GENERATORS = {
     ["service.set"],
     { verdicts: [{ id: idOf(endpoint), ...pick({ reason: WORKLOAD_TROUBLES[0] }, {}) }] },
   ],
+
+  "devices.enable": ({ pick, networkId, host, fresh }) => [{
+    networkId,
+    nodeId: idOf(host),
+    publicHost: "vpn.example.com",
+    keys: { privateKey: keyOf(`private ${fresh}`), publicKey: keyOf(`public ${fresh}`) },
+    ...pick({}, { newKey: true }, { port: 51821 }, { cover: ["192.168.0.0/16"] }),
+  }],
+  "devices.disable": ({ networkId }) => [["device.add"], { networkId, force: true }],
+  "device.add": ({ pick, network, networkId, endpoint, fresh }) => [
+    `change ${network} default=deny`,
+    `rule ${network} device:${endpoint}|device:staff|device:any x2`,
+    ["devices.enable"],
+    {
+      id: idOf(fresh),
+      networkId,
+      name: endpoint,
+      group: pick("staff", "guests"),
+      publicKey: keyOf(fresh),
+      dns: true,
+      lifetimeMs: 60_000,
+      operatorId: null,
+    },
+  ],
+  "device.renew": ({ pick, networkId, endpoint }) => [
+    ["device.add"],
+    { networkId, name: endpoint, operatorId: null, ...pick({}, { publicKey: keyOf("next") }) },
+  ],
+  "device.remove": ({ networkId, endpoint }) => [["device.add"], { networkId, name: endpoint }],
 
   "endpoints.create": ({ network, endpoint, host }) => [
     `endpoint ${network}/${endpoint}@${host} ||aliases=web|ports=80:80|ports=81:80/ingress|isHost=yes`,

@@ -8,6 +8,7 @@ import {
   lineOfText,
   listOf,
   name,
+  pageFields,
   reference,
   timestamp,
   wholeNumber,
@@ -18,6 +19,11 @@ const port = z.int().min(1).max(65535);
 const publicKey = lineOfText(1, 64);
 const lifetimeMs = z.int().min(DEVICES.minLifetimeMs).max(DEVICES.maxLifetimeMs);
 const prefixes = z.array(addressText);
+
+const warnings = [
+  z.array(z.string()).optional(),
+  "Warnings to show to the user. Only in the response to a change.",
+] as const;
 
 const PUBLIC_HOST = "DNS name or IP address at which devices reach the device host.";
 const COVER = "Extra prefixes that device files send into the tunnel, to cover future routes.";
@@ -41,10 +47,6 @@ export const deviceAccessRequest = named(
     newKey: [
       z.boolean().optional(),
       "Replace the device host's key. Every device then needs a new file.",
-    ],
-    force: [
-      z.boolean().optional(),
-      "Continue even if a host would lose access to addresses in the range.",
     ],
   }),
 );
@@ -72,6 +74,7 @@ export const deviceAccessView = named(
     ],
     nameServer: [addressText, "`DNS` of a device's file."],
     deviceCount: [wholeNumber, "Number of devices, including expired ones."],
+    warnings,
   }),
 );
 export type DeviceAccessView = z.output<typeof deviceAccessView>;
@@ -91,6 +94,7 @@ export type DeviceRequest = z.output<typeof deviceRequest>;
 export const deviceRenewal = named(
   "DeviceRenewal",
   shape({
+    name: [name, "The device."],
     lifetimeMs: [
       lifetimeMs.optional(),
       "Time from now until the device expires (default: its previous lifetime).",
@@ -139,9 +143,30 @@ export const deviceView = named(
       }).nullable(),
       "Live data from the device host, or null if it was not asked or did not answer.",
     ],
+    config: [
+      z.string().optional(),
+      "Its file as it would be issued now, without `PrivateKey`. Only in responses about a single device.",
+    ],
+    warnings,
   }),
 );
 export type DeviceView = z.output<typeof deviceView>;
+
+const queryFlag = z.enum(["true", "false"]).optional();
+const listFields = {
+  ...pageFields,
+  status: [queryFlag, "If true, asks the device host for handshakes, counters and blocks."],
+} as const;
+
+export const allDevicesQuery = shape(listFields);
+export const devicesQuery = shape({
+  ...listFields,
+  name: [name.optional(), "Return only this device, or 404."],
+});
+export const deviceNameQuery = shape({ name: [name, "The device's name."] });
+export const disableQuery = shape({
+  force: [queryFlag, "If true, also removes the network's devices."],
+});
 
 export const deviceReport: z.ZodType<DeviceReport> = modelShape("DeviceReport", {
   v: z.literal(1),

@@ -26,6 +26,7 @@ import { publicOption, requireAtMostOne, siteChoice, siteName } from "../../plac
 import { note, print } from "../../print.ts";
 import { removeEach } from "../../remove.ts";
 import { formatFacts, formatLabels, formatTable } from "../../table.ts";
+import { noteLostDeviceHost } from "../device/device_notes.ts";
 import { formatIpsec } from "../host/ipsec_text.ts";
 import { formatNotices, formatUnguarded } from "../host/notice_text.ts";
 import { noteOpenTokens, tokensAdmitting } from "./admitting_tokens.ts";
@@ -85,6 +86,7 @@ const rm = command("rm", {
       const open = before?.role === "manager" && !keepRoot ? [] : await admitting();
       await repeatOnConflict(() => agent.removeNode(node, { keepRoot }));
       noteOpenTokens(ports, node, open);
+      if (before !== null) noteLostDeviceHost(ports, before);
       if (before?.role === "manager") noteDeparture(ports, node, { keepRoot });
       if (before?.ruleCount !== undefined) {
         note(

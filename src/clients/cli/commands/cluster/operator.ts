@@ -7,6 +7,7 @@ import { choice, client, duration, reference, text } from "../../options.ts";
 import { note, print } from "../../print.ts";
 import { removeEach } from "../../remove.ts";
 import { formatTable } from "../../table.ts";
+import { noteOperatorDevices } from "../device/device_notes.ts";
 
 const add = command("add", {
   brief: "Add an operator and print their login command.",
@@ -72,7 +73,11 @@ const rm = command("rm", {
   },
   run: async (ports, { runDir, format, names }) => {
     const agent = await clusterClient(ports, runDir);
-    return await removeEach(ports, format, names, (name) => agent.deleteOperator(name));
+    return await removeEach(ports, format, names, async (name) => {
+      const before = (await agent.operators()).find((one) => one.name === name || one.id === name);
+      await agent.deleteOperator(name);
+      if (before !== undefined) noteOperatorDevices(ports, before);
+    });
   },
 });
 

@@ -51,6 +51,12 @@ function reportText(report: RecoveryReport, mode: "done" | "look"): string {
       `${discards} the operators ${discarded.operators.join(", ")}. ` +
       "Add them again with `agent operator add`.",
     ]),
+    ...(discarded.devices === undefined ? [] : [
+      `${discards} the access of ${
+        count(discarded.devices, "device")
+      }, because later removals and key changes are lost. ` +
+      "Review `agent device ls`, and run `agent device renew` for those that you still trust.",
+    ]),
     ...(discarded.rulesOf === undefined ? [] : [
       `${discards} the access that the rules of ${discarded.rulesOf.join(", ")} grant these ` +
       "managers. Run `agent rule apply` after they rejoin.",

@@ -3,6 +3,7 @@ import type { NetworkView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import type { Ports } from "../../ports.ts";
 import { note } from "../../print.ts";
+import { noteStaleFiles } from "../device/device_notes.ts";
 
 /** Says what the subnets of `--grow` and `--add-subnet` still need. @param network after the update */
 export async function warnOfGrowth(
@@ -16,4 +17,5 @@ export async function warnOfGrowth(
   for (const warning of growthWarnings(network, added, await agent.routes(network.id))) {
     note(ports, warning);
   }
+  await noteStaleFiles(ports, agent, await agent.network(network.id));
 }

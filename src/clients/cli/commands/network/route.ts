@@ -15,6 +15,7 @@ import { EXIT_CODES } from "../../exit.ts";
 import { client, reference, text } from "../../options.ts";
 import { note, print } from "../../print.ts";
 import { removeEach } from "../../remove.ts";
+import { noteStaleFiles } from "../device/device_notes.ts";
 import { namesOf } from "./endpoint_rows.ts";
 import { formatRoutes } from "./route_text.ts";
 
@@ -101,6 +102,7 @@ const add = command("add", {
     if ([route, ...route.standbys ?? []].every(({ state }) => state === "closed")) {
       note(ports, closedUntil(route, owner.name, node.hostname));
     }
+    await noteStaleFiles(ports, agent, owner);
     if (route.keepsSource && route.standbys) {
       note(
         ports,

@@ -37,8 +37,8 @@ const terms = {
   from: option(
     "--from",
     ruleEnd,
-    "Source: a workload name or alias, host:HOSTNAME, a subnet, or any. For external " +
-      "clients, use outside:PREFIX or outside:any.",
+    "Source: a workload name or alias, host:HOSTNAME, device:NAME, a subnet, or any. For " +
+      "external clients, use outside:PREFIX or outside:any.",
   ),
   to: option(
     "--to",

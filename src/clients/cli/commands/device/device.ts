@@ -1,0 +1,175 @@
+import { DEVICES, staleFileWarnings } from "../../../../protocol/mod.ts";
+import { clusterClient } from "../../api/cluster_client.ts";
+import {
+  argument,
+  command,
+  flag,
+  group,
+  option,
+  optionalArgument,
+  severalArguments,
+} from "../../command.ts";
+import { CommandError } from "../../errors.ts";
+import { EXIT_CODES } from "../../exit.ts";
+import { client, duration, reference, text } from "../../options.ts";
+import { note, print } from "../../print.ts";
+import { removeEach } from "../../remove.ts";
+import { disable, enable } from "./access.ts";
+import { formatAccess, formatDevice, formatDevices } from "./device_text.ts";
+import { fileOptions, issueFile } from "./issue_file.ts";
+
+const network = argument(reference("NETWORK"), "Network name or ID.");
+const name = argument(text("NAME"), "Device name.");
+
+const add = command("add", {
+  brief: "Add a device, and write its WireGuard file or QR code.",
+  description:
+    "Generates a key pair and sends only the public key to the cluster, so the file cannot be " +
+    "shown again. It is readable only by you, and never overwrites an existing file.\n\n" +
+    "Rules match the device with --from device:NAME, device:GROUP or device:any.",
+  examples: [
+    "agent device add pos alice --group support",
+    "agent device add pos bob --qr --expires 8h",
+  ],
+  parameters: {
+    ...client,
+    network,
+    name,
+    group: option(
+      "--group",
+      text("GROUP"),
+      `Group for rules; cannot be changed later (default: ${DEVICES.defaultGroup}).`,
+    ),
+    lifetimeMs: option("--expires", duration, "Time until access ends (default: 90d)."),
+    noDns: flag(
+      "--no-dns",
+      "Keep the device's own name servers. The network's names will not resolve.",
+    ),
+    ...fileOptions,
+  },
+  run: async (ports, { runDir, network, name, group, lifetimeMs, noDns, ...options }) => {
+    const agent = await clusterClient(ports, runDir);
+    await issueFile(
+      ports,
+      await agent.deviceAccess(network),
+      options,
+      (publicKey) => agent.addDevice(network, { name, group, lifetimeMs, dns: !noDns, publicKey }),
+    );
+    return EXIT_CODES.ok;
+  },
+});
+
+const renew = command("renew", {
+  brief: "Extend a device's access, or issue it a new file.",
+  description:
+    "Restarts the device's lifetime, and lifts a block. Its file keeps working unless you " +
+    "replace the key. To update a stale file without a new key, pass the current one to --public-key.",
+  examples: ["agent device renew pos alice", "agent device renew pos bob --new-key --qr"],
+  parameters: {
+    ...client,
+    network,
+    name,
+    lifetimeMs: option(
+      "--expires",
+      duration,
+      "Time until access ends (default: the same as last time).",
+    ),
+    newKey: flag("--new-key", "Issue a new file. The old one stops working."),
+    ...fileOptions,
+  },
+  run: async (ports, { runDir, network, name, lifetimeMs, newKey, ...options }) => {
+    const issuesFile = newKey || options.publicKey !== undefined;
+    if (!issuesFile && (options.qr || options.output !== undefined)) {
+      throw new CommandError(
+        EXIT_CODES.usage,
+        "The old file cannot be shown again, because its private key is not stored.\nAdd --new-key to issue a new one",
+      );
+    }
+    const agent = await clusterClient(ports, runDir);
+    if (issuesFile) {
+      await issueFile(
+        ports,
+        await agent.deviceAccess(network),
+        options,
+        (publicKey) => agent.renewDevice(network, { name, lifetimeMs, publicKey }),
+      );
+      return EXIT_CODES.ok;
+    }
+    const device = await agent.renewDevice(network, { name, lifetimeMs });
+    print(ports, options.format, device, () => formatDevice(device));
+    const stale = staleFileWarnings(network, device.stale.length > 0 ? [device] : []);
+    for (const warning of [...device.warnings ?? [], ...stale]) note(ports, warning);
+    return EXIT_CODES.ok;
+  },
+});
+
+const ls = command("ls", {
+  brief: "List devices, with their expiry and last handshake.",
+  examples: ["agent device ls", "agent device ls pos --json"],
+  parameters: {
+    ...client,
+    network: optionalArgument(reference("NETWORK"), "Network name or ID (default: all networks)."),
+  },
+  run: async (ports, { runDir, format, network }) => {
+    const agent = await clusterClient(ports, runDir);
+    const items = await agent.devices(network, { status: true });
+    const networks = format === "json" ? [] : await agent.deviceAccesses();
+    print(ports, format, { items, next: null }, () => formatDevices(items, networks));
+    return EXIT_CODES.ok;
+  },
+});
+
+const inspect = command("inspect", {
+  brief: "Show a device and its file, without the private key.",
+  description:
+    "Shows the file as it would be issued now. Without NAME, shows the network's tunnel.",
+  examples: ["agent device inspect pos alice", "agent device inspect pos"],
+  parameters: { ...client, network, name: optionalArgument(text("NAME"), "Device name.") },
+  run: async (ports, { runDir, format, network, name }) => {
+    const agent = await clusterClient(ports, runDir);
+    if (name === undefined) {
+      const access = await agent.deviceAccess(network);
+      print(ports, format, access, (columns) => formatAccess(access, columns));
+    } else {
+      const device = await agent.device(network, name);
+      print(ports, format, device, () => `${formatDevice(device)}\n${device.config}`);
+    }
+    return EXIT_CODES.ok;
+  },
+});
+
+const rm = command("rm", {
+  brief: "Remove devices, and cut their connections.",
+  description:
+    "Also deletes the rules that name these devices. The command succeeds only once the " +
+    "device host has confirmed that they are cut off, and you can repeat it until then.",
+  examples: ["agent device rm pos bob"],
+  parameters: { ...client, network, names: severalArguments(text("NAME"), "Device names.") },
+  run: async (ports, { runDir, format, network, names }) => {
+    const agent = await clusterClient(ports, runDir);
+    const code = await removeEach(
+      ports,
+      format,
+      names,
+      (name) => agent.removeDevice(network, name),
+    );
+    if (code === EXIT_CODES.unavailable) {
+      note(
+        ports,
+        `To end access without a leader, run \`agent device block ${network} NAME\` on the device host.`,
+      );
+    }
+    return code;
+  },
+});
+
+/** `agent device …` */
+export const device = group("device", {
+  brief: "Connect laptops and phones with the WireGuard app.",
+  examples: [
+    "agent device enable pos --node cloud1 --public vpn.example.com",
+    "agent device add pos alice --group support --qr",
+    "agent device ls",
+  ],
+  commands: [enable, add, ls, inspect, renew, rm, disable],
+});

@@ -1,0 +1,74 @@
+import { plainBytes, plainTime } from "../../../../base/mod.ts";
+import { deviceEndpointOf } from "../../../../protocol/mod.ts";
+import type { DeviceAccessView, DeviceView } from "../../../../protocol/schema/mod.ts";
+import { formatFacts, formatTable } from "../../table.ts";
+
+/** A table of devices, ordered by network and name. */
+export function formatDevices(
+  devices: readonly DeviceView[],
+  networks: readonly DeviceAccessView[],
+): string {
+  const names = new Map(networks.map(({ networkId, networkName }) => [networkId, networkName]));
+  return formatTable(
+    ["NETWORK", "NAME", "GROUP", "ADDRESS", "STATE", "EXPIRES", "HANDSHAKE", "FILE"],
+    devices.map((device) => [
+      names.get(device.networkId) ?? device.networkId,
+      device.name,
+      device.group,
+      device.ip,
+      device.state,
+      formatExpiry(device),
+      formatHandshake(device),
+      formatStaleness(device),
+    ]).sort(),
+  );
+}
+
+/** One device, a fact on each line. */
+export function formatDevice(device: DeviceView): string {
+  const { status } = device;
+  return formatFacts([
+    ["Name", device.name],
+    ["Group", device.group],
+    ["Address", device.ip],
+    ["Public key", device.publicKey],
+    ["State", device.state],
+    ["Expires", formatExpiry(device)],
+    ["File", formatStaleness(device)],
+    ...status === null ? [] : [
+      ["Handshake", formatHandshake(device)],
+      [
+        "Transfer",
+        `${plainBytes(status.receivedBytes)} received, ${plainBytes(status.sentBytes)} sent`,
+      ],
+    ] as const,
+  ]);
+}
+
+/** How devices connect to a network. */
+export function formatAccess(access: DeviceAccessView, columns?: number): string {
+  return formatFacts([
+    ["Network", access.networkName],
+    ["Device host", access.hostname ?? "none"],
+    ["Endpoint", `${deviceEndpointOf(access)} (UDP)`],
+    ["Public key", access.publicKey],
+    ["Range", access.range],
+    ["Groups", access.groups.map(({ name, prefix }) => `${name} (${prefix})`).join(", ") || "-"],
+    ["Allowed IPs", access.allowedIps.join(", ")],
+    ["Devices", `${access.deviceCount}`],
+  ], columns);
+}
+
+function formatExpiry({ expiresAt }: DeviceView): string {
+  const timeMs = Date.parse(expiresAt);
+  return timeMs === 0 ? "at restore" : plainTime(timeMs);
+}
+
+function formatHandshake({ status }: DeviceView): string {
+  if (status === null) return "unknown";
+  return status.lastHandshakeAt === null ? "never" : plainTime(Date.parse(status.lastHandshakeAt));
+}
+
+function formatStaleness({ stale }: DeviceView): string {
+  return stale.length === 0 ? "current" : `stale (${stale.join(", ")})`;
+}

@@ -1,0 +1,81 @@
+import { type Id, LiveList, type Piece } from "../../../base/mod.ts";
+import type { DeviceGateway, ProjectedDevice, StoredDevice } from "../../../model/mod.ts";
+
+/** The read-only side of a {@linkcode DeviceTable}. */
+export type NetworkDevices = Readonly<Omit<DeviceTable, "put" | "delete" | "pieces">>;
+
+/** The gateway and the devices of one network, indexed so that a change never visits other devices. */
+export class DeviceTable {
+  gateway: DeviceGateway;
+  readonly #byName = new Map<string, StoredDevice>();
+  readonly #byIp = new Map<string, StoredDevice>();
+  readonly #byKey = new Map<string, StoredDevice>();
+  #projected: LiveList<StoredDevice> | null = null;
+
+  constructor(gateway: DeviceGateway) {
+    this.gateway = gateway;
+  }
+
+  get size(): number {
+    return this.#byName.size;
+  }
+
+  /** The devices as their host receives them. */
+  get pieces(): readonly Piece[] {
+    this.#projected ??= new LiveList<StoredDevice>({
+      ofGroup: (name) => [this.named(name) ?? []].flat(),
+      idOf: ({ id }) => id,
+      show: ({ id, name, publicKey, ip, renewedAtMs, expiresAtMs }): ProjectedDevice => (
+        { id, name, publicKey, ip, renewedAtMs, expiresAtMs }
+      ),
+    }, this.#byName.keys());
+    return this.#projected.pieces;
+  }
+
+  /** Oldest first. */
+  all(): StoredDevice[] {
+    return [...this.#byName.values()];
+  }
+
+  named(name: string): StoredDevice | undefined {
+    return this.#byName.get(name);
+  }
+
+  at(ip: string): StoredDevice | undefined {
+    return this.#byIp.get(ip);
+  }
+
+  withKey(publicKey: string): StoredDevice | undefined {
+    return this.#byKey.get(publicKey);
+  }
+
+  /** The prefix that `device:SELECTOR` matches, if there is such a device or group. */
+  prefixOf(selector: string): string | undefined {
+    if (selector === "any") return this.gateway.range;
+    const device = this.named(selector);
+    return device
+      ? `${device.ip}/32`
+      : this.gateway.groups.find(({ name }) => name === selector)?.prefix;
+  }
+
+  /** Adds a device, or replaces the one with the same name and address. */
+  put(device: StoredDevice): void {
+    this.#byKey.delete((this.named(device.name) ?? device).publicKey);
+    this.#byName.set(device.name, device);
+    this.#byIp.set(device.ip, device);
+    this.#byKey.set(device.publicKey, device);
+    this.#projected?.touch(device.name);
+  }
+
+  delete({ name, ip, publicKey }: StoredDevice): void {
+    this.#byName.delete(name);
+    this.#byIp.delete(ip);
+    this.#byKey.delete(publicKey);
+    this.#projected?.touch(name);
+  }
+}
+
+/** The device ranges of all networks. */
+export function deviceRanges(devices: ReadonlyMap<Id, DeviceTable>): string[] {
+  return [...devices.values()].map(({ gateway }) => gateway.range);
+}

@@ -1,0 +1,172 @@
+/** Adds, renews and removes devices. Unless a rule names the device, only its host's projection changes. */
+import { type Id, quote } from "../../../base/mod.ts";
+import type { DeviceGateway, StoredDevice } from "../../../model/mod.ts";
+import type { Decide } from "../decision.ts";
+import { reject } from "../rejected.ts";
+import { findNetwork } from "../routes/routes.ts";
+import type { Tables } from "../tables.ts";
+import { assignAddress } from "./addresses.ts";
+import type { DeviceTable } from "./device_table.ts";
+import { findDevices } from "./gateways.ts";
+import { deviceHostOf } from "./placement.ts";
+import { currentProfile, requireNoLoop } from "./profiles.ts";
+import { updateSelectors } from "./selectors.ts";
+
+/** Maximum number of removals that can still be retried. */
+const MAX_REMOVED_NAMES = 256;
+
+export const addDevice: Decide<"device.add"> = (tables, body) => {
+  const { networkId, name, group } = body;
+  const devices = findDevices(tables, body);
+  requireFreeNames(devices, body);
+  requireUnusedKey(devices, body.publicKey);
+  const { ip, groups } = assignAddress(devices, group, tables.rules.of(networkId));
+  const { profileId, profiles } = issueProfile(tables, devices);
+  const { timeMs } = tables;
+  const device = {
+    ...body,
+    ip,
+    profileId,
+    createdAtMs: timeMs,
+    renewedAtMs: timeMs,
+    expiresAtMs: timeMs + body.lifetimeMs,
+  };
+  const selectors = devices.prefixOf(group) === undefined ? [name, group] : [name];
+  return {
+    commit: (revision) => {
+      devices.put(device);
+      const nodes = [
+        ...updateGateway(tables, devices, { groups, profiles, revision }),
+        ...updateSelectors(tables, networkId, selectors, "resolve"),
+      ];
+      return { value: device, touched: { nodes } };
+    },
+  };
+};
+
+export const renewDevice: Decide<"device.renew"> = (tables, body) => {
+  const devices = findDevices(tables, body);
+  const before = devices.named(body.name) ?? rejectUnknown(tables, body);
+  const { lifetimeMs = before.lifetimeMs, publicKey = before.publicKey, operatorId } = body;
+  const hasNewKey = publicKey !== before.publicKey;
+  if (hasNewKey) requireUnusedKey(devices, publicKey);
+  const { profileId, profiles } = body.publicKey === undefined
+    ? { profileId: before.profileId, profiles: devices.gateway.profiles }
+    : issueProfile(tables, devices);
+  const device = {
+    ...before,
+    ...(hasNewKey && { publicKey, operatorId }),
+    profileId,
+    lifetimeMs,
+    renewedAtMs: Math.max(tables.timeMs, before.renewedAtMs + 1),
+    expiresAtMs: tables.timeMs + lifetimeMs,
+  };
+  return {
+    commit: (revision) => {
+      devices.put(device);
+      return {
+        value: device,
+        touched: { nodes: updateGateway(tables, devices, { profiles, revision }) },
+      };
+    },
+  };
+};
+
+export const removeDevice: Decide<"device.remove"> = (tables, body) => {
+  const devices = findDevices(tables, body);
+  const device = devices.named(body.name);
+  const earlier = devices.gateway.removedNames;
+  if (device === undefined) {
+    return earlier.includes(body.name) ? { value: {} } : rejectUnknown(tables, body);
+  }
+  return {
+    commit: (revision) => {
+      devices.delete(device);
+      const removedNames = [...earlier, device.name].slice(-MAX_REMOVED_NAMES);
+      const nodes = [
+        ...updateGateway(tables, devices, { removedNames, revision }),
+        ...updateSelectors(tables, body.networkId, [device.name], "delete"),
+      ];
+      return { value: {}, touched: { nodes } };
+    },
+  };
+};
+
+/** A restored state may contain devices that were removed since. An expiry of 0 holds whatever a host's clock says. */
+export function expireAllDevices(tables: Tables, revision: number): void {
+  for (const devices of tables.devices.values()) {
+    for (const device of devices.all()) devices.put({ ...device, expiresAtMs: 0 });
+    updateGateway(tables, devices, { revision });
+  }
+}
+
+/** Returns the nodes whose projection changes. */
+function updateGateway(
+  tables: Tables,
+  { gateway }: DeviceTable,
+  change: Partial<DeviceGateway> & Pick<DeviceGateway, "revision">,
+): Id[] {
+  tables.putGateway({ ...gateway, ...change });
+  const host = deviceHostOf(tables, gateway);
+  return host === undefined ? [] : [host.id];
+}
+
+/** The profile for a new file. Unused profiles are dropped only when a new one is stored, which is rare. */
+function issueProfile(
+  tables: Tables,
+  devices: DeviceTable,
+): Pick<StoredDevice, "profileId"> & Pick<DeviceGateway, "profiles"> {
+  const { gateway } = devices;
+  const { profiles, networkId } = gateway;
+  const profile = currentProfile(
+    gateway,
+    findNetwork(tables, gateway),
+    tables.routes.ofNetwork(networkId),
+  );
+  if (profiles.some(({ id }) => id === profile.id)) return { profileId: profile.id, profiles };
+  requireNoLoop(gateway, profile);
+  const used = new Set(devices.all().map(({ profileId }) => profileId));
+  return {
+    profileId: profile.id,
+    profiles: [...profiles.filter(({ id }) => used.has(id)), profile],
+  };
+}
+
+function requireFreeNames(
+  devices: DeviceTable,
+  { name, group }: Pick<StoredDevice, "name" | "group">,
+): void {
+  if (devices.named(name) !== undefined) {
+    reject(
+      "name-taken",
+      `The device ${name} already exists. To replace its file, use \`agent device renew\` with --new-key`,
+      { field: "/name" },
+    );
+  }
+  const isGroup = name === group || devices.prefixOf(name) !== undefined;
+  if (!isGroup && devices.named(group) === undefined) return;
+  reject(
+    "name-taken",
+    `A device and a group cannot both be called ${isGroup ? name : group}. Choose a different name`,
+    { field: isGroup ? "/name" : "/group" },
+  );
+}
+
+function requireUnusedKey(devices: DeviceTable, publicKey: string): void {
+  const holder = publicKey === devices.gateway.keys.publicKey
+    ? "the device host"
+    : devices.withKey(publicKey)?.name;
+  if (holder === undefined) return;
+  reject("in-use", `This public key belongs to ${holder}. Each device needs its own key`, {
+    field: "/publicKey",
+  });
+}
+
+function rejectUnknown(tables: Tables, body: Pick<StoredDevice, "networkId" | "name">): never {
+  reject("not-found", noSuchDevice(findNetwork(tables, body).name, body.name));
+}
+
+/** The message for an unknown device. */
+export function noSuchDevice(network: string, name: string): string {
+  return `${network} has no device ${quote(name)}. See \`agent device ls ${network}\``;
+}

@@ -1,0 +1,18 @@
+import { type Id, makePiece, namePieces, type Piece } from "../../../base/mod.ts";
+import type { Node } from "../../../model/mod.ts";
+import { Level } from "../../../protocol/mod.ts";
+import type { Tables } from "../tables.ts";
+
+/** The tunnels that a node runs for these networks. This is the only place where a gateway's private key leaves the managers. */
+export function projectTunnels(tables: Tables, node: Node, networkIds: readonly Id[]): Piece[] {
+  if (node.facts.featureLevel < Level.unattended) return [];
+  return networkIds.flatMap((networkId) => {
+    const devices = tables.devices.get(networkId);
+    if (devices === undefined) return [];
+    const { endpointId, range, port, keys: { privateKey }, revision } = devices.gateway;
+    if (tables.endpoints.get(endpointId)?.nodeId !== node.id) return [];
+    const { pieces } = devices;
+    const tunnel = { networkId, endpointId, range, port, privateKey, revision };
+    return [makePiece([{ ...tunnel, devices: namePieces(pieces) }], pieces)];
+  });
+}

@@ -1,0 +1,57 @@
+/** A device's WireGuard configuration. It uses only the keys that every stock app accepts. */
+import type { DeviceProfile, DeviceSettings, StoredDevice } from "../../model/mod.ts";
+import { WORKLOAD_DOMAIN } from "../addresses.ts";
+import { DEVICES } from "./terms.ts";
+
+const KEY_PLACEHOLDER = "# PrivateKey = (the device's own)";
+/** Maximum number of devices that a message names. */
+const MAX_NAMED = 20;
+
+/** The value of `Endpoint`. */
+export function deviceEndpointOf(
+  { publicHost, port }: Pick<DeviceSettings, "publicHost" | "port">,
+): string {
+  return publicHost.includes(":") ? `[${publicHost}]:${port}` : `${publicHost}:${port}`;
+}
+
+/** The file, with a comment in place of the private key. */
+export function formatDeviceFile(
+  { ip, dns }: Pick<StoredDevice, "ip" | "dns">,
+  { publicKey, endpoint, allowedIps }: Omit<DeviceProfile, "id">,
+  nameServer: string,
+): string {
+  return [
+    "[Interface]",
+    KEY_PLACEHOLDER,
+    `Address = ${ip}/32`,
+    ...dns ? [`DNS = ${nameServer}, ${WORKLOAD_DOMAIN}`] : [],
+    `MTU = ${DEVICES.mtuBytes}`,
+    "[Peer]",
+    `PublicKey = ${publicKey}`,
+    `Endpoint = ${endpoint}`,
+    `AllowedIPs = ${allowedIps.join(", ")}`,
+    "PersistentKeepalive = 25",
+    "",
+  ].join("\n");
+}
+
+/** Completes the result of {@linkcode formatDeviceFile}. */
+export function withPrivateKey(file: string, privateKey: string): string {
+  return file.replace(KEY_PLACEHOLDER, `PrivateKey = ${privateKey}`);
+}
+
+/** The warning for a change that leaves these devices with stale files. Empty if there are none. */
+export function staleFileWarnings(
+  network: string,
+  devices: readonly Pick<StoredDevice, "name">[],
+): string[] {
+  if (devices.length === 0) return [];
+  const names = devices.map(({ name }) => name).sort().slice(0, MAX_NAMED).join(", ");
+  const more = devices.length > MAX_NAMED
+    ? ` and ${devices.length - MAX_NAMED} more (see \`agent device ls ${network}\`)`
+    : "";
+  return [
+    `These devices have stale files: ${names}${more}. ` +
+    `To issue a new file, run: agent device renew ${network} NAME --new-key`,
+  ];
+}
