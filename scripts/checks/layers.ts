@@ -30,6 +30,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "lib/paths": "lib/esp",
   "lib/netlink": "",
   "lib/wireguard": "lib/netlink",
+  "lib/layout": "",
   "lib/probe": "",
   "lib/sqlite": "",
   "lib/ca": "",
@@ -103,16 +104,16 @@ export const allowed: Readonly<Record<string, string>> = {
   "host/metrics": "health kernel:type protocol protocol/http:type",
   "host/trace":
     "host:type host/counters host/files host/machine host/names kernel kernel/far kernel/gateway protocol protocol/schema protocol/trace lib/netlink lib/sys",
-  "host/service": "host/files lib/sys",
+  "host/service": "host/files lib/layout lib/sys",
 
   "host/upgrade":
-    "host:type host/docker host/files host/names host/service protocol lib/releases lib/sys",
-  "clients/cni": "",
+    "host:type host/docker host/files host/names host/service protocol lib/layout lib/releases lib/sys",
+  "clients/cni": "lib/layout",
   "clients/login": "protocol protocol/trust lib/ca lib/tls lib/sys",
   "clients/dashboard": "health protocol protocol/schema:type lib/sys",
   "clients/spec": "protocol protocol/http protocol/schema",
   "clients/cli":
-    "clients/cni clients/dashboard clients/login clients/spec health protocol protocol/http:type protocol/schema:type lib/autolock lib/ca lib/esp lib/releases",
+    "clients/cni clients/dashboard clients/login clients/spec health protocol protocol/http:type protocol/schema:type lib/autolock lib/ca lib/layout lib/esp lib/releases",
 };
 
 /**

@@ -29,7 +29,8 @@ const DESCRIPTION =
 
 /** A host without any of these has nothing to take over, so the program need not unpack itself there. */
 const IS_IN_USE =
-  "[ -e /etc/systemd/system/agent.service ] || [ -e /usr/local/bin/agent ] || [ -e /var/lib/agent/lock ]";
+  "[ -e /etc/systemd/system/agent.service ] || [ -e /usr/local/bin/agent ] || [ -e /var/lib/agent/lock ] || " +
+  "[ -e /var/lib/agent/state-dir/lock ]";
 const AFTER_INSTALL = `if ${IS_IN_USE}; then /usr/bin/agent install --package installed; fi`;
 /** A program that cannot start must not prevent its own removal. */
 const BEFORE_REMOVAL = `if ${IS_IN_USE}; then /usr/bin/agent install --package removed || true; fi`;

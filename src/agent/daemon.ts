@@ -9,6 +9,7 @@ import {
   readCheckedRecord,
   resumeProxy,
 } from "../host/mod.ts";
+import { adoptStateDirectory } from "../host/service/mod.ts";
 import { parseGivenAddress } from "../host/underlay/mod.ts";
 import { LockableFiles } from "../lib/autolock/mod.ts";
 import { createLogger, lockFile, onStopSignal, systemClock, systemRandom } from "../lib/sys/mod.ts";
@@ -67,6 +68,7 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   checkAttachments(options, record);
   protectDirectory(options);
   forgetJoin(options);
+  adoptStateDirectory(options, (line) => logger.warn(line));
   logger.info("The agent starts", {
     version: AGENT_VERSION,
     node: record.nodeId,

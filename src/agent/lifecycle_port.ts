@@ -24,10 +24,10 @@ export const lifecycle: Lifecycle = {
   restore: async (options, say, tell) =>
     (await import("./setup/restore.ts")).restoreBackup(options, say, tell),
   ownCommand: async () => (await import("../host/service/mod.ts")).ownCommand(),
-  install: (prefix, say) =>
+  install: (request, say) =>
     needingRoot(
-      `install into ${prefix}`,
-      async () => (await import("./setup/install.ts")).installProgram(prefix, say),
+      `install into ${request.prefix}`,
+      async () => (await import("./setup/install.ts")).installProgram(request, say),
     ),
   uninstall: (prefix) =>
     needingRoot(

@@ -90,6 +90,7 @@ Deno.test("a short command loads no module of Node and no large library", async 
     /^src\/clients\/cli\//,
     /^src\/health\//,
     /^src\/host\/files\//,
+    /^src\/lib\/layout\//,
     /^src\/lib\/netlink\//,
     /^src\/lib\/sys\//,
     /^src\/protocol\/[^/]+$/,

@@ -55,6 +55,7 @@ import {
   PathWatch,
   publicCleartextFaults,
 } from "../host/underlay/mod.ts";
+import { volatileStateFaults } from "../host/service/mod.ts";
 import { fallbackOf, type Upgrades, upgradesIn } from "../host/upgrade/mod.ts";
 import { UNTRIED } from "../kernel/access/mod.ts";
 import { FAR_NAMESPACE } from "../kernel/far/mod.ts";
@@ -332,6 +333,7 @@ export async function startHost(
     { faults: () => faultIf("store-unusable", manager.fault), close: () => manager.close() },
     new LimitWatch({ host, clock: systemClock, leads: () => manager.leads() }),
     { faults: () => resourceFaults(readResources(options)) },
+    { faults: volatileStateFaults(options) },
     { faults: () => nameFaults(nameServer, podman, agent.projection()) },
     { faults: () => publicCleartextFaults(agent.projection()) },
     encryption,

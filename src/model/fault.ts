@@ -146,6 +146,8 @@ export interface FaultArguments {
   "store-unusable": "reason";
   /** The state directory has little room. */
   "state-directory-full": "path" | "free";
+  /** A reboot may erase the state directory. */
+  "state-volatile": "path" | "reason";
   /** The run directory has little room. */
   "run-directory-full": "path" | "free";
   /** The agent is near its limit of open files. */

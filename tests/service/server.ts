@@ -35,6 +35,8 @@ export interface ServerOptions {
   readonly directory: string;
   /** Server 2 then has 192.168.2.2, and the underlay is its masquerading router. */
   readonly isBehindNat?: boolean;
+  /** A file that becomes /dev/ubdb. */
+  readonly dataDisk?: string;
 }
 
 /** One server of a lab. */
@@ -75,10 +77,11 @@ export class Server {
 
   /** Switches it on; resolves when root can log in. */
   async start(): Promise<void> {
-    const { cpu, directory, number } = this.#options;
+    const { cpu, directory, number, dataDisk } = this.#options;
     const options = [
       ...[`mem=${MEMORY_MIB}M`, `umid=${this.name}`, `uml_dir=${directory}/`, "noreboot"],
       `ubd0=${this.#disk},${this.#image}/disk`,
+      ...dataDisk === undefined ? [] : [`ubd1=${dataDisk}`],
       ...["root=/dev/ubda", "rootfstype=ext4", "rw"],
       `vec0:transport=tap,ifname=${this.port},depth=64,gro=1,mac=52:54:00:00:02:0${number}`,
       `ip=${this.address}::${this.#gateway}:255.255.255.0::vec0:off`,

@@ -1,8 +1,7 @@
-import { messageOf } from "../../base/mod.ts";
 import {
   companionFiles,
-  DEFAULT_DIRECTORIES,
   DEFAULT_PREFIX,
+  type InstallRequest,
   type Say,
 } from "../../clients/cli/mod.ts";
 import { isThere } from "../../host/files/mod.ts";
@@ -10,16 +9,14 @@ import {
   InstalledService,
   installInto,
   isSameFile,
-  newerVersionAt,
+  lastingProgram,
   ownCommand,
   ProgramFiles,
   systemd,
 } from "../../host/service/mod.ts";
+import { StateLocation } from "../../lib/layout/mod.ts";
 import { OWN_LEVEL } from "../../protocol/mod.ts";
 import { AGENT_VERSION } from "../version.ts";
-
-/** Directories that people tidy, or that a reboot empties or does not mount. */
-const FLEETING = /^\/(root|home|tmp|var\/tmp|run|dev\/shm|mnt|media)\//;
 
 /**
  * Copies this program to `prefix/bin`, with its manual page and completions. Refreshes the unit that runs it.
@@ -27,10 +24,12 @@ const FLEETING = /^\/(root|home|tmp|var\/tmp|run|dev\/shm|mnt|media)\//;
  * @returns the paths of the files, the program first
  * @throws when a different program is there, or a newer one whose state this one cannot read
  */
-export async function installProgram(prefix: string, say: Say): Promise<readonly string[]> {
-  const files = ownInstallation(prefix);
+export async function installProgram(
+  request: InstallRequest,
+  say: Say,
+): Promise<readonly string[]> {
   const own = { source: ownProgram(), version: AGENT_VERSION, level: OWN_LEVEL };
-  return await installInto(files, { ...own, directories: DEFAULT_DIRECTORIES, say });
+  return await installInto(ownInstallation(request.prefix), { ...own, ...request, say });
 }
 
 /** Undoes {@linkcode installProgram}. Returns the paths of the files. @throws while the service needs them */
@@ -39,25 +38,14 @@ export function uninstallProgram(prefix: string): readonly string[] {
   if (isInUnit(installation)) {
     throw new Error(`The service is using ${installation.program}. Run \`agent leave\` first`);
   }
-  return installation.remove();
+  return [...installation.remove(), ...new StateLocation().uninstall()];
 }
 
 /** A command line that starts this program after a reboot too. It installs the program if that is necessary. */
 export function lastingCommand(say: Say): readonly string[] {
-  const command = ownCommand();
-  const [path] = command;
-  if (!FLEETING.test(path)) return command;
-  try {
-    const installation = ownInstallation(DEFAULT_PREFIX);
-    const newer = newerVersionAt(installation.program, AGENT_VERSION);
-    if (newer !== null) say(`Warning: replacing version ${newer} at ${installation.program}`);
-    const installed = installation.write(ownProgram()).slice(0, 1);
-    say(`Installed this program as ${installed}`);
-    return installed;
-  } catch (error) {
-    say(`Do not move or delete ${path}, because it could not be installed: ${messageOf(error)}`);
-    return command;
-  }
+  const [path, ...args] = ownCommand();
+  const options = { prefix: DEFAULT_PREFIX, filesAt: ownInstallation, version: AGENT_VERSION, say };
+  return args.length > 0 ? [path, ...args] : [lastingProgram(path, options)];
 }
 
 /** The path of this program's file. */

@@ -15,7 +15,13 @@ import {
 import { removePodNetwork } from "../../host/kubernetes/mod.ts";
 import { holdsMembership } from "../../host/mod.ts";
 import { releaseHeldQueries } from "../../host/names/mod.ts";
-import { PendingService, RunningAgent, Service, systemd } from "../../host/service/mod.ts";
+import {
+  PendingService,
+  releaseStateDirectory,
+  RunningAgent,
+  Service,
+  systemd,
+} from "../../host/service/mod.ts";
 import { describeCutOffPorts } from "../../kernel/mod.ts";
 import { ReleaseKeys } from "../../lib/releases/mod.ts";
 import { type FileLock, lockFile, systemClock } from "../../lib/sys/mod.ts";
@@ -38,8 +44,10 @@ export async function leaveHost(directories: Directories, say: Say): Promise<voi
   ];
   if (!holdsMembership(directories)) {
     // A running join holds the lock, and relies on its service.
-    const wasJoining = RunningAgent.find(directories) === null &&
-      await new PendingService(service, files).remove();
+    const isIdle = RunningAgent.find(directories) === null;
+    const wasJoining = isIdle && await new PendingService(service, files).remove();
+    if (wasJoining) releaseStateDirectory(directories);
+    if (isIdle && await service.removePreinstalled()) return say("Removed agent.service");
     if (wasJoining) say("Removed the service of an unfinished join");
     if (await removeLeftGateway(say) || wasJoining) return;
     throw new LifecycleError(
@@ -58,7 +66,7 @@ export async function leaveHost(directories: Directories, say: Say): Promise<voi
     await clearKernel();
     const advice = await withHost(describeCutOffPorts);
     if (advice !== null) say(advice);
-    new CniFiles(directories).removeAll();
+    new CniFiles(directories).removeAll(say);
     forgetMembership(directories);
     forgetJoin(directories);
     removeIfThere(new ReleaseKeys(directories.stateDir).path);
@@ -69,6 +77,7 @@ export async function leaveHost(directories: Directories, say: Say): Promise<voi
   }
   // This program runs from there, but has already loaded all that it still needs.
   removeUnlessMounted(pathsOf(directories).runtime);
+  releaseStateDirectory(directories);
   removeIfEmpty(directories.stateDir);
 }
 

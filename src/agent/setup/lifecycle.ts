@@ -26,7 +26,7 @@ import {
   resolveManager,
   untilAnswered,
 } from "../../host/mod.ts";
-import { AgentStart } from "../../host/service/mod.ts";
+import { adoptStateDirectory, AgentStart, releaseStateDirectory } from "../../host/service/mod.ts";
 import {
   checkPublicAddresses,
   chooseAddresses,
@@ -250,12 +250,14 @@ export async function becomeMember(
   try {
     // A killed `agent leave` may have left it, and it would take the place of the new keys.
     files.remove(AUTOLOCK_FILE);
+    adoptStateDirectory(options, (line) => say(`Warning: ${line}`));
     keepProxy({ environment: Deno.env, files, clock: systemClock, warn: say });
     await removeLeftGateway(say);
     joined = await become(store, () => agent.prepare(say));
   } catch (error) {
     forgetMembership(options);
     await agent.dismiss().catch((failure) => say(messageOf(failure)));
+    releaseStateDirectory(options);
     Deno.removeSync(pathsOf(options).lock);
     throw error;
   } finally {

@@ -1,5 +1,6 @@
 import type { NamedWorkload } from "../../clients/cli/mod.ts";
 import { readIfThere, removeIfEmpty, removeIfThere } from "../../host/files/mod.ts";
+import { isReadOnly } from "../../lib/layout/mod.ts";
 import { Connection, setLink } from "../../lib/netlink/mod.ts";
 import {
   createNamedNamespace,
@@ -60,6 +61,9 @@ export function namedWorkload(name: string): NamedWorkload {
     create() {
       if (exists()) {
         throw new Error(`${path} already exists. Remove it with \`agent netns rm ${name}\``);
+      }
+      if (isReadOnly(directory)) {
+        throw new Error("/etc/netns is read-only. Mount a tmpfs there, or use `agent exec`");
       }
       Deno.mkdirSync(directory, { recursive: true });
       setResolvConf("");

@@ -32,7 +32,7 @@ export { companionFiles } from "./usage/companions.ts";
 export { endProcess, EXIT_CODES, type ExitCode } from "./exit.ts";
 export { main } from "./main.ts";
 export { observeSocket } from "./api/observe.ts";
-export { DEFAULT_DIRECTORIES, DEFAULT_PREFIX } from "./options.ts";
+export { DEFAULT_PREFIX } from "./options.ts";
 export type * from "./ports.ts";
 export { systemProcess } from "./process.ts";
 export { dropTrustEnvironment } from "./trust_variables.ts";

@@ -1,8 +1,9 @@
 import { type LogLevel, quote } from "../../base/mod.ts";
-import type { Directories } from "../../model/mod.ts";
+import { DEFAULT_DIRECTORIES, StateLocation } from "../../lib/layout/mod.ts";
 import {
   flag,
   map,
+  option,
   optionWithDefault,
   type Parameter,
   repeatedOption,
@@ -12,12 +13,6 @@ import { parseDurationMs } from "./duration.ts";
 
 /** How a result is printed. */
 export type Format = "json" | "text";
-
-/** Default directories of an agent. */
-export const DEFAULT_DIRECTORIES: Directories = {
-  stateDir: "/var/lib/agent",
-  runDir: "/run/agent",
-};
 
 /** Where the program is installed by default. */
 export const DEFAULT_PREFIX = "/usr/local";
@@ -116,11 +111,14 @@ export const runDir: Parameter<string> = optionWithDefault(
 );
 
 /** `--state-dir`. */
-export const stateDir: Parameter<string> = optionWithDefault(
-  "--state-dir",
-  directory,
-  "Directory for the agent's persistent state.",
-  DEFAULT_DIRECTORIES.stateDir,
+export const stateDir: Parameter<string> = map(
+  option(
+    "--state-dir",
+    directory,
+    "Directory for the agent's persistent state (default: the one given to install, init or " +
+      `join, or ${DEFAULT_DIRECTORIES.stateDir}).`,
+  ),
+  (given) => given ?? new StateLocation().find(),
 );
 
 /** `--log-level`. */

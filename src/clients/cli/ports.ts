@@ -124,7 +124,7 @@ export interface Lifecycle {
   /** The command line that starts this program again, by an absolute path. */
   ownCommand(): Promise<readonly string[]>;
   /** Copies this program and its companion files below a prefix, and refreshes its unit. Resolves with their paths. */
-  install(prefix: string, say: Say): Promise<readonly string[]>;
+  install(request: InstallRequest, say: Say): Promise<readonly string[]>;
   /** Makes the host use this program after a package has installed it, or stops using it before its removal. */
   followPackage(change: "installed" | "removed", usual: Directories, say: Say): Promise<void>;
   /** Removes these files. Resolves with their paths. */
@@ -248,4 +248,14 @@ export interface Ports {
   lifecycle(): Promise<Lifecycle>;
   /** Loads the functions for becoming a different command. */
   execHost(): Promise<ExecHost>;
+}
+
+/** The options of `agent install`. */
+export interface InstallRequest {
+  /** The directory that contains `bin` and `share`. */
+  readonly prefix: string;
+  /** The state directory of all later commands; undefined: no change. */
+  readonly stateDir: string | undefined;
+  /** Whether to install the service before the host joins. */
+  readonly service: boolean;
 }

@@ -1,4 +1,5 @@
 import { shellQuote } from "../../base/mod.ts";
+import { isReadOnly } from "../../lib/layout/mod.ts";
 import type { Directories } from "../../model/mod.ts";
 import { NEWEST_VERSION, VERSIONS } from "./cni.ts";
 import { DEFAULT_WAIT_SECONDS } from "./container.ts";
@@ -12,6 +13,10 @@ const CONFIG_DIRECTORY = "/etc/cni/net.d";
 const KUBERNETES_PATHS = ["/etc/kubernetes", "/var/lib/kubelet"];
 /** The name of the plugin's file, and so its `type` in CNI and its driver in netavark. */
 const PLUGIN = "agent";
+const USE_DIRECTORY =
+  "Choose a writable directory with --directory, and configure the runtime to use it";
+
+type Warn = (line: string) => void;
 
 /**
  * The files by which runtimes find the plugin and its networks. A list in the state directory has the files and
@@ -33,15 +38,22 @@ export class CniFiles {
   }
 
   /**
-   * Installs the plugin, by default where runtimes look for it.
+   * Installs the plugin, by default in each writable directory where runtimes look for it.
    *
    * @param command command line that starts this program
    */
-  install(command: readonly string[], directory?: string): string[] {
+  install(command: readonly string[], directory: string | undefined, warn: Warn): string[] {
     const usual = [...PLUGIN_DIRECTORIES, ...PACKAGED_DIRECTORIES.filter(exists)];
-    const paths = (directory === undefined ? usual : [absolute(directory)]).map((one) =>
-      `${one}/${PLUGIN}`
-    );
+    const wanted = directory === undefined ? usual : [absolute(directory)];
+    const skipped = wanted.every(isReadOnly) ? [] : wanted.filter(isReadOnly);
+    if (skipped.length > 0) {
+      warn(
+        `Skipped read-only ${
+          skipped.join(", ")
+        }. If your runtime looks only there, use --directory`,
+      );
+    }
+    const paths = wanted.filter((one) => !skipped.includes(one)).map((one) => `${one}/${PLUGIN}`);
     return this.#write(paths, pluginScript(command, this.#directories), 0o755);
   }
 
@@ -77,9 +89,11 @@ export class CniFiles {
     return this.#remove(this.#made().filter((path) => path.endsWith(`/${configName(name)}`)));
   }
 
-  /** Removes the plugin and all configurations. */
-  removeAll(): string[] {
-    return this.#remove(this.#made());
+  /** Removes the plugin and all configurations. Read-only files stay, so that they do not keep a host from leaving. */
+  removeAll(warn: Warn): string[] {
+    const fixed = this.#made().filter((path) => exists(path) && isReadOnly(path));
+    if (fixed.length > 0) warn(`Could not remove read-only ${fixed.join(", ")}`);
+    return this.#remove(this.#made().filter((path) => !fixed.includes(path)));
   }
 
   /** In the order in which they were made. A directory ends with a slash. */
@@ -92,6 +106,12 @@ export class CniFiles {
     const foreign = paths.find((path) => exists(path) && !made.includes(path));
     if (foreign !== undefined) {
       throw new Error(`${foreign} exists, but was not written by this agent. Remove it first`);
+    }
+    const fixed = paths.find(isReadOnly);
+    if (fixed !== undefined) {
+      throw new Error(
+        `Cannot write ${fixed}, because its directory is read-only. ${USE_DIRECTORY}`,
+      );
     }
     for (const path of paths) {
       const parents = [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index + 1));

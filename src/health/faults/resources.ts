@@ -92,6 +92,16 @@ export const RESOURCE_FAULTS = {
       command: "agent upgrade status",
     }),
   },
+  "state-volatile": {
+    notice: ({ host, path, reason, ssh }) => ({
+      subject: "disk",
+      tone: "warn",
+      title: `The state of ${host} may not survive a reboot`,
+      text: `${path} is ${reason}. The host would then have to join again. Stop the agent, move ` +
+        "the files to persistent storage, and mount that storage at the same path.",
+      command: `${ssh}df ${path}`,
+    }),
+  },
   "state-directory-full": STATE_DIRECTORY_FULL,
   "run-directory-full": {
     notice: (values) => ({

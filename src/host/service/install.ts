@@ -1,10 +1,15 @@
 /** Installs a program, perhaps over a newer one, as configuration management does after a rollout. */
+import { resolve } from "node:path";
 import { compareVersions } from "../../base/mod.ts";
+import { DEFAULT_DIRECTORIES, StateLocation } from "../../lib/layout/mod.ts";
+import { isRoot } from "../../lib/sys/mod.ts";
 import type { Directories } from "../../model/mod.ts";
 import { JsonFile, pathsOf, StateFiles, StoreLevel } from "../files/mod.ts";
 import { InstalledService } from "./installed_service.ts";
 import { isSameFile, type ProgramFiles, versionOfProgram } from "./program_files.ts";
-import { systemd, UNIT_PATH } from "./systemd.ts";
+import { Service } from "./service.ts";
+import { UNIT } from "./service_unit.ts";
+import { PREINSTALLED_PATH, systemd, UNIT_PATH } from "./systemd.ts";
 
 /** The format of `node.json` that this program reads. */
 const NODE_FORMAT = 1;
@@ -17,8 +22,10 @@ export interface InstallOptions {
   readonly version: string;
   /** The highest format level that it reads. */
   readonly level: number;
-  /** The agent's directories, unless its unit names others. */
-  readonly directories: Directories;
+  /** The state directory of all later commands; undefined: no change. */
+  readonly stateDir: string | undefined;
+  /** Whether to install the service before the host joins. */
+  readonly service: boolean;
   /** Prints a warning. */
   readonly say: (line: string) => void;
 }
@@ -28,17 +35,45 @@ export async function installInto(
   files: ProgramFiles,
   options: InstallOptions,
 ): Promise<readonly string[]> {
-  const { source, directories, say } = options;
-  const service = InstalledService.find(systemd);
-  const warning = checkDowngrade(files.program, options, service?.directories ?? directories);
-  if (warning !== null) say(warning);
-  const paths = files.write(source);
-  if (service === null) return paths;
-  if (!isSameFile(service.program, files.program)) {
-    say(`agent.service is unchanged, because it runs a different file: ${service.program}`);
-    return paths;
+  const { source, say } = options;
+  const [location, installed] = [new StateLocation(), InstalledService.find(systemd)];
+  const chosen = options.stateDir && resolve(options.stateDir);
+  const directories = installed?.directories ??
+    { ...DEFAULT_DIRECTORIES, stateDir: chosen ?? location.find() };
+  if ((chosen !== undefined || options.service) && !isRoot()) {
+    throw new Error("Only root may use --state-dir or --service. Run this command with sudo");
   }
-  return await service.refresh(service.program) ? [...paths, UNIT_PATH] : paths;
+  if (chosen !== undefined) {
+    location.check(chosen);
+    if (chosen !== directories.stateDir) {
+      throw new Error(`${UNIT} already uses ${directories.stateDir}. Run \`agent leave\` first`);
+    }
+  }
+  const service = options.service ? new Service(systemd, directories) : null;
+  service?.checkPreinstall();
+  const warning = checkDowngrade(files.program, options, directories);
+  if (warning !== null) say(warning);
+  const paths = [...files.write(source), ...chosen ? location.select(chosen, "installation") : []];
+  if (service !== null) {
+    await service.preinstall([files.program]);
+    return [...paths, UNIT_PATH, PREINSTALLED_PATH];
+  }
+  return installed && await refreshUnit(installed, files.program, say)
+    ? [...paths, UNIT_PATH]
+    : paths;
+}
+
+/** Resolves with whether the unit has changed. */
+async function refreshUnit(
+  service: InstalledService,
+  program: string,
+  say: InstallOptions["say"],
+): Promise<boolean> {
+  if (!isSameFile(service.program, program)) {
+    say(`${UNIT} is unchanged, because it runs a different file: ${service.program}`);
+  } else if (systemd.isReadOnly()) say(`${UNIT} is unchanged, because it is read-only`);
+  else return await service.refresh(service.program);
+  return false;
 }
 
 /** The version of the program at `path`, if it is newer than `version`; otherwise null. */

@@ -7,8 +7,14 @@
 export { AgentStart } from "./agent_start.ts";
 export { ownCommand } from "./background.ts";
 export { isSameFile, ProgramFiles, versionOfProgram } from "./program_files.ts";
-export { installInto, newerVersionAt } from "./install.ts";
+export { installInto } from "./install.ts";
 export { InstalledService } from "./installed_service.ts";
+export { lastingProgram } from "./lasting_program.ts";
+export {
+  adoptStateDirectory,
+  releaseStateDirectory,
+  volatileStateFaults,
+} from "./state_directory.ts";
 export { PendingService } from "./pending_service.ts";
 export { RunningAgent } from "./running_agent.ts";
 export { Service, type ServiceMachine } from "./service.ts";

@@ -1,5 +1,6 @@
 import { dirname, resolve } from "node:path";
 import { encodeUtf8 } from "../../base/mod.ts";
+import { isReadOnly } from "../../lib/layout/mod.ts";
 import { fsyncDirectory, writeFileDurably } from "../../lib/sys/mod.ts";
 import { isThere, readIfThere, removeIfThere } from "../files/mod.ts";
 
@@ -29,6 +30,14 @@ export class ProgramFiles {
 
   /** Copies a program here. A running agent goes on with its old file. Returns the paths, the program first. */
   write(source: string): readonly string[] {
+    const fixed = [this.program, ...this.#companions.keys()].map((path) => dirname(path)).find(
+      isReadOnly,
+    );
+    if (fixed !== undefined) {
+      throw new Error(
+        `${fixed} is read-only. Choose a writable place with \`agent install --prefix DIR\``,
+      );
+    }
     const write = (path: string, bytes: Uint8Array, mode: number) => {
       Deno.mkdirSync(dirname(path), { recursive: true, mode: 0o755 });
       writeFileDurably(path, bytes, mode);
@@ -41,6 +50,10 @@ export class ProgramFiles {
   /** Removes the files. Returns their paths. */
   remove(): readonly string[] {
     const paths = [this.program, ...this.#companions.keys()].filter(isThere);
+    const fixed = paths.find((path) => isReadOnly(dirname(path)));
+    if (fixed !== undefined) {
+      throw new Error(`${fixed} is read-only. Remove it from the system's image`);
+    }
     paths.forEach(removeIfThere);
     return paths;
   }

@@ -1,9 +1,17 @@
 import { resolve } from "node:path";
 import { messageOf } from "../../base/mod.ts";
 import type { Directories } from "../../model/mod.ts";
-import { isUnitOf, READY_STATUS, UNIT, unitText } from "./service_unit.ts";
+import {
+  isUnitOf,
+  parseUnit,
+  preinstalledText,
+  READY_STATUS,
+  UNIT,
+  unitText,
+} from "./service_unit.ts";
 
 const LOOK_AGAIN_MS = 50;
+const READ_ONLY = `Cannot install ${UNIT}, because /etc/systemd/system is read-only`;
 
 /** Result of a command. */
 export interface CommandResult {
@@ -20,6 +28,8 @@ export interface ServiceMachine {
    * namespaces of this program.
    */
   hasSystemd(): boolean;
+  /** Whether the unit's file is on a read-only file system. */
+  isReadOnly(): boolean;
   /** Text of the unit's file, or null when there is none. */
   readUnit(): string | null;
   /** Replaces the unit's file. */
@@ -32,6 +42,10 @@ export interface ServiceMachine {
   isSuspended(): boolean;
   /** Writes that drop-in, or removes it. */
   setSuspension(text: string | null): void;
+  /** Whether the drop-in of `agent install --service` exists. */
+  isPreinstalled(): boolean;
+  /** Writes that drop-in, or removes it. */
+  setPreinstalled(text: string | null): void;
   /** Runs `systemctl`. */
   systemctl(...args: readonly string[]): Promise<CommandResult>;
   /** How long an agent may take here to become ready. */
@@ -68,27 +82,48 @@ export class Service {
   }
 
   /**
-   * Installs and enables the service, durably. An identical unit is left alone, so that a read-only image can include it.
+   * Installs and enables the service, durably. The unit of a read-only image is used as it is, if it runs the same program.
    *
    * @param command command line that starts this program
    * @throws {ServiceError}
    */
   async install(command: readonly string[]): Promise<void> {
-    const text = unitText(command, this.#directories);
-    try {
-      if (text !== this.#machine.readUnit()) this.#machine.writeUnit(text);
-    } catch (cause) {
-      throw new ServiceError(
-        `Cannot install ${UNIT}: ${
-          messageOf(cause)
-        }. Make that file system writable, include this version's ` +
-          "unit in the image, or use --no-service",
-        { cause },
-      );
-    }
-    await this.#must("daemon-reload");
+    const [text, found] = [unitText(command, this.#directories), this.#machine.readUnit()];
+    if (text !== found && this.#machine.isReadOnly()) requireImageUnit(found, command);
+    else if (text !== found) this.#write(text);
+    // It does not run while an image is built, but `enable` works without it.
+    if (this.#machine.hasSystemd()) await this.#must("daemon-reload");
     await this.#must("enable", UNIT);
     this.#machine.syncEnabled();
+  }
+
+  /** @throws {ServiceError} if {@linkcode preinstall} would fail, or would replace someone else's unit */
+  checkPreinstall(): void {
+    const text = this.#machine.readUnit();
+    if (text !== null && !isUnitOf(text, this.#directories)) {
+      throw new ServiceError(`A different ${UNIT} already exists. Remove it, or omit --service`);
+    }
+    if (this.#machine.isReadOnly()) {
+      throw new ServiceError(`${READ_ONLY}. Run this command while you build the image`);
+    }
+    if (/[\r\n]/.test(this.#directories.stateDir)) {
+      throw new ServiceError(
+        "The state directory has a line break in its name. Use a different --state-dir",
+      );
+    }
+  }
+
+  /** Installs a service that systemd skips whenever the host is not a member. @throws {ServiceError} */
+  async preinstall(command: readonly string[]): Promise<void> {
+    this.#machine.setPreinstalled(preinstalledText(this.#directories.stateDir));
+    await this.install(command);
+  }
+
+  /** Undoes {@linkcode preinstall} on a host that has not joined. Resolves with whether the service was removed. */
+  async removePreinstalled(): Promise<boolean> {
+    if (!this.#machine.isPreinstalled()) return false;
+    await this.remove();
+    return !this.#machine.isPreinstalled();
   }
 
   /**
@@ -120,15 +155,27 @@ export class Service {
   }
 
   /**
-   * Stops the service and removes it. Does nothing if this agent is not a service.
+   * Stops the service and removes it unless it is part of a read-only image. Does nothing if this agent is not a service.
    *
    * @throws {ServiceError} when systemd refuses
    */
   async remove(): Promise<void> {
     const text = this.#machine.readUnit();
     if (text === null || !isUnitOf(text, this.#directories)) return;
-    if (this.#machine.hasSystemd()) await this.#must("disable", "--now", UNIT);
-    await this.#takeAway();
+    const isFixed = this.#machine.isReadOnly();
+    if (this.#machine.hasSystemd()) {
+      await this.#must(...isFixed ? ["stop"] : ["disable", "--now"], UNIT);
+    }
+    if (!isFixed) await this.#takeAway();
+  }
+
+  #write(text: string): void {
+    try {
+      this.#machine.writeUnit(text);
+    } catch (cause) {
+      const problem = `Cannot install ${UNIT}: ${messageOf(cause)}`;
+      throw new ServiceError(`${problem}. Fix the cause, or use --no-service`, { cause });
+    }
   }
 
   async #notStarted(): Promise<ServiceError> {
@@ -142,6 +189,8 @@ export class Service {
   /** Removes the service in any state, so each of these commands may fail. */
   async #takeAway(): Promise<void> {
     if (this.#machine.hasSystemd()) await this.#machine.systemctl("disable", "--now", UNIT);
+    // First, because a leftover would keep the service of a different state directory from starting.
+    this.#machine.setPreinstalled(null);
     this.#machine.removeUnit();
     this.#machine.setSuspension(null);
     if (!this.#machine.hasSystemd()) return;
@@ -158,6 +207,15 @@ export class Service {
         `Details: ${text.trim() || `status ${status}`}`,
     );
   }
+}
+
+function requireImageUnit(unit: string | null, [program]: readonly string[]): void {
+  const expected = parseUnit(unit ?? "")?.program;
+  if (expected === program) return;
+  const fix = expected === undefined
+    ? "Run `agent install --service` when you build the image"
+    : `Run this command with ${expected}, which the existing unit starts`;
+  throw new ServiceError(`${READ_ONLY}. ${fix}, or use --no-service`);
 }
 
 /** What the agent has last told systemd about itself. */

@@ -29,6 +29,11 @@ class NotedSystemd implements ServiceMachine {
     return this.#there === "systemd";
   }
 
+  preinstalled = null;
+  isReadOnly = () => false;
+  isPreinstalled = () => this.preinstalled !== null;
+  setPreinstalled = (text) => this.preinstalled = text;
+
   readUnit(): string | null {
     return this.unit;
   }
@@ -129,12 +134,34 @@ Deno.test("a failed join removes the service that it has installed", async () =>
 Deno.test("a read-only image must include the unit, and keeps it after a failed join", async () => {
   const machine = new NotedSystemd();
   machine.writeUnit = () => assert.fail("Read-only file system");
-  await assert.rejects(pendingOn(machine).install(COMMAND), /Read-only.*unit in the image/);
-  machine.unit = unitText(COMMAND, DIRECTORIES);
+  machine.isReadOnly = () => true;
+  await assert.rejects(pendingOn(machine).install(COMMAND), /read-only.*agent install --service/);
+  machine.unit = `${unitText(COMMAND, DIRECTORIES)}# of another version\n`;
+  await assert.rejects(pendingOn(machine).install(["/tmp/agent"]), /with \/usr\/local\/bin\/agent/);
   const pending = pendingOn(machine);
   await pending.install(COMMAND);
   await pending.undo();
   assert.notEqual(machine.unit, null);
+});
+
+Deno.test("leaving stops the service of a read-only image, and keeps its unit", async () => {
+  const machine = new NotedSystemd();
+  Object.assign(machine, { unit: unitText(COMMAND, DIRECTORIES), isReadOnly: () => true });
+  await new Service(machine, DIRECTORIES).remove();
+  assert.deepEqual(machine.told, ["stop agent.service"]);
+});
+
+Deno.test("an image gets its service without a running systemd, but not over another unit", async () => {
+  const machine = new NotedSystemd({}, "no systemd");
+  const service = new Service(machine, DIRECTORIES);
+  service.checkPreinstall();
+  await service.preinstall(COMMAND);
+  assert.deepEqual(machine.told, ["write", "enable agent.service", "sync"]);
+  assert.match(machine.preinstalled, /^ConditionPathExists=\/var\/lib\/agent\/node.json$/m);
+  assert(await service.removePreinstalled());
+  assert.deepEqual([machine.unit, machine.preinstalled], [null, null]);
+  machine.unit = "[Service]\n";
+  assert.throws(() => service.checkPreinstall(), /different agent.service/);
 });
 
 Deno.test("an error of systemd is reported in systemd's words", sanitized, async () => {

@@ -135,6 +135,15 @@ ConditionFileIsExecutable=${program.replaceAll("%", "%%")}
 `;
 }
 
+/** A drop-in for an image, whose data partition is empty at first. systemd checks the condition after the mount. */
+export function preinstalledText(stateDir: string): string {
+  return `# Written by \`agent install --service\`.
+[Unit]
+RequiresMountsFor=${quoted(stateDir, 0)}
+ConditionPathExists=${stateDir.replaceAll("%", "%%")}/node.json
+`;
+}
+
 const WORD = String.raw`("(?:[^"\\]|\\.)*"|[^ "\n]+)`;
 const EXEC_START = new RegExp(
   `^ExecStart=${WORD}( run --state-dir ${WORD} --run-dir ${WORD}[^\n]*)`,

@@ -1,4 +1,5 @@
 import { encodeUtf8 } from "../../base/mod.ts";
+import { isReadOnly } from "../../lib/layout/mod.ts";
 import {
   fsyncDirectory,
   openCurrentNamespace,
@@ -16,10 +17,13 @@ import { UNIT } from "./service_unit.ts";
 export const UNIT_PATH: string = `/etc/systemd/system/${UNIT}`;
 const WANTS_PATH = "/etc/systemd/system/multi-user.target.wants";
 const SUSPENSION_PATH = `${UNIT_PATH}.d/package-removed.conf`;
+/** Path of the drop-in of `agent install --service`. */
+export const PREINSTALLED_PATH: string = `${UNIT_PATH}.d/preinstalled.conf`;
 
 /** The machine's systemd. */
 export const systemd: ServiceMachine = {
   hasSystemd: () => isDirectory("/run/systemd/system") && isWithFirstProcess(),
+  isReadOnly: () => isReadOnly(UNIT_PATH),
   readUnit: () => readIfThere(UNIT_PATH),
   writeUnit: (text) => writeFileDurably(UNIT_PATH, encodeUtf8(text), 0o644),
   syncEnabled() {
@@ -36,15 +40,9 @@ export const systemd: ServiceMachine = {
   },
   removeUnit: () => removeIfThere(UNIT_PATH),
   isSuspended: () => isThere(SUSPENSION_PATH),
-  setSuspension(text) {
-    if (text !== null) {
-      Deno.mkdirSync(`${UNIT_PATH}.d`, { recursive: true, mode: 0o755 });
-      writeFileDurably(SUSPENSION_PATH, encodeUtf8(text), 0o644);
-    } else if (isThere(SUSPENSION_PATH)) {
-      removeIfThere(SUSPENSION_PATH);
-      removeIfEmpty(`${UNIT_PATH}.d`);
-    }
-  },
+  setSuspension: (text) => setDropIn(SUSPENSION_PATH, text),
+  isPreinstalled: () => isThere(PREINSTALLED_PATH),
+  setPreinstalled: (text) => setDropIn(PREINSTALLED_PATH, text),
   async systemctl(...args): Promise<CommandResult> {
     const command = new Deno.Command("systemctl", {
       args: [...args],
@@ -61,6 +59,16 @@ export const systemd: ServiceMachine = {
   readyDeadlineMs,
   pause: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
 };
+
+function setDropIn(path: string, text: string | null): void {
+  if (text !== null) {
+    Deno.mkdirSync(`${UNIT_PATH}.d`, { recursive: true, mode: 0o755 });
+    writeFileDurably(path, encodeUtf8(text), 0o644);
+  } else if (isThere(path)) {
+    removeIfThere(path);
+    removeIfEmpty(`${UNIT_PATH}.d`);
+  }
+}
 
 /** sd_booted(3): systemd makes this directory, and only when it is the first process. */
 function isDirectory(path: string): boolean {

@@ -19,7 +19,7 @@ export function upgradesIn(
   stateDir: string,
   options: Omit<
     UpgradesOptions & ThisMachineOptions & BaselineOptions,
-    "files" | "keys" | "store" | "machine" | "installedVersion"
+    "stateDir" | "files" | "keys" | "store" | "machine" | "installedVersion"
   >,
 ): Upgrades {
   const store = new ProgramStore(stateDir);
@@ -29,7 +29,7 @@ export function upgradesIn(
     files: new StateFiles(stateDir),
     keys: new ReleaseKeys(stateDir),
     findProbes: (terms, log) => findProbes(options, terms, log),
-    machine: new ThisMachine({ ...options, store }),
+    machine: new ThisMachine({ ...options, stateDir, store }),
     installedVersion: () => versionOfProgram(Deno.env.get("AGENT_EXECUTABLE") ?? ""),
   });
 }

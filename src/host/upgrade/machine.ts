@@ -1,15 +1,15 @@
 import { dirname } from "node:path";
 import { messageOf, present } from "../../base/mod.ts";
+import { Mounts } from "../../lib/layout/mod.ts";
 import { type ProgramStore, touchOwnRuntime } from "../../lib/releases/mod.ts";
 import { becomeProgram, bootId, identifyProcess } from "../../lib/sys/mod.ts";
 import { CandidateProcess, notStarted } from "./candidate_process.ts";
 import type { Fallback } from "./fallback/fallback.ts";
+import { obstacleAt } from "./replaceable.ts";
 import { RESTART_CODE, type TrialLog, trialOfProcess, type TrialTerms } from "./trial.ts";
 import type { UpgradeMachine } from "./upgrades.ts";
 import { type AgentSight, baselineOf, patienceMsOf } from "./verdict.ts";
 
-/** Where package managers keep their files. */
-const PACKAGED = /^\/(usr\/(?!local\/)|s?bin\/|nix\/|snap\/)|\/node_modules\//;
 /** The room that a program takes when it is unpacked, as a multiple of its size. The brief copy that installs it fits in the reserve. */
 const ROOM_FACTOR = 3;
 /** How long a program may take to unpack, beside the patience of its trial. */
@@ -17,6 +17,7 @@ const UNPACK_MS = 120_000;
 
 /** What {@linkcode ThisMachine} needs. */
 export interface ThisMachineOptions {
+  readonly stateDir: string;
   readonly store: ProgramStore;
   readonly fallback: Fallback;
   /** Whether a service manager has started this process, and starts it again. */
@@ -45,8 +46,8 @@ export class ThisMachine implements UpgradeMachine {
         "Upgrade it manually";
     }
     try {
-      const path = installedProgram();
-      if (PACKAGED.test(path)) return `A package manager owns ${path}. Upgrade the package instead`;
+      const obstacle = obstacleAt(installedProgram(), this.#options.stateDir, Mounts.read());
+      if (obstacle !== null) return obstacle;
       // This also removes what a power cut has left there.
       Deno.writeTextFileSync(stagedProgram(), "");
       Deno.removeSync(stagedProgram());

@@ -1,15 +1,13 @@
+import { DEFAULT_DIRECTORIES, StateLocation } from "../../../lib/layout/mod.ts";
 import type { Logins } from "../../login/mod.ts";
 import { CommandError } from "../errors.ts";
 import { EXIT_CODES } from "../exit.ts";
-import { DEFAULT_DIRECTORIES } from "../options.ts";
 import type { Ports } from "../ports.ts";
 import { socketPath } from "./api_caller.ts";
 import { AgentClient } from "./client.ts";
 
 /** Name of a login for which the user has chosen none. */
 export const DEFAULT_LOGIN = "default";
-/** After a reboot, a member whose agent does not start has no socket. Its root must not get a different cluster. */
-const MEMBERSHIP = `${DEFAULT_DIRECTORIES.stateDir}/node.json`;
 
 /**
  * The client for a command about the cluster, not about this host. It uses the first of these:
@@ -22,7 +20,7 @@ const MEMBERSHIP = `${DEFAULT_DIRECTORIES.stateDir}/node.json`;
 export async function clusterClient(ports: Ports, runDir: string): Promise<AgentClient> {
   const isNamed = namedLogin(ports) !== undefined;
   const isLocal = runDir !== DEFAULT_DIRECTORIES.runDir ||
-    (!isNamed && [socketPath(runDir), MEMBERSHIP].some(isVisible));
+    (!isNamed && (isVisible(socketPath(runDir)) || isMember()));
   if (isLocal || (!isNamed && !mayHaveLogin(ports))) return new AgentClient(runDir);
   const logins = await loadLogins(ports);
   if (!isNamed && logins.names().length === 0) return new AgentClient(runDir);
@@ -81,6 +79,11 @@ function loginsDirectory(ports: Ports): string {
   const { XDG_CONFIG_HOME: config, HOME: home } = ports.process.environment();
   if (config) return `${config}/agent`;
   return home ? `${home}/.config/agent` : "";
+}
+
+/** After a reboot, a member whose agent does not start has no socket. Its root must not get a different cluster. */
+function isMember(): boolean {
+  return isVisible(`${new StateLocation().find()}/node.json`);
 }
 
 function isVisible(path: string): boolean {

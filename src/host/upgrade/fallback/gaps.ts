@@ -46,7 +46,8 @@ function missingProgram({ stateDir }: FallbackHost, version: string): FallbackGa
 }
 
 function missingGuard({ systemd, unitPath }: FallbackHost, point: RestorePoint): FallbackGap {
-  let isMissing = true;
+  // An administrator's own unit is not expected to run the script.
+  let isMissing = point.unit !== null;
   return () => {
     const unit = isMissing && isOnProbation(point) ? systemd.readUnit() : null;
     isMissing = unit !== null && !hasGuard(unit);

@@ -4,6 +4,7 @@ import { CommandError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { client, directory, integer, reference, stateDir } from "../../options.ts";
 import { reportFiles } from "../../print.ts";
+import { sayTo } from "./begin.ts";
 
 const load = () => import("../../../cni/mod.ts");
 
@@ -32,7 +33,7 @@ const install = command("install", {
       ports,
       format,
       "Wrote",
-      new CniFiles(directories).install(program, directory),
+      new CniFiles(directories).install(program, directory, sayTo(ports)),
     );
   },
 });
@@ -80,7 +81,7 @@ const uninstall = command("uninstall", {
   parameters: { ...client, stateDir },
   run: async (ports, { format, ...directories }) => {
     const { CniFiles } = await load();
-    return reportFiles(ports, format, "Removed", new CniFiles(directories).removeAll());
+    return reportFiles(ports, format, "Removed", new CniFiles(directories).removeAll(sayTo(ports)));
   },
 });
 

@@ -1,0 +1,14 @@
+/**
+ * The layout of a host's file systems: where the state directory is, what is read-only, and what a reboot erases.
+ * Short commands load this, so it imports no module of Node.
+ *
+ * ```ts
+ * import { Mounts, StateLocation } from "./mod.ts";
+ *
+ * Mounts.read().storageOf(new StateLocation().find()); // "disk"
+ * ```
+ *
+ * @module
+ */
+export { isReadOnly, Mounts } from "./mounts.ts";
+export { DEFAULT_DIRECTORIES, StateLocation } from "./state_location.ts";
