@@ -162,6 +162,15 @@ export class AgentClient extends ApiCaller {
     return this.send("POST", "/v1/self/managers", { address, root, ...(force && { force }) });
   }
 
+  /** `POST /v1/self/device-blocks` */
+  async blockDevice(network: string, name: string): Promise<void> {
+    await this.request({
+      method: "POST",
+      target: "/v1/self/device-blocks",
+      body: { network, name },
+    });
+  }
+
   /** `POST /v1/self/docker` */
   enableDocker(networks: readonly string[]): Promise<DockerStatus> {
     return this.send("POST", "/v1/self/docker", { networks });

@@ -43,6 +43,7 @@ Deno.test("all documented commands exist", () => {
     "dashboard",
     "device",
     "device add",
+    "device block",
     "device disable",
     "device enable",
     "device inspect",

@@ -15,6 +15,7 @@ import { client, duration, reference, text } from "../../options.ts";
 import { note, print } from "../../print.ts";
 import { removeEach } from "../../remove.ts";
 import { disable, enable } from "./access.ts";
+import { block } from "./block.ts";
 import { formatAccess, formatDevice, formatDevices } from "./device_text.ts";
 import { fileOptions, issueFile } from "./issue_file.ts";
 
@@ -171,5 +172,5 @@ export const device = group("device", {
     "agent device add pos alice --group support --qr",
     "agent device ls",
   ],
-  commands: [enable, add, ls, inspect, renew, rm, disable],
+  commands: [enable, add, ls, inspect, renew, rm, block, disable],
 });
