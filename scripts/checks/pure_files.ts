@@ -8,7 +8,7 @@ export const pureFiles: readonly RegExp[] = [
   /(^|\/)src\/lib\/raft\//,
   /(^|\/)src\/lib\/esp\//,
   /(^|\/)src\/lib\/paths\//,
-  /(^|\/)src\/lib\/netlink\//,
+  /(^|\/)src\/lib\/(netlink|wireguard)\//,
   /(^|\/)src\/manager\/state\//,
   /(^|\/)src\/manager\/cluster\/rollout\/(decision|waves)\.ts$/,
   /(^|\/)src\/host\/offline\/(keys\/|statement\/|names\/|merge\/|signed_datagram|kept\/after_boot|pins\/pins)/,

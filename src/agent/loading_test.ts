@@ -65,6 +65,11 @@ Deno.test("a worker's agent loads no code of the manager's part", async () => {
   assert.deepEqual(await matching(await loadedBy("src/agent/daemon.ts"), others), []);
 });
 
+Deno.test("an agent without devices does not load their tunnel's code", async () => {
+  const ofDevices = [/^src\/kernel\/devices\//, /^src\/host\/devices\//, /^src\/lib\/wireguard\//];
+  assert.deepEqual(await matching(await loadedBy("src/agent/daemon.ts"), ofDevices), []);
+});
+
 Deno.test("a joining host loads neither the agent's code nor that of the manager's part", async () => {
   const others = [
     ...managersPart,

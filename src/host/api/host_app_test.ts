@@ -454,6 +454,7 @@ Deno.test("status, plan, projection and health are the host's own", async () => 
     retained: [],
     installed: [],
     goneUpTo: 0,
+    tunnels: [{ privateKey: hashOf("the secret"), devices: [] }],
     digest: hashOf("projection"),
   };
   const shown = await client.ask("GET", "/v1/self/projection");

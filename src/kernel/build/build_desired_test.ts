@@ -8,6 +8,7 @@ import type {
   Projection,
 } from "../../model/mod.ts";
 import { buildDesired } from "./build_desired.ts";
+import { deviceEndpointsOf } from "./build_devices.ts";
 import { maybePortName, portName } from "../round/mod.ts";
 
 const id = (number: number) => encodeBase32(new Uint8Array(16).fill(number));
@@ -346,4 +347,15 @@ Deno.test("a network that a restore has made plain exchanges no frames within th
   assert.deepEqual([remotes, grants.addresses.filter(({ sender }) => sender !== null)], [[], []]);
   assert.deepEqual(desired.gateway.encrypted.addresses, ["10.64.3.2"]);
   assert.equal(desired.endpoints.length, 1);
+});
+
+Deno.test("a tunnel's endpoint follows from the projection, and gets no egress", () => {
+  const projection = { ...PROJECTION, tunnels: [{ networkId: id(3), endpointId: id(34) }] };
+  const { endpoints, gateway } = buildDesired(projection, [
+    attachment(3, 2),
+    ...deviceEndpointsOf(projection),
+  ]);
+  const pathsOf = (all) => all.map(({ target }) => target.path);
+  assert.deepEqual(pathsOf(endpoints), ["/run/netns/web", "/run/netns/agent-shop.devices"]);
+  assert.deepEqual(pathsOf(gateway.workloads), ["/run/netns/web"]);
 });

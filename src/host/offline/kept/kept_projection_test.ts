@@ -331,3 +331,15 @@ Deno.test("a file with a mapped route has a format that 0.4.0 refuses", () => {
   assert.match(disk.text, /^\{"v":3,/);
   assert.notEqual(boot({}).found, null);
 });
+
+Deno.test("a copy counts as outdated while it can be neither replaced nor deleted", () => {
+  const { kept, disk, clock } = hostWith(projectionWith(["a"]));
+  const { remove } = disk;
+  disk.isFull = true;
+  disk.remove = () => assert.fail("read-only");
+  kept.keep(projectionWith([]));
+  assert.match(kept.outdatedFault, /cannot be deleted/);
+  disk.remove = remove;
+  clock.pass(5_000);
+  assert.equal(kept.outdatedFault, null);
+});
