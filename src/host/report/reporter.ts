@@ -19,6 +19,7 @@ import { Level, namedTimeMs, QUICK_PACE, UNNAMED_LEVEL } from "../../protocol/mo
 import type { LeaderLink } from "../leader/leader_link.ts";
 import type { OwnLeader, PeerCounts } from "../ports.ts";
 import { RateMeter } from "./rate_meter.ts";
+import { WholeReport } from "./whole_report.ts";
 
 /** How often to look for a change that no event announces. */
 const LOOK_MS = QUICK_PACE.reportMs;
@@ -58,7 +59,7 @@ export class Reporter {
   /** The time until the next report, as the leader has last named it. */
   #nextMs = QUICK_PACE.reportMs;
   /** The last whole report, if the leader has taken it and knows unchanged ones. */
-  #whole: { readonly number: number; readonly content: string } | null = null;
+  #whole: WholeReport | null = null;
   #networksDigest: string | null = null;
   /** HTTP status of the last answer. */
   #status = 200;
@@ -170,7 +171,7 @@ export class Reporter {
       const reply = replyOf(await answer.json());
       if (reply.nextReportMs === undefined) this.#whole = null;
       else if (form === "whole") {
-        this.#whole = { number: report.number, content: contentOf(report) };
+        this.#whole = new WholeReport(report, this.#options.clock.monotonicMs());
       }
       this.#nextMs = namedTimeMs(reply.nextReportMs, QUICK_PACE.reportMs);
       this.#networksDigest = reply.networksDigest ?? null;
@@ -194,7 +195,7 @@ export class Reporter {
   async #deliver(): Promise<Delivery> {
     const whole = this.#whole;
     const first = this.#make();
-    if (whole?.content !== contentOf(first) || first.paths !== undefined) {
+    if (!whole?.standsFor(first, this.#options.clock.monotonicMs())) {
       return await this.#request("whole", first, (report) => report);
     }
     const delivery = await this.#request(
@@ -257,11 +258,6 @@ interface Delivery {
   /** The report of the last try. */
   readonly report: NodeReport;
   readonly answer: { readonly status: number; json(): unknown };
-}
-
-/** All of a report that an unchanged one does not repeat. Without paths, the leader keeps the earlier ones. */
-function contentOf(report: NodeReport): string {
-  return JSON.stringify({ ...report, number: 0, nowMs: 0, paths: undefined, line: undefined });
 }
 
 function refusalOf(problem: unknown): string {

@@ -14,6 +14,7 @@ async function setUp(nextReportMs: number | undefined) {
     sent: [] as string[],
     attached: [] as string[],
     isChanged: false,
+    ipsec: null,
     statusOf: (_form: string) => 200,
     nextReportMs,
     level: undefined,
@@ -48,6 +49,7 @@ async function setUp(nextReportMs: number | undefined) {
         number: ++number,
         nowMs: clock.nowMs(),
         attached: scene.attached,
+        ipsec: scene.ipsec,
       }) as unknown as NodeReport,
     isChanged: () => scene.isChanged,
     peerCounts: () => ({ atMs: 0, peers: [] }),
@@ -106,4 +108,21 @@ Deno.test("a host on a slow line asks for more time, if the leader knows that fi
     await scene.pass(7);
     assert.equal(scene.slackMs, slackMs);
   }
+});
+
+Deno.test("traffic counters alone renew a large report less often, and errors never wait", async () => {
+  const scene = await setUp(20_000);
+  const formsWith = async (length, counters, seconds = 20) => {
+    const networks = Array.from(
+      { length },
+      (_, at) => ({ networkId: `${at}`.padEnd(200), ...counters }),
+    );
+    scene.ipsec = { networks: counters.sentPackets % 2 ? networks : networks.reverse() };
+    return (await scene.pass(seconds)).map((line) => line.split(" ")[1]).join();
+  };
+  assert.equal(await formsWith(1, { sentPackets: 1 }), "whole");
+  assert.equal(await formsWith(1, { sentPackets: 2 }), "whole");
+  assert.equal(await formsWith(25, { sentPackets: 3 }), "whole");
+  assert.equal(await formsWith(25, { sentPackets: 4 }, 60), "unchanged,unchanged,whole");
+  assert.equal(await formsWith(25, { sentPackets: 5, replays: 1 }), "whole");
 });
