@@ -5,6 +5,7 @@ export const pureFiles: readonly RegExp[] = [
   /(^|\/)src\/protocol\/[^/]+$/,
   /(^|\/)src\/protocol\/trace\//,
   /(^|\/)src\/manager\/cluster\/keys\/switchover_decision\.ts$/,
+  /(^|\/)src\/manager\/cluster\/check\/(retries|turns)\.ts$/,
   /(^|\/)src\/lib\/raft\//,
   /(^|\/)src\/lib\/esp\//,
   /(^|\/)src\/lib\/paths\//,

@@ -12,6 +12,8 @@ export interface CheckupLine {
   readonly state: "ok" | "unknown" | Notice["tone"];
   /** What was found to be well; null unless the state is `ok`. */
   readonly summary: string | null;
+  /** Why the state is `unknown`, and how to find out. Absent: there is no such advice. */
+  readonly hint?: string;
   /** What needs a look. */
   readonly notices: readonly Notice[];
 }
@@ -85,7 +87,8 @@ export function checkupOf(observation: Observation): readonly CheckupLine[] {
       const notices = all.filter((notice) => notice.subject === subject);
       const summary = notices.length === 0 ? summaryOf(seen) ?? null : null;
       const state = notices[0]?.tone ?? (summary === null ? "unknown" : "ok");
-      return { subject, state, summary, notices };
+      const hint = subject === "peers" && state === "unknown" ? uncheckedHint(seen) : undefined;
+      return { subject, state, summary, notices, ...(hint && { hint }) };
     },
   );
 }
@@ -101,10 +104,23 @@ function abilitiesOf(host: HostStatus): string {
 
 /** The leader has the results of checks. Where one fault stops the packets, a second one may be behind it. */
 function ifChecked(summary: string): (observation: Observation) => string | undefined {
-  return ({ nodes, host }) => {
+  return (observation) => {
+    if (uncheckedHint(observation) !== undefined) return undefined;
+    const { nodes, host } = observation;
     const known = nodes ?? (host?.connected ? [host] : undefined);
     return known?.every(({ faults }) => faults.length === 0) ? summary : undefined;
   };
+}
+
+/** Undefined if every reachable host has a recent result on each of its networks. */
+function uncheckedHint({ nodes, host }: Observation): string | undefined {
+  const known = nodes?.filter(({ alive }) => alive) ?? (host?.connected ? [host] : []);
+  const networks = known.flatMap(({ uncheckedNetworks }) => uncheckedNetworks?.[0] ?? []);
+  if (networks.length === 0) return undefined;
+  const command = `\`agent network check ${networks[0]}\``;
+  return nodes === undefined
+    ? `This host has not been checked recently. Run ${command} on a manager`
+    : `No recent check for ${networks.length} of ${nodes.length} hosts. Run ${command}`;
 }
 
 function hearsLeader({ nodes, host }: Observation): boolean {

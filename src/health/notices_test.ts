@@ -247,6 +247,17 @@ Deno.test("a checkup calls nothing well that it has not seen", () => {
   assert.equal(alone.find(({ subject }) => subject === "peers")?.state, "unknown");
 });
 
+Deno.test("a host without a recent check gets no tick, but the command that checks it", () => {
+  const unchecked = { uncheckedNetworks: ["shop"] };
+  const onManager = { ...WELL, nodes: [node(1), node(2, unchecked)] };
+  for (const seen of [onManager, { nowMs: WELL.nowMs, host: host(unchecked) }]) {
+    const { peers, ports, mtu } = statesOf(seen);
+    assert.deepEqual([peers, ports, mtu], ["unknown", "unknown", "unknown"]);
+    assert.match(checkupOf(seen).find(({ hint }) => hint).hint, /agent network check shop/);
+  }
+  assert.equal(statesOf(WELL).peers, "ok");
+});
+
 Deno.test("a closed port leaves open whether large packets pass", () => {
   const states = statesOf({ ...WELL, nodes: [node(1, { faults: [LOST] })] });
   assert.deepEqual([states.ports, states.mtu, states.hosts], ["bad", "unknown", "ok"]);

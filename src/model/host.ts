@@ -281,6 +281,8 @@ export interface HostStatus extends ClockSkew {
   readonly manager: OwnManager | null;
   /** Faults between this host and others, one line each, as last received from the leader. */
   readonly faults: readonly PeerFault[];
+  /** Up to three networks on which this host has no recent check result. Absent: none, or the leader is older. */
+  readonly uncheckedNetworks?: readonly string[] | undefined;
   /** Its paths to hosts of other sites. Absent: the cluster has one site. */
   readonly paths?: readonly NamedPath[] | undefined;
   /** Packets that IPsec has carried and refused; null when this host is on no encrypted network. */

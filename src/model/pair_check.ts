@@ -22,6 +22,8 @@ export interface CheckOrder {
   readonly countFrames?: number;
   /** Present when each host also sends a GSO burst to each peer. */
   readonly sendsBurst?: true;
+  /** Maximum number of ways to try to each peer. Absent: the host's own limit, which hosts below format level 13 always use. */
+  readonly maxWays?: number;
 }
 
 /** What has become of the small frames that were sent only once. */

@@ -262,6 +262,8 @@ export interface ReportReply {
   readonly credentials?: CredentialsOrder | undefined;
   /** Faults between this host and others, one line each, for people. */
   readonly faults: readonly PeerFault[];
+  /** Up to three networks on which this host has no recent check result. Absent: none, or the leader is older. */
+  readonly uncheckedNetworks?: readonly string[] | undefined;
   /** For people: why the report's facts were refused, or that a copy of the node runs. */
   readonly objection?: string | undefined;
   /** True when the cluster has not taken the addresses in the report's facts. */

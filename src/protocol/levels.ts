@@ -110,6 +110,7 @@ export const Level = {
    * - A network can have devices, and a rule can name them. Their host gets the tunnel, and answers questions about it.
    * - The wording of a rejection no longer counts towards a worker's quota of remembered responses.
    * - The leader can ask a host for its log.
+   * - The order of a check can limit its ways, and the answer to a report names the host's unchecked networks.
    * - A host on a slow line asks for more time between its reports.
    * - Tunnels copy the inner DSCP to the outer header, unless the setting `copyDscp` is `off`.
    * - A host reports the loss, round trip and public address of its line.

@@ -58,7 +58,10 @@ Deno.test("metrics of a live cluster", (t) =>
       async () => {
         for (const host of [manager, worker]) {
           await host.ready();
-          assert.match(await host.must("doctor"), /^(✓ .*\n)+\nAll is well\.\n$/);
+          await waitFor("the first check of the pair", async () => {
+            assert.match(await host.must("doctor"), /^(✓ .*\n)+\nAll is well\.\n$/);
+            return true;
+          });
           await checkMetrics(await host.must("metrics"));
         }
       },

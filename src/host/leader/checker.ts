@@ -67,7 +67,7 @@ export class Checker {
 
 /** @returns null when the frame's header is not an order */
 function orderOf(header: Readonly<Record<string, unknown>>): CheckOrder | null {
-  const { networkId, checkId, nodeIds, farPeers, countFrames } = header;
+  const { networkId, checkId, nodeIds, farPeers, countFrames, maxWays } = header;
   if (typeof networkId !== "string" || typeof checkId !== "string") return null;
   if (nodeIds !== null && !isIdList(nodeIds)) return null;
   const counts = typeof countFrames === "number" && countFrames >= 0 &&
@@ -79,6 +79,7 @@ function orderOf(header: Readonly<Record<string, unknown>>): CheckOrder | null {
     ...(isIdList(farPeers) && { farPeers }),
     ...(counts && { countFrames }),
     ...(header.sendsBurst === true && { sendsBurst: true }),
+    ...(typeof maxWays === "number" && maxWays >= 1 && { maxWays }),
   };
 }
 

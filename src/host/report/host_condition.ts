@@ -71,6 +71,7 @@ export class HostCondition {
   #skew: ClockSkew = {};
   /** Faults between this host and others, as the leader last reported them. */
   #peerFaults: readonly PeerFault[] = [];
+  #uncheckedNetworks: readonly string[] | undefined;
   /** What the leader has last objected to. */
   #objection: string | null = null;
   /** Outline of the last report that the leader has taken. */
@@ -205,6 +206,7 @@ export class HostCondition {
       this.#isHeard = true;
       this.#toldOutline = outlineOf(report);
       this.#pathNews.taken(report);
+      this.#uncheckedNetworks = reply.uncheckedNetworks;
       this.#objection = reply.objection ?? null;
       this.#options.addresses.answered(report.facts, reply);
       if (this.#isApplied(this.#options.overlay.status)) this.#ready.resolve();
@@ -254,6 +256,7 @@ export class HostCondition {
       hostFaults: limitFaults(faults),
       ...singleFaultsOf(faults),
       faults: this.#peerFaults,
+      ...(this.#uncheckedNetworks && { uncheckedNetworks: this.#uncheckedNetworks }),
       ipsec: this.#options.ipsec(),
       unguarded: status.unguarded,
       counters: {},

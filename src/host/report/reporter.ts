@@ -286,6 +286,9 @@ function replyOf(value: unknown): ReportReply {
     ...(typeof steadyMs === "number" && { steadyMs }),
     seenBefore: Number(seenBefore),
     faults,
+    uncheckedNetworks: Array.isArray(reply?.uncheckedNetworks)
+      ? reply.uncheckedNetworks.map(String)
+      : undefined,
     objection: typeof reply?.objection === "string" ? reply.objection : undefined,
     keepsOldAddresses: reply?.keepsOldAddresses === true,
     awaitsProof: reply?.awaitsProof === true,

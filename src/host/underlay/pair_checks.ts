@@ -53,8 +53,8 @@ export async function checkAsOrdered(
       problem: "the network is becoming encrypted, and has no keys yet",
     };
   }
-  const { countFrames, sendsBurst } = order;
-  const near = { ...networkToCheck(order, projection, network), countFrames, sendsBurst };
+  const { countFrames, sendsBurst, maxWays } = order;
+  const near = { ...networkToCheck(order, projection, network), countFrames, sendsBurst, maxWays };
   const far = farNetworkToCheck(order, projection, network);
   const encapsulation = { vtepAddress: near.self.vtepAddress, encrypted: near.encryption !== null };
   const neededMtuBytes = underlayMtuBytesFor(near.mtuBytes, encapsulation);
@@ -65,7 +65,7 @@ export async function checkAsOrdered(
   };
   const between = projection.sites ?? { mtuBytes: 0 };
   const checkingFar = far &&
-    checkFarPeers(ports, { ...far, countFrames, sendsBurst }, { checkId, between }).catch(
+    checkFarPeers(ports, { ...far, countFrames, sendsBurst, maxWays }, { checkId, between }).catch(
       orElse([]),
     );
   const { peers, refused } = far !== null && near.peers.length === 0

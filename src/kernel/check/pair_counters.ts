@@ -24,6 +24,8 @@ export interface NetworkToCheck {
   readonly countFrames?: number | undefined;
   /** As in the order of the check. */
   readonly sendsBurst?: true | undefined;
+  /** As in the order of the check. */
+  readonly maxWays?: number | undefined;
   /** Present when the peers are in other sites. Then all addresses are far ones. */
   readonly far?: {
     /** Sizes below the MTU, to try with a peer that answers only small frames. */

@@ -26,11 +26,11 @@ export interface WaysToPeer {
 
 /** All ways, if there are not too many. Otherwise a selection that differs in each check. */
 export function chooseWays(
-  { peers, hosts }: Pick<NetworkToCheck, "peers" | "hosts">,
+  { peers, hosts, maxWays = Infinity }: Pick<NetworkToCheck, "peers" | "hosts" | "maxWays">,
   processors: readonly number[],
   random: Random,
 ): readonly WaysToPeer[] {
-  const limit = Math.min(MAX_WAYS_PER_PEER, Math.ceil(MAX_WAYS_TO_HOST / hosts));
+  const limit = Math.min(maxWays, MAX_WAYS_PER_PEER, Math.ceil(MAX_WAYS_TO_HOST / hosts));
   return peers.map(({ nodeId, macs }) => {
     const all = macs.length * processors.length;
     const first = random.below(all);

@@ -210,6 +210,8 @@ export interface View {
   paths(): PathsView;
   /** The faults that concern one node, a line each. */
   faultsOfNode(nodeId: Id): readonly PeerFault[];
+  /** Names some networks on which a node has no recent check result; undefined: there are none. */
+  uncheckedOf(nodeId: Id): readonly string[] | undefined;
   /** The trusted roots; the first signs. */
   roots(): readonly RootFacts[];
   /** State of the managers. */

@@ -338,6 +338,7 @@ export class Leader implements LeaderControl {
       paths: () => reportedPaths(this.#log.state, (nodeId) => this.#presence.pathsOf(nodeId)),
       faultsOfNode: (nodeId) => this.#checks.faults.linesFor(nodeId),
       stateTimeMs: () => this.#log.stateTimeMs(),
+      uncheckedOf: (nodeId) => this.#checks.uncheckedOf(nodeId),
       roots: () => this.#log.state.authority.roots.map(decodeBase64url).map(describeRoot),
       quorum: () => {
         const { id: leaderId, term, commitIndex, members, mayLose } = this.#options.store.status();
@@ -528,6 +529,7 @@ export class Leader implements LeaderControl {
     const node = this.#member(nodeId);
     const seenBefore = this.#keys.see(nodeId, report);
     const faults = this.#checks.faults.linesFor(nodeId);
+    const uncheckedNetworks = this.#checks.uncheckedOf(nodeId);
     const { timeMs: stateTimeMs, steadyMs } = this.now();
     const { level } = this.#log.state;
     const reply: ReportReply = { v: 1, stateTimeMs, steadyMs, seenBefore, faults, level };
@@ -555,6 +557,7 @@ export class Leader implements LeaderControl {
       ...(level >= Level.scale &&
         { nextReportMs, networksDigest: this.#networkLists.digestFor(node) }),
       ...(spreadMs > 0 && { spreadMs }),
+      ...(uncheckedNetworks && { uncheckedNetworks }),
       ...(objection !== null && { objection }),
       ...(!sameAddresses(facts, report.facts) && { keepsOldAddresses: true }),
       ...(this.#reports.awaitsProof(nodeId) && { awaitsProof: true }),

@@ -211,6 +211,7 @@ export const hostStatus: z.ZodType<HostStatus> = named(
       learners: z.array(id),
     }).nullable(),
     faults: peerFaults,
+    uncheckedNetworks: z.array(z.string()).optional(),
     paths: z.array(namedPath).optional(),
     ipsec: ipsecView.nullable(),
     unguarded: unguardedNetworks,

@@ -305,6 +305,10 @@ export const nodeView = named(
       peerFaults,
       "Faults that network checks found between this node and others, one line each.",
     ],
+    uncheckedNetworks: [
+      z.array(z.string()).readonly().optional(),
+      "Up to three networks on which the node has no recent check result. Omitted if there are none, and by older leaders.",
+    ],
     ipsec: [
       ipsecView.nullable(),
       "Counts of packets that IPsec carried and rejected. " +
@@ -500,6 +504,7 @@ export const reportReply: z.ZodType<ReportReply> = modelShape("ReportReply", {
   upgrade: upgradeOrder.optional(),
   credentials: modelShape("CredentialsOrder", { roots, renew: z.boolean() }).optional(),
   faults: peerFaults,
+  uncheckedNetworks: z.array(z.string()).optional(),
   objection: z.string().optional(),
   keepsOldAddresses: z.boolean().optional(),
   awaitsProof: z.boolean().optional(),

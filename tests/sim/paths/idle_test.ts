@@ -6,11 +6,11 @@ const DAY_MS = 86_400_000;
 /** Longer than a pair stays busy and a router remembers, together. */
 const REST_MS = 90_000;
 
-/** Three relays, and a host with ten peers. */
-function tenPeers(world: World): Host {
+/** Three relays, and a host with some peers. */
+function withPeers(world: World, peers: number): Host {
   for (const delayMs of [10, 30, 50]) world.add("one-to-one", { isRelay: true, delayMs });
   const host = world.add("masquerade");
-  for (let count = 0; count < 10; count++) {
+  for (let count = 0; count < peers; count++) {
     world.share(host, world.add(count % 2 === 0 ? "masquerade" : "random"));
   }
   world.start();
@@ -32,16 +32,24 @@ function megabytesPerDay(
 
 Deno.test("paths: an idle host with ten peers and three relays sends and receives under 5 MB a day, and stays in reach", () => {
   forSeeds(1, (world) => {
-    const { sent, received } = megabytesPerDay(world, tenPeers(world));
+    const { sent, received } = megabytesPerDay(world, withPeers(world, 10));
     console.log(`${sent.toFixed(2)} MB sent, ${received.toFixed(2)} MB received`);
     assert.ok(sent > 0 && sent + received < 5);
     assert.deepEqual(world.unreached(), []);
   });
 });
 
+Deno.test("paths: an idle host sends no more with 25 peers than with one", () => {
+  const sent = [];
+  for (const peers of [1, 25]) {
+    forSeeds(1, (world) => sent[peers] = megabytesPerDay(world, withPeers(world, peers)).sent);
+  }
+  assert.ok(sent[25] < 1.1 * sent[1], `${sent[25]} and ${sent[1]} MB a day`);
+});
+
 Deno.test("paths: it sends under 5 MB a day, too, with a dead relay, half of its peers switched off, and loss", () => {
   forSeeds(1, (world) => {
-    const host = tenPeers(world);
+    const host = withPeers(world, 10);
     world.weather = { loss: 0.02, jitterMs: 20 };
     for (const dead of [world.hosts[0], ...world.hosts.slice(-5)]) dead.powerOff();
     world.run(600_000);

@@ -340,6 +340,7 @@ function viewOf(node: Node, view: View): NodeView {
     lastError: lastErrorOf(hostFaults),
     hostFaults,
     faults: view.faultsOfNode(id),
+    uncheckedNetworks: view.uncheckedOf(id),
     ipsec: ipsecViewOf({ ipsec, unguarded }),
     unguarded,
   };

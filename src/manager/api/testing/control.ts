@@ -221,6 +221,7 @@ export class TestControl implements Control, LeaderControl {
       waitsFor: () => [],
       upgrade: () => null,
       faultsOfNode: () => [],
+      uncheckedOf: () => undefined,
       pace: (nodeId) => this.paces.get(nodeId) ?? QUICK_PACE,
       contact: (nodeId) => this.contacts.get(nodeId) ?? { silentForMs: 0, heardForMs: Infinity },
     };

@@ -1,20 +1,23 @@
 import { type Clock, type Id, RepeatingTask } from "../../../base/mod.ts";
-import type { CheckCause, DirectionVerdict, Node, PeerPath } from "../../../model/mod.ts";
+import type { CheckCause, Node } from "../../../model/mod.ts";
 import { isBefore, siteOf } from "../../../protocol/mod.ts";
-import type { ClusterState } from "../../state/mod.ts";
 import {
-  areFar,
   type FarScope,
   isMeteredMember,
+  type NetworkPair,
   type NodePair,
   pairKey,
   SAMPLE_PEERS,
 } from "./check_scope.ts";
+import type { Coverage } from "./coverage.ts";
+import type { Faults } from "./faults.ts";
+import { Retries, RETRY_EVERY_S } from "./retries.ts";
+import { RoutineChecks, type RoutineChecksOptions } from "./routine_checks.ts";
 
 const TICK_MS = 1_000;
 /**
  * How long all members must be up to date before a check with this cause, and the maximum time that it waits for that.
- * A turn yields to changes: its frames would slow down hosts that are behind already.
+ * A turn yields to changes: its frames would slow down hosts that are behind already. Its other pairs do not wait.
  */
 const WAITS: Readonly<
   Partial<Record<CheckCause, { settledTicks: number; patienceTicks: number }>>
@@ -22,8 +25,8 @@ const WAITS: Readonly<
   "new-pair": { settledTicks: 2, patienceTicks: 30 },
   turn: { settledTicks: 1, patienceTicks: 120 },
 };
-/** How often pairs with a fault are checked again, so that a mended fault disappears soon. */
-const FAULTS_EVERY_TICKS = 10;
+/** Minimum time between two full checks of a host whose turns keep finding new faults, as on a lossy link. */
+const SUSPECT_EVERY_TICKS = 300;
 /** Minimum time between two checks of a host on which something changes all the time. */
 const CHANGED_EVERY_TICKS = 30;
 /** How often hosts are checked in turn: not every change can be noticed, such as that of a firewall. */
@@ -31,42 +34,27 @@ const TURN_EVERY_TICKS = 20;
 /** How often pairs between sites are checked while they have traffic. A pair that only a check has woken is idle by then. */
 const BUSY_EVERY_TICKS = 120;
 /**
- * Maximum number of pairs in one turn: all pairs of 26 hosts. On a network of 1,000 hosts, a turn checks 11 hosts, and all
- * hosts take half an hour.
- */
-const PAIRS_PER_TURN = 340;
-/**
  * Maximum number of pairs a second that are checked unasked, on average over the cluster. With 1,000 hosts a
  * pair costs 24 frames, answers included: 12 frames a second for each host.
  */
 const PAIRS_PER_TICK = 500;
 
-type Direction = Pick<DirectionVerdict, "from" | "to">;
-
 /** The checks that {@linkcode CheckSchedule} begins. */
 export interface ScheduledChecks {
-  /** Directions in which packets did not come through, and those between sites that are not decided yet. */
-  readonly faults: {
-    of(networkId: Id): readonly Direction[];
-    doubtsOf(networkId: Id): readonly Direction[];
-  };
+  readonly faults: Faults;
+  readonly coverage: Coverage;
   /** Whether a check of this network runs, or waits. */
   isBusy(networkId: Id): boolean;
-  /** Begins a check of these hosts with the others of their site or a sample of them, and of some pairs between sites. */
+  /** Begins a check of these hosts with the others of their site or a sample of them, and of some single pairs. */
   start(networkId: Id, cause: CheckCause, nodeIds: readonly Id[], far: FarScope): unknown;
   /** Forgets what no longer concerns a network and its hosts. */
   prune(): void;
 }
 
 /** What {@linkcode CheckSchedule} needs. */
-export interface CheckScheduleOptions {
+export interface CheckScheduleOptions extends RoutineChecksOptions {
   readonly clock: Clock;
-  readonly state: () => ClusterState;
   readonly checks: ScheduledChecks;
-  /** Whether a node's stream is open here: only the leader has any. */
-  readonly isConnected: (nodeId: Id) => boolean;
-  /** A node's paths to other sites. */
-  readonly pathsOf: (nodeId: Id) => readonly PeerPath[];
   /** Whether a node has all that it was sent. */
   readonly isUpToDate: (nodeId: Id) => boolean;
 }
@@ -83,8 +71,8 @@ interface Waiting {
   readonly nodeIds: Set<Id>;
   /** Those of them that are to be checked with other sites, too. */
   readonly farIds: Set<Id>;
-  /** Single pairs between sites, by {@linkcode pairKey}. */
-  readonly farPairs: Map<string, NodePair>;
+  /** Single pairs, by {@linkcode pairKey}. */
+  readonly pairs: Map<string, NodePair>;
   cause: CheckCause;
   ticks: number;
   settledTicks: number;
@@ -95,8 +83,9 @@ interface Waiting {
  *
  * - a pair that is new on a network, or of which one host has a different VTEP address or site;
  * - all pairs of a host on which a route, an IPsec policy or the agent itself has changed;
- * - pairs with a fault;
- * - all others in turn, but for hosts on metered links. Between sites only pairs with traffic take turns, because a check would keep the others from resting.
+ * - all pairs of a host in whose turn a new fault appeared;
+ * - pairs with a fault or without a result, less and less often: {@linkcode Retries};
+ * - a few others in turn: {@linkcode RoutineChecks}.
  *
  * Pairs that shared a network before this began are new only between sites: no turn would find their faults again.
  */
@@ -109,8 +98,10 @@ export class CheckSchedule {
   /** Hosts on which something has changed, and the tick at which each was last checked for that. */
   readonly #changed = new Set<Id>();
   readonly #changedAt = new Map<Id, number>();
-  /** Hosts that have yet to have their turn, on each network. */
-  #turns: (readonly [networkId: Id, nodeId: Id])[] = [];
+  /** Hosts that were recently checked as suspects, and the tick of that. */
+  readonly #suspectedAt = new Map<Id, number>();
+  readonly #retries = new Retries();
+  readonly #routine: RoutineChecks;
   #ticks = 0;
   /** How many pairs may be checked now; below 0 after a check of more. */
   #allowance = 0;
@@ -118,6 +109,7 @@ export class CheckSchedule {
 
   constructor(options: CheckScheduleOptions) {
     this.#options = options;
+    this.#routine = new RoutineChecks(options);
     this.#looks = new RepeatingTask(options.clock, () => {
       this.#look();
       this.begin();
@@ -150,15 +142,19 @@ export class CheckSchedule {
       for (const id of state().networksOfNode(nodeId)) this.#want(id, nodeId, "changed");
     }
     checks.prune();
-    if (this.#ticks % FAULTS_EVERY_TICKS === 0) this.#repeatFaults();
-    if (this.#ticks % BUSY_EVERY_TICKS === 0) this.#takeBusyPairs();
-    if (this.#ticks % TURN_EVERY_TICKS === 0) this.#takeTurns();
+    this.#checkSuspects();
+    if (this.#ticks % RETRY_EVERY_S === 0) this.#retry();
+    const turns = [
+      ...this.#ticks % BUSY_EVERY_TICKS === 0 ? this.#routine.nextFar() : [],
+      ...this.#ticks % TURN_EVERY_TICKS === 0 ? this.#routine.nextNear() : [],
+    ];
+    for (const pair of turns) this.#wantPair(pair, "turn");
     this.#allowance = Math.min(this.#allowance + PAIRS_PER_TICK, PAIRS_PER_TICK);
     for (const [id, waiting] of this.#waiting) this.#startIfDue(id, waiting);
   }
 
   #findNew(): void {
-    const { state, isConnected } = this.#options;
+    const { state, isConnected, checks: { coverage } } = this.#options;
     const { networks, nodes, revision } = state();
     if (revision === this.#knownAt) return;
     this.#knownAt = revision;
@@ -166,6 +162,7 @@ export class CheckSchedule {
       if (networks.has(id)) continue;
       this.#known.delete(id);
       this.#waiting.delete(id);
+      coverage.forget(id);
     }
     for (const id of networks.keys()) {
       const before = this.#known.get(id);
@@ -180,14 +177,21 @@ export class CheckSchedule {
       const known = before?.siteMtuBytes === siteMtuBytes ? before?.nodes : undefined;
       const isTold = isHeard && (this.#ticks > 0 || hasFarPairs);
       const now = known ?? new Map<Id, Node>();
+      const newIds = new Set<Id>();
       for (const node of members) {
         const old = now.get(node.id);
         if (old === node) continue;
         now.set(node.id, node);
         const isNew = old?.facts.vtepAddress !== node.facts.vtepAddress ||
           siteOf(old) !== siteOf(node);
-        if (isNew && isTold) this.#want(id, node.id, "new-pair");
+        if (!isNew) continue;
+        newIds.add(node.id);
+        if (isTold) this.#want(id, node.id, "new-pair");
+        else if (members.length > 1 && members.length <= SAMPLE_PEERS + 1) {
+          coverage.inherited.add(id);
+        }
       }
+      if (newIds.size > 0 || now.size > members.length) coverage.setHosts(id, members, newIds);
       const current = now.size > members.length
         ? new Map(members.map((one) => [one.id, one]))
         : now;
@@ -195,54 +199,34 @@ export class CheckSchedule {
     }
   }
 
-  #repeatFaults(): void {
+  /** A turn sees little of a host. Its fault may also affect other peers and networks. */
+  #checkSuspects(): void {
+    const { state, checks: { faults } } = this.#options;
+    for (const [nodeId, tick] of this.#suspectedAt) {
+      if (tick + SUSPECT_EVERY_TICKS <= this.#ticks) this.#suspectedAt.delete(nodeId);
+    }
+    for (const nodeId of faults.takeSuspects()) {
+      if (this.#suspectedAt.has(nodeId)) continue;
+      this.#suspectedAt.set(nodeId, this.#ticks);
+      for (const id of state().networksOfNode(nodeId)) this.#want(id, nodeId, "fault");
+    }
+  }
+
+  #retry(): void {
     const { state, checks: { faults }, isConnected } = this.#options;
-    for (const id of state().networks.keys()) {
-      const doubts = faults.doubtsOf(id).filter(({ from, to }) => [from, to].every(isConnected));
-      for (const { from, to } of [...faults.of(id), ...doubts]) {
-        if (areFar(state(), from, to)) this.#wantPair(id, [from, to], "fault");
-        else this.#want(id, from, "fault");
-      }
-    }
-  }
-
-  #takeBusyPairs(): void {
-    const { state, pathsOf } = this.#options;
-    const isBusy = (one: Id, other: Id): boolean =>
-      pathsOf(one).some(({ nodeId, isIdle }) => nodeId === other && !isIdle);
-    for (const one of state().nodes.keys()) {
-      // Both ends must say so: a host keeps the path to its relay awake without any traffic.
-      const peers = pathsOf(one).filter(({ nodeId, isIdle }) =>
-        !isIdle && one < nodeId && isBusy(nodeId, one)
-      );
-      if (peers.length === 0 || isMeteredMember(state(), one)) continue;
-      for (const id of state().networksOfNode(one)) {
-        const members = this.#known.get(id)?.nodes;
-        for (const { nodeId } of peers) {
-          if (members?.has(nodeId) && !isMeteredMember(state(), nodeId)) {
-            this.#wantPair(id, [one, nodeId], "turn");
-          }
-        }
-      }
-    }
-  }
-
-  /** The hosts that have waited longest come first. */
-  #takeTurns(): void {
-    const { state } = this.#options;
-    if (this.#turns.length === 0) {
-      this.#turns = [...state().networks.keys()].flatMap((id) =>
-        state().nodesOfNetwork(id).map((nodeId) => [id, nodeId] as const)
-      );
-    }
-    for (let pairs = 0; pairs < PAIRS_PER_TURN;) {
-      const next = this.#turns.shift();
-      if (next === undefined) return;
-      const [id, nodeId] = next;
-      if (isMeteredMember(state(), nodeId)) continue;
-      this.#want(id, nodeId, "turn");
-      pairs += Math.min(state().nodesOfNetwork(id).length / 2, SAMPLE_PEERS);
-    }
+    const open = [...state().networks.keys()].flatMap((networkId) => {
+      const entry = (pair: NodePair, cause: CheckCause, canRetry: boolean) => {
+        const meteredIds = pair.filter((id) => isMeteredMember(state(), id));
+        return { networkId, pair, cause, canRetry, meteredIds };
+      };
+      return [
+        ...faults.doubtsOf(networkId).map(({ from, to, retryAs }) =>
+          entry([from, to], retryAs, [from, to].every(isConnected))
+        ),
+        ...faults.of(networkId).map(({ from, to }) => entry([from, to], "fault", true)),
+      ];
+    });
+    for (const due of this.#retries.due(open, this.#ticks)) this.#wantPair(due, due.cause);
   }
 
   #want(networkId: Id, nodeId: Id, cause: CheckCause): void {
@@ -251,8 +235,8 @@ export class CheckSchedule {
     if (cause === "new-pair" || cause === "changed") waiting.farIds.add(nodeId);
   }
 
-  #wantPair(networkId: Id, pair: NodePair, cause: CheckCause): void {
-    this.#waitingOn(networkId, cause).farPairs.set(pairKey(pair), pair);
+  #wantPair({ networkId, pair }: NetworkPair, cause: CheckCause): void {
+    this.#waitingOn(networkId, cause).pairs.set(pairKey(pair), pair);
   }
 
   #waitingOn(networkId: Id, cause: CheckCause): Waiting {
@@ -260,7 +244,7 @@ export class CheckSchedule {
       {
         nodeIds: new Set(),
         farIds: new Set(),
-        farPairs: new Map(),
+        pairs: new Map(),
         cause,
         ticks: 0,
         settledTicks: 0,
@@ -285,7 +269,7 @@ export class CheckSchedule {
       waiting.ticks >= wait.patienceTicks;
     // Hosts that are one step of a switchover apart probe by different devices.
     const isSwitching = isBefore(state().networks.get(networkId)?.switchover?.step, "done");
-    if (!isReady || isSwitching || checks.isBusy(networkId)) return;
+    if ((!isReady && waiting.cause !== "turn") || isSwitching || checks.isBusy(networkId)) return;
     const chosen: Id[] = [];
     for (const nodeId of waiting.nodeIds) {
       if (this.#allowance <= 0) break;
@@ -297,13 +281,14 @@ export class CheckSchedule {
         : members.length - chosen.length;
     }
     const pairs: NodePair[] = [];
-    for (const [key, pair] of waiting.farPairs) {
+    for (const [key, pair] of waiting.pairs) {
       if (this.#allowance <= 0) break;
-      waiting.farPairs.delete(key);
+      if (!isReady && !this.#isSettled(pair)) continue;
+      waiting.pairs.delete(key);
       pairs.push(pair);
       this.#allowance--;
     }
-    if (waiting.nodeIds.size + waiting.farPairs.size === 0) this.#waiting.delete(networkId);
+    if (waiting.nodeIds.size + waiting.pairs.size === 0) this.#waiting.delete(networkId);
     if (chosen.length + pairs.length === 0 || members.length < 2) return;
     const farIds = chosen.filter((nodeId) => waiting.farIds.delete(nodeId));
     checks.start(networkId, waiting.cause, chosen, { nodeIds: farIds, pairs });

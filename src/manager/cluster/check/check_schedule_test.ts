@@ -4,6 +4,7 @@ import { HandClock } from "../../../base/testing/clock.ts";
 import type { DirectionVerdict } from "../../../model/mod.ts";
 import { TestPlane } from "../testing/plane.ts";
 import { CheckSchedule } from "./check_schedule.ts";
+import { Coverage } from "./coverage.ts";
 
 const sanitized = { sanitizeOps: true, sanitizeResources: true };
 const THREE_TURNS = Array(3).fill("turn host1 host2");
@@ -29,9 +30,12 @@ async function setUp(count: number) {
     checks: {
       isBusy: () => false,
       prune: () => {},
-      faults: { of: () => faults, doubtsOf: () => [] },
-      start: (_, cause, nodeIds) => {
-        const names = nodeIds.map((one) => `host${members.indexOf(one) + 1}`).sort();
+      faults: { of: () => faults, doubtsOf: () => [], takeSuspects: () => [] },
+      coverage: new Coverage(clock),
+      start: (_, cause, nodeIds, { pairs }) => {
+        const names = [...new Set([...nodeIds, ...pairs.flat()])].map((one) =>
+          `host${members.indexOf(one) + 1}`
+        ).sort();
         started.push(`${cause} ${names.join(" ")}`);
       },
     },
@@ -95,7 +99,7 @@ Deno.test(
     during(30_000);
     assert.deepEqual(during(60_000), THREE_TURNS);
     faults.push({ from: two ?? "", to: one ?? "" });
-    assert.deepEqual(during(20_000), ["fault host1 host2", "fault host2"]);
+    assert.deepEqual(during(20_000), ["fault host1 host2", "fault host1 host2"]);
     schedule.close();
   },
 );

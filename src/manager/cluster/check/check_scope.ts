@@ -6,11 +6,17 @@ import type { ClusterState } from "../../state/mod.ts";
 /** Two hosts, in any order. */
 export type NodePair = readonly [Id, Id];
 
+/** Two hosts on one network. */
+export interface NetworkPair {
+  readonly networkId: Id;
+  readonly pair: NodePair;
+}
+
 /** The pairs between sites that a check tries. A check wakes its pairs, so it includes only those that it needs. */
 export interface FarScope {
   /** All pairs with one of these hosts. */
   readonly nodeIds: readonly Id[];
-  /** And these. */
+  /** And these, which may also be within a site. */
   readonly pairs: readonly NodePair[];
 }
 
@@ -31,6 +37,11 @@ export function isMeteredMember({ nodes }: Pick<ClusterState, "nodes">, nodeId: 
 /** The same text for both orders of a pair. */
 export function pairKey([one, other]: NodePair): string {
   return one < other ? `${one} ${other}` : `${other} ${one}`;
+}
+
+/** The same for a pair on a network. */
+export function networkPairKey({ networkId, pair }: NetworkPair): string {
+  return `${networkId} ${pairKey(pair)}`;
 }
 
 /** Maximum number of peers with which one host is checked unasked: in its site, and again in other sites. */
@@ -75,7 +86,9 @@ export class CheckScope {
     this.#farIds = new Set(far.nodeIds);
     this.#farPairs = new Set(far.pairs.map(pairKey));
     const metered = new Set(members.filter((id) => isMeteredMember(state, id)));
-    if (nodeIds !== null && (members.length > SAMPLE_PEERS + 1 || metered.size > 0)) {
+    const isPartial = members.length > SAMPLE_PEERS + 1 || metered.size > 0 ||
+      far.pairs.some((pair) => !this.isFar(...pair));
+    if (nodeIds !== null && isPartial) {
       this.#sample = this.#draw(members, metered, nodeIds, far, sampling);
       this.participants = [...this.#sample.keys()];
       return;

@@ -5,6 +5,7 @@ import type { ClusterState } from "../../state/mod.ts";
 import { keepingLogger } from "../testing/plane.ts";
 import { CheckSchedule } from "./check_schedule.ts";
 import { CheckScope, NO_FAR_PAIRS } from "./check_scope.ts";
+import { Coverage } from "./coverage.ts";
 import type { CheckedEnd } from "./diagnose_pair.ts";
 import { Faults } from "./faults.ts";
 import { ownSiteProposer } from "./own_site.ts";
@@ -54,6 +55,7 @@ function setUp() {
     pathsOf: (id) => paths.get(id) ?? [],
     checks: {
       faults,
+      coverage: new Coverage(clock),
       isBusy: () => false,
       prune: () => faults.prune(),
       start: (id, _, nodeIds, far) => {
@@ -122,6 +124,11 @@ Deno.test("an unasked loss between sites is a fault when a second check of only 
   assert.deepEqual(during(10_000), ["home1 office1"]);
   assert.deepEqual([find("fault", "ok"), find("asked", "route")], [0, 1]);
   assert.deepEqual([find("fault", "ok"), find("new-pair", "ok", "mtu")], [0, 1]);
+});
+
+Deno.test("the few frames of a turn do not end a fault", () => {
+  using scene = setUp();
+  assert.deepEqual([scene.find("asked", "route"), scene.find("turn", "ok")], [1, 1]);
 });
 
 Deno.test("a far pair that could not be checked is tried again", () => {

@@ -19,10 +19,12 @@ export interface FaultsOptions {
   readonly isConnected: (nodeId: Id) => boolean;
 }
 
-/** A direction between sites that has neither passed nor a fault. No turn would try it again. */
-interface Doubt extends Pick<DirectionVerdict, "from" | "to"> {
+/** A direction that has neither passed nor a fault. Its next turn may be far off, or never come. */
+export interface Doubt extends Pick<DirectionVerdict, "from" | "to"> {
   /** False: it could not be checked. */
   readonly hasFailed: boolean;
+  /** The kind of check that is still owed. */
+  readonly retryAs: CheckCause;
 }
 
 /**
@@ -35,6 +37,9 @@ export class Faults {
   readonly #faults = new Map<Id, Map<string, DirectionVerdict>>();
   /** With the same keys. */
   readonly #doubts = new Map<Id, Map<string, Doubt>>();
+  /** By network: a cache for {@linkcode Faults.hasDoubt}. */
+  readonly #doubted = new Map<Id, ReadonlySet<Id>>();
+  #suspects = new Set<Id>();
   /** By host: what its `agent status` shows. */
   #lines = new Map<Id, readonly PeerFault[]>();
   /** Lines that the current check has written into the log. */
@@ -49,9 +54,27 @@ export class Faults {
     return [...this.#faults.get(networkId)?.values() ?? []];
   }
 
-  /** Directions between sites whose last check has decided nothing. */
-  doubtsOf(networkId: Id): readonly Pick<DirectionVerdict, "from" | "to">[] {
+  /** Directions whose last check has decided nothing. */
+  doubtsOf(networkId: Id): readonly Doubt[] {
     return [...this.#doubts.get(networkId)?.values() ?? []];
+  }
+
+  /** Whether the last check between this host and a connected peer has decided nothing. */
+  hasDoubt(networkId: Id, nodeId: Id): boolean {
+    if (!this.#doubts.has(networkId)) return false;
+    const hosts = this.#doubted.get(networkId) ?? new Set(
+      this.doubtsOf(networkId).map(({ from, to }) => [from, to])
+        .filter((pair) => pair.every(this.#options.isConnected)).flat(),
+    );
+    this.#doubted.set(networkId, hosts);
+    return hosts.has(nodeId);
+  }
+
+  /** The hosts of the faults that turns have found within sites since the last call. */
+  takeSuspects(): ReadonlySet<Id> {
+    const suspects = this.#suspects;
+    this.#suspects = new Set();
+    return suspects;
   }
 
   /** One line for each fault between this host and a peer. */
@@ -66,18 +89,19 @@ export class Faults {
     const faults = this.#faults.get(networkId) ?? new Map<string, DirectionVerdict>();
     const key = `${from} ${to}`;
     const before = faults.get(key);
-    if (areFar(this.#options.state(), from, to)) {
-      const doubts = this.#doubts.get(networkId) ?? new Map<string, Doubt>();
-      this.#doubts.set(networkId, doubts);
-      // A path may just be found or replaced, so a loss counts when a second check has it, too.
-      const isFirstLoss = cause !== "asked" && before === undefined &&
-        verdict.small.outcome !== "ok" && outcome !== "not-checked" && !doubts.get(key)?.hasFailed;
-      doubts.delete(key);
-      if ((isFirstLoss || outcome === "not-checked") && doubts.size < MAX_FAULTS) {
-        doubts.set(key, { from, to, hasFailed: isFirstLoss });
-      }
-      if (isFirstLoss) return;
+    // A turn sends too few frames to show that a fault has ended.
+    if (cause === "turn" && before !== undefined) return;
+    const isFar = areFar(this.#options.state(), from, to);
+    const doubts = this.#doubts.get(networkId) ?? new Map<string, Doubt>();
+    // A path between sites may just be found or replaced, so a loss counts when a second check has it, too.
+    const isFirstLoss = isFar && cause !== "asked" && before === undefined &&
+      verdict.small.outcome !== "ok" && outcome !== "not-checked" && !doubts.get(key)?.hasFailed;
+    doubts.delete(key);
+    if ((isFirstLoss || outcome === "not-checked") && doubts.size < MAX_FAULTS) {
+      const retryAs = isFar ? "fault" : cause === "asked" ? "turn" : cause;
+      this.#doubts.set(networkId, doubts.set(key, { from, to, hasFailed: isFirstLoss, retryAs }));
     }
+    if (isFirstLoss) return;
     if (outcome === "not-checked") {
       // A busy host keeps its faults. One that is off has none: `agent node ls` says that it is off.
       if (![from, to].every(this.#options.isConnected)) faults.delete(key);
@@ -85,6 +109,7 @@ export class Faults {
     }
     if (before === undefined && (outcome === "ok" || faults.size >= MAX_FAULTS)) return;
     this.#faults.set(networkId, faults);
+    if (cause === "turn" && !isFar) this.#suspects.add(from).add(to);
     if (outcome === "ok") faults.delete(key);
     else faults.set(key, verdict);
     if (before !== undefined && outcome === faultOf(before).outcome) return;
@@ -94,16 +119,18 @@ export class Faults {
   /** The check is over: updates the lines for the hosts. */
   settle(): void {
     this.#logged = 0;
+    this.#doubted.clear();
     this.#updateLines();
   }
 
   /** Forgets faults between hosts that no longer share the network, and those from before a change of site. */
   prune(): void {
     const state = this.#options.state();
+    this.#doubted.clear();
     for (const [networkId, doubts] of this.#doubts) {
       const nodes = new Set(state.nodesOfNetwork(networkId));
       for (const [key, { from, to }] of doubts) {
-        if (!nodes.has(from) || !nodes.has(to) || !areFar(state, from, to)) doubts.delete(key);
+        if (!nodes.has(from) || !nodes.has(to)) doubts.delete(key);
       }
       if (doubts.size === 0) this.#doubts.delete(networkId);
     }

@@ -20,6 +20,7 @@ import { hostnameOf } from "../nodes/lookup.ts";
 import { GOLDEN_RATIO } from "../nodes/paces.ts";
 import { withBadLine } from "./bad_line.ts";
 import { CheckScope, type FarScope, NO_FAR_PAIRS } from "./check_scope.ts";
+import { Coverage } from "./coverage.ts";
 import { diagnoseFar, farSurroundings } from "./diagnose_far.ts";
 import { type CheckedEnd, type CheckedNetwork, diagnose } from "./diagnose_pair.ts";
 import { Faults } from "./faults.ts";
@@ -35,6 +36,10 @@ const LOOK_MS = 1_000;
 const MAX_VERDICTS = 1_000;
 /** How long the result of a check that a person asked for is kept, even if other checks finish meanwhile. */
 const KEEP_ASKED_MS = 60_000;
+/** Maximum number of ways to a peer in a routine check. The host picks different ones each time. */
+const ROUTINE_WAYS = 2;
+/** Maximum number of unchecked networks that are named for a host. They are in the answer to each of its reports. */
+const MAX_UNCHECKED = 3;
 
 /** What {@linkcode NetworkChecks} needs. */
 export interface NetworkChecksOptions {
@@ -70,6 +75,8 @@ interface Running {
 export class NetworkChecks {
   /** Faults that the checks have found. */
   readonly faults: Faults;
+  /** Which hosts the checks have reached. */
+  readonly coverage: Coverage;
   readonly #options: NetworkChecksOptions;
   readonly #running = new Map<Id, Running>();
   readonly #newest = new Map<Id, NetworkCheck>();
@@ -81,11 +88,22 @@ export class NetworkChecks {
   constructor(options: NetworkChecksOptions) {
     this.#options = options;
     this.faults = new Faults(options);
+    this.coverage = new Coverage(options.clock);
   }
 
   /** The newest check of a network, running or finished; null: there was none in this leadership. */
   of(networkId: Id): NetworkCheck | null {
     return this.#newest.get(networkId) ?? null;
+  }
+
+  /** Names some networks on which a host lacks a recent result; undefined: there are none. */
+  uncheckedOf(nodeId: Id): readonly string[] | undefined {
+    const state = this.#options.state();
+    if (!state.hasSharedNetworks) return undefined;
+    const names = state.networksOfNode(nodeId)
+      .filter((id) => !this.coverage.has(id, nodeId) || this.faults.hasDoubt(id, nodeId))
+      .slice(0, MAX_UNCHECKED).map((id) => state.networks.get(id)?.name ?? id);
+    return names.length > 0 ? names : undefined;
   }
 
   /** Whether a check of this network runs, or waits. */
@@ -152,7 +170,7 @@ export class NetworkChecks {
     if (this.#closed) return;
     const { networkId, checkId } = begun;
     let running = await this.#collect({ networkId, checkId, nodeIds }, far, begun.cause);
-    // The hosts whose turn it is are alone in their sites.
+    // The named hosts are alone in their sites.
     if (running.participants.length === 0 && begun.cause !== "asked") return;
     // All hosts repeat it, because both ends of a pair have to probe at the same time.
     if (!this.#closed && hasLostOrder(running)) {
@@ -192,10 +210,12 @@ export class NetworkChecks {
     });
     looks.later(LOOK_MS);
     this.#running.set(networkId, running);
-    const counting = countingFor(state(), networkId, cause, participants);
+    const depth = cause === "turn"
+      ? { maxWays: ROUTINE_WAYS }
+      : countingFor(state(), networkId, cause, participants);
     await questions.ask("check", {
       nodeIds: participants,
-      orderFor: (nodeId) => ({ ...order, ...counting, ...scope.partOf(nodeId) }),
+      orderFor: (nodeId) => ({ ...order, ...depth, ...scope.partOf(nodeId) }),
       patienceMs: REPORTS_WITHIN_MS,
       signal: enough.signal,
       onReport: (nodeId, report) => {
@@ -244,6 +264,7 @@ export class NetworkChecks {
           : diagnose(from, to, network);
         const verdict = withBadLine(withBurst(withLoss(diagnosed, from, to), from, to), from, to);
         this.faults.take(networkId, verdict, begun.cause);
+        this.coverage.take(networkId, verdict, begun.cause);
         const isGood = verdict.small.outcome === "ok" && verdict.full.outcome === "ok";
         if (isGood) passed++;
         const list = isGood ? good : bad;

@@ -54,10 +54,10 @@ async function lookAhead(agent: AgentClient): Promise<readonly CheckupLine[]> {
 
 function formatCheckup(items: readonly CheckupLine[], columns?: number): string {
   const width = Math.max(...items.map(({ subject }) => subject.length));
-  return items.flatMap(({ subject, state, summary, notices }) => {
+  return items.flatMap(({ subject, state, summary, hint, notices }) => {
     const label = (mark: string) => `${mark} ${subject.padEnd(width)}`;
     if (notices.length === 0) {
-      return formatFacts([[label(MARKS[state]), summary ?? "Not known"]], columns);
+      return formatFacts([[label(MARKS[state]), summary ?? hint ?? "Not known"]], columns);
     }
     const shown = notices.slice(0, MAX_SHOWN)
       .map((one) => formatNotice(`${label(MARKS[one.tone])}  `, one, columns));
