@@ -64,6 +64,8 @@ interface KnownHosts {
   readonly nodes: Map<Id, Node>;
   /** The setting; null: they are in one site. */
   readonly siteMtuBytes: number | undefined | null;
+  /** The network's option. */
+  readonly mtuBytes: number | null;
 }
 
 /** Hosts of one network that are to be checked. */
@@ -82,6 +84,7 @@ interface Waiting {
  * Decides which pairs of hosts are checked unasked:
  *
  * - a pair that is new on a network, or of which one host has a different VTEP address or site;
+ * - all pairs of a network whose MTU was changed;
  * - all pairs of a host on which a route, an IPsec policy or the agent itself has changed;
  * - all pairs of a host in whose turn a new fault appeared;
  * - pairs with a fault or without a result, less and less often: {@linkcode Retries};
@@ -164,7 +167,7 @@ export class CheckSchedule {
       this.#waiting.delete(id);
       coverage.forget(id);
     }
-    for (const id of networks.keys()) {
+    for (const [id, { mtuBytes }] of networks) {
       const before = this.#known.get(id);
       const members = state().nodesOfNetwork(id).flatMap((nodeId) => nodes.get(nodeId) ?? []);
       const hasFarPairs = members.some((node) => siteOf(node) !== siteOf(members[0] ?? node));
@@ -174,7 +177,8 @@ export class CheckSchedule {
         this.#knownAt = null;
         continue;
       }
-      const known = before?.siteMtuBytes === siteMtuBytes ? before?.nodes : undefined;
+      const isSameSize = before?.siteMtuBytes === siteMtuBytes && before?.mtuBytes === mtuBytes;
+      const known = isSameSize ? before?.nodes : undefined;
       const isTold = isHeard && (this.#ticks > 0 || hasFarPairs);
       const now = known ?? new Map<Id, Node>();
       const newIds = new Set<Id>();
@@ -195,7 +199,7 @@ export class CheckSchedule {
       const current = now.size > members.length
         ? new Map(members.map((one) => [one.id, one]))
         : now;
-      this.#known.set(id, { nodes: current, siteMtuBytes });
+      this.#known.set(id, { nodes: current, siteMtuBytes, mtuBytes });
     }
   }
 

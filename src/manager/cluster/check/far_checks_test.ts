@@ -97,12 +97,14 @@ Deno.test("a new leader checks each far pair once, and idle ones then take no tu
   assert.deepEqual(scene.during(120_000), ["home1 office1"]);
 });
 
-Deno.test("far pairs are checked again after a change of a host, or of the setting", () => {
+Deno.test("far pairs are checked again after a change of a host, or of an MTU", () => {
   using scene = setUp();
   scene.during(5_000);
   scene.schedule.changed("cloud2");
   assert.deepEqual(scene.during(5_000), ["cloud2 home1", "cloud2 office1"]);
   Object.assign(scene.state.settings, { siteMtuBytes: 1300 });
+  assert.equal(scene.during(5_000).length, 5);
+  Object.assign(scene.state.networks.get("shop"), { mtuBytes: 1200 });
   assert.equal(scene.during(5_000).length, 5);
 });
 
