@@ -3,7 +3,7 @@ import type { NetworkCheckView } from "../../../src/protocol/schema/mod.ts";
 import type { ClusterHost } from "./cluster.ts";
 import { waitFor } from "./wait.ts";
 
-/** If a busy host begins too late, the pair is checked again in its turn, about 20 seconds later. */
+/** If a busy host begins too late, the pair is checked again about 10 seconds later. */
 const NEXT_TURN_MS = 180_000;
 
 /** The newest check of the network `shop` that the leader knows. */
