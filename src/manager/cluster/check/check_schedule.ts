@@ -265,15 +265,15 @@ export class CheckSchedule {
   /** Starts with as many of the hosts as may be checked now; the others go on waiting. */
   #startIfDue(networkId: Id, waiting: Waiting): void {
     const { state, checks } = this.#options;
+    // Hosts that are one step of a switchover apart probe by different devices.
+    if (isBefore(state().networks.get(networkId)?.switchover?.step, "done")) return;
     const members = state().nodesOfNetwork(networkId);
     waiting.ticks++;
     waiting.settledTicks = this.#isSettled(members) ? waiting.settledTicks + 1 : 0;
     const wait = WAITS[waiting.cause];
     const isReady = wait === undefined || waiting.settledTicks >= wait.settledTicks ||
       waiting.ticks >= wait.patienceTicks;
-    // Hosts that are one step of a switchover apart probe by different devices.
-    const isSwitching = isBefore(state().networks.get(networkId)?.switchover?.step, "done");
-    if ((!isReady && waiting.cause !== "turn") || isSwitching || checks.isBusy(networkId)) return;
+    if ((!isReady && waiting.cause !== "turn") || checks.isBusy(networkId)) return;
     const chosen: Id[] = [];
     for (const nodeId of waiting.nodeIds) {
       if (this.#allowance <= 0) break;
