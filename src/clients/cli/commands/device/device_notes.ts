@@ -24,8 +24,8 @@ export function noteLostDeviceHost(
   for (const network of deviceNetworks) {
     note(
       ports,
-      `${hostname} was the device host of ${network}, whose devices are now cut off. ` +
-        `Run \`agent device enable ${network} --node NODE\`. ` +
+      `${hostname} was the device host of ${network}. If it is running offline, devices can still reach its own workloads. ` +
+        `To reconnect them to the network, run \`agent device enable ${network} --node NODE\`. ` +
         `Add --new-key if ${hostname} may be compromised: it had the tunnel's key.`,
     );
   }
