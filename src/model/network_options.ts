@@ -72,7 +72,7 @@ export interface SpecLists {
   /** In any order. */
   readonly rules: readonly RuleTerms[];
   /** Without those of pods. */
-  readonly routes: readonly Omit<NetworkRoute, "networkId" | "isPods">[];
+  readonly routes: readonly Omit<NetworkRoute, "networkId" | "isPods" | "isDevices">[];
   /** One that exists keeps its address. */
   readonly services: readonly Omit<CommandBodies["service.set"], "networkId">[];
 }

@@ -31,7 +31,7 @@ export function showDevice(
     network: tables.networks.get(networkId)?.name,
     group: device.group,
     ip: device.ip,
-    expires: new Date(device.expiresAtMs).toJSON(),
+    expires: new Date(device.expiresAtMs).toISOString(),
     publicKey: abbreviated(device.publicKey),
   };
   return { kind: "device", id: device.id, name, fields };
