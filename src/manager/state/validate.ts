@@ -52,7 +52,7 @@ import {
 import { rejectValue } from "./rejected.ts";
 
 /** Maximum time that a `Date` can hold, ms. */
-const MAX_TIME_MS = 8.64e15;
+export const MAX_TIME_MS = 8.64e15;
 
 /** Time in integer ms since 1970. */
 export const time: Check<number> = integer(0, MAX_TIME_MS);

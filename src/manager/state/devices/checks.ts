@@ -104,5 +104,5 @@ export const savedDevice: Check<StoredDevice> = object({
   profileId,
   createdAtMs: time,
   renewedAtMs: integer(0, Number.MAX_SAFE_INTEGER),
-  expiresAtMs: integer(0, Number.MAX_SAFE_INTEGER),
+  expiresAtMs: time,
 }, {});

@@ -5,6 +5,7 @@ import type { Decide } from "../decision.ts";
 import { reject } from "../rejected.ts";
 import { findNetwork } from "../routes/routes.ts";
 import type { Tables } from "../tables.ts";
+import { MAX_TIME_MS } from "../validate.ts";
 import { assignAddress } from "./addresses.ts";
 import type { DeviceTable } from "./device_table.ts";
 import { findDevices } from "./gateways.ts";
@@ -29,7 +30,7 @@ export const addDevice: Decide<"device.add"> = (tables, body) => {
     profileId,
     createdAtMs: timeMs,
     renewedAtMs: timeMs,
-    expiresAtMs: timeMs + body.lifetimeMs,
+    expiresAtMs: Math.min(timeMs + body.lifetimeMs, MAX_TIME_MS),
   };
   const selectors = devices.prefixOf(group) === undefined ? [name, group] : [name];
   return {
@@ -59,7 +60,7 @@ export const renewDevice: Decide<"device.renew"> = (tables, body) => {
     profileId,
     lifetimeMs,
     renewedAtMs: Math.max(tables.timeMs, before.renewedAtMs + 1),
-    expiresAtMs: tables.timeMs + lifetimeMs,
+    expiresAtMs: Math.min(tables.timeMs + lifetimeMs, MAX_TIME_MS),
   };
   return {
     commit: (revision) => {
