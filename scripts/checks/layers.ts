@@ -53,7 +53,8 @@ export const allowed: Readonly<Record<string, string>> = {
   // Implements what api declares.
   "manager/cluster":
     "manager/state manager/store manager/c7976cd manager/api:type protocol protocol/schema:type protocol/trace lib/ca lib/esp lib/probe lib/releases lib/tls",
-  "manager/api": "manager/state protocol protocol/http protocol/schema lib/releases",
+  "manager/api":
+    "manager/state protocol protocol/http protocol/schema protocol/trace:type lib/releases",
   "manager/access": "manager/state manager/cluster protocol protocol/trust lib/ca lib/sys lib/tls",
 
   "kernel":

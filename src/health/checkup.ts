@@ -1,6 +1,7 @@
 import { plainBytes, plainDuration } from "../base/mod.ts";
 import type { HostStatus } from "../model/mod.ts";
 import { siteOf } from "../protocol/mod.ts";
+import { deviceSummary } from "./device_notices.ts";
 import type { HealthSubject, Notice, Observation } from "./notice.ts";
 import { noticesOf } from "./notices.ts";
 
@@ -72,9 +73,10 @@ const SUMMARIES: readonly [HealthSubject, (observation: Observation) => string |
     const waiting = waitingHosts === 0 ? "" : `. Hosts awaiting approval: ${waitingHosts}`;
     return `${size} of ${size} reachable${waiting}`;
   }],
+  ["devices", deviceSummary],
 ];
 
-/** A line for each subject, always in the same order. Only a cluster with spokes has the last one. */
+/** A line for each subject, always in the same order. Spokes and devices have one only where they exist. */
 export function checkupOf(observation: Observation): readonly CheckupLine[] {
   const all = noticesOf(observation);
   // A wrong address hides the host's other notices, so their absence proves nothing.
@@ -82,7 +84,11 @@ export function checkupOf(observation: Observation): readonly CheckupLine[] {
     ? observation
     : { ...observation, host: undefined };
   const hasSpokes = observation.nodes?.some(({ isSpoke }) => isSpoke) || !!observation.waitingHosts;
-  return SUMMARIES.filter(([subject]) => subject !== "spokes" || hasSpokes).map(
+  const isShown: Partial<Record<HealthSubject, boolean>> = {
+    spokes: hasSpokes,
+    devices: !!observation.devices?.length || all.some(({ subject }) => subject === "devices"),
+  };
+  return SUMMARIES.filter(([subject]) => isShown[subject] ?? true).map(
     ([subject, summaryOf]) => {
       const notices = all.filter((notice) => notice.subject === subject);
       const summary = notices.length === 0 ? summaryOf(seen) ?? null : null;

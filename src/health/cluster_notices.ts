@@ -1,6 +1,7 @@
 import { plainDuration, plainTime, present } from "../base/mod.ts";
 import { reportedFaults, siteOf } from "../protocol/mod.ts";
 import type { NodeView } from "../protocol/schema/mod.ts";
+import { deviceNotices } from "./device_notices.ts";
 import { faultNotices } from "./fault_notices.ts";
 import { packetNotices } from "./host_notices.ts";
 import { networkNotices } from "./network_notices.ts";
@@ -42,6 +43,7 @@ export function* clusterNotices(observation: Observation): Iterable<Notice> {
   yield* abilityNotices(observation);
   yield* portNotices(nodes);
   yield* routeNotices({ ...observation, nodes: rest });
+  yield* deviceNotices(observation);
   yield* serviceNotices(observation);
   yield* observation.nodes?.flatMap(contestedNotices) ?? [];
   yield* ruleNotices(observation);

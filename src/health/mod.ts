@@ -25,7 +25,7 @@
 export { type Alert, alerts } from "./alerts.ts";
 export { type CheckupLine, checkupOf } from "./checkup.ts";
 export { lackingNotices, nodeFaultNotices } from "./cluster_notices.ts";
-export type { HealthSubject, Notice, Observation } from "./notice.ts";
+export type { HealthSubject, Notice, Observation, SeenDevices } from "./notice.ts";
 export { headlineOf, leaderTimeMs, noticesOf } from "./notices.ts";
 export { offlineCheckupOf } from "./offline_checkup.ts";
 export { formatLine, lineWords, roundTripWords, wayWords } from "./path_words.ts";

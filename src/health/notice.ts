@@ -2,6 +2,8 @@ import type { Attachment, HostStatus } from "../model/mod.ts";
 import type {
   AuthorityView,
   ClusterView,
+  DeviceAccessView,
+  DeviceView,
   ManagersView,
   NetworkView,
   NodeView,
@@ -12,6 +14,14 @@ import type {
   SiteSummary,
   WithdrawalView,
 } from "../protocol/schema/mod.ts";
+
+/** A network's tunnel and its devices, without their live status. */
+export interface SeenDevices {
+  /** The tunnel. */
+  readonly access: DeviceAccessView;
+  /** The devices, including expired ones. */
+  readonly items: readonly DeviceView[];
+}
 
 /** Answers of the API at one moment. A part is absent when it was not asked for, or could not be read. */
 export interface Observation {
@@ -47,6 +57,8 @@ export interface Observation {
   readonly routes?: readonly RouteView[] | undefined;
   /** The services of all networks. */
   readonly services?: readonly ServiceView[] | undefined;
+  /** One entry for each network that has enabled devices. */
+  readonly devices?: readonly SeenDevices[] | undefined;
   /** What the rules of some closed networks have counted. */
   readonly counts?: readonly RuleCountsView[] | undefined;
   /** Why the parts about the cluster could not be read, although the observer may read them. */
@@ -69,7 +81,8 @@ export type HealthSubject =
   | "disk"
   | "limits"
   | "versions"
-  | "spokes";
+  | "spokes"
+  | "devices";
 
 /** One thing that needs a look. */
 export interface Notice {

@@ -1,6 +1,6 @@
 /** Notices about routes and pod ranges, with their words. */
 import { Cidr, present } from "../base/mod.ts";
-import { Level, podPrefixesOf } from "../protocol/mod.ts";
+import { DEVICES, Level, podPrefixesOf } from "../protocol/mod.ts";
 import type { NetworkView, NodeView, RouteView } from "../protocol/schema/mod.ts";
 import type { Notice, Observation } from "./notice.ts";
 import { listed } from "./wording.ts";
@@ -16,7 +16,8 @@ export function* routeNotices(
   const nodeOf = new Map(nodes.map((node) => [node.id, node]));
   const routesOf = Map.groupBy(routes, ({ networkId }) => networkId);
   for (const network of networks) {
-    const all = routesOf.get(network.id) ?? [];
+    // The route of the device range has its own notices.
+    const all = routesOf.get(network.id)?.filter(({ via }) => via !== DEVICES.endpointName) ?? [];
     // The prefix of a node without pods is only kept for it, and a silent node has a notice of its own.
     const chosen = all.filter((route) => route.kind !== "pods" && !hasFailover(route));
     for (const route of all.filter(hasFailover)) yield* routerNotices(route, network, nodeOf);

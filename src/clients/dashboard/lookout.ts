@@ -66,8 +66,9 @@ export class Lookout {
 
   constructor(source: DashboardSource, clock: Clock) {
     const lengthOf = (list: readonly unknown[] = []) => list.length;
-    const sizeOf = ({ nodes, sites, networks, routes }: Observation) =>
-      lengthOf(nodes) + lengthOf(sites) + lengthOf(networks) + lengthOf(routes);
+    const sizeOf = ({ nodes, sites, networks, routes, devices }: Observation) =>
+      lengthOf(nodes) + lengthOf(sites) + lengthOf(networks) + lengthOf(routes) +
+      lengthOf(devices?.flatMap(({ items }) => items));
     this.#clock = clock;
     this.#source = {
       observe: paced(clock, () => source.observe(), sizeOf),

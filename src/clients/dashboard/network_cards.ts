@@ -2,6 +2,7 @@ import { formatSwitchover, listed } from "../../health/mod.ts";
 import type { Attachment, DirectionVerdict, PublishedPort } from "../../model/mod.ts";
 import { borderActionsOf, restrictionsOf } from "../../protocol/mod.ts";
 import type { EndpointView, RouteView, ServiceView } from "../../protocol/schema/mod.ts";
+import { deviceRemarks } from "./device_remarks.ts";
 import { cardRules } from "./rule_rows.ts";
 import { endpointTexts, type FoundNetwork, type Matcher, type SearchResult } from "./search.ts";
 import type { EndpointRow, Excerpt, NetworkCard, Remark } from "./summary.ts";
@@ -67,6 +68,7 @@ export function networkCards(
       remarks: [
         ...routeRemarks(network.routes, hostnameOf),
         ...serviceRemarks(network.services),
+        ...(network.devices ? deviceRemarks(network.devices, networks.length) : []),
         ...keyRemarks(network, hostnameOf, nowMs),
         ...checkRemarks(network, hostnameOf, nowMs),
       ],

@@ -1,4 +1,5 @@
 import type { Id } from "../../base/mod.ts";
+import type { SeenDevices } from "../../health/mod.ts";
 import type {
   CheckDigestView,
   EndpointView,
@@ -54,6 +55,8 @@ export interface FoundNetwork {
   readonly endpoints: readonly EndpointView[];
   /** All its services. */
   readonly services: readonly ServiceView[];
+  /** The devices that the search has found, or all if it has found the network. */
+  readonly devices: SeenDevices | undefined;
   /** All its routes. */
   readonly routes: readonly RouteView[];
   /** Those for the port that is searched, if it has any; otherwise all. Undefined: they were not read. */
@@ -74,7 +77,7 @@ export interface SearchResult {
  * networks that have a rule for it, or have refused it.
  */
 export function find(
-  { nodes = [], networks = [], services = [], routes = [], details }: Sight,
+  { nodes = [], networks = [], services = [], routes = [], devices = [], details }: Sight,
   search: string,
 ): SearchResult {
   const { endpoints = [], checks = [], rules = [] } = details ?? {};
@@ -103,6 +106,14 @@ export function find(
     matches(...endpointTexts(one));
   const found = new Set(matching);
   for (const { nodeId, networkId } of endpoints.filter(isFound)) found.add(nodeId).add(networkId);
+  const devicesOf = new Map<Id, SeenDevices>();
+  for (const { access, items: all } of devices) {
+    const items = all.filter(({ name, group, ip }) =>
+      matching.has(access.networkId) || matches(name, group, ip)
+    );
+    devicesOf.set(access.networkId, { access, items });
+    if (items.length > 0) found.add(access.networkId);
+  }
 
   const endpointsOf = Map.groupBy(endpoints, ({ networkId }) => networkId);
   const servicesOf = Map.groupBy(services, ({ networkId }) => networkId);
@@ -123,6 +134,7 @@ export function find(
         members,
         endpoints: all.filter(isFound),
         services: servicesOf.get(view.id) ?? [],
+        devices: devicesOf.get(view.id),
         routes: routesOf.get(view.id) ?? [],
         rules: [...rulesOfPort, ...rules].find(({ counts }) => counts.networkId === view.id),
       };

@@ -4,7 +4,7 @@ import type { FaultRows } from "./row.ts";
 export const DEVICE_HOST_FAULTS = {
   "device-tunnel-down": {
     notice: ({ host, subject, reason }) => ({
-      subject: "kernel",
+      subject: "devices",
       tone: "bad",
       title: `Devices cannot connect to network ${subject} on ${host}`,
       text: `${reason}. The agent retries every 30 seconds.`,
@@ -12,7 +12,7 @@ export const DEVICE_HOST_FAULTS = {
   },
   "device-blocked": {
     notice: ({ host, subject, network }) => ({
-      subject: "workloads",
+      subject: "devices",
       tone: "warn",
       title: `Device ${subject} of network ${network} is blocked on ${host}`,
       text:
@@ -22,7 +22,7 @@ export const DEVICE_HOST_FAULTS = {
   },
   "device-blocks-unreadable": {
     notice: ({ host, reason }) => ({
-      subject: "workloads",
+      subject: "devices",
       tone: "bad",
       title: `All devices are cut off on ${host}`,
       text:

@@ -55,6 +55,7 @@ import type {
 } from "../../model/mod.ts";
 import type { HostPace, HostUse } from "../../protocol/mod.ts";
 import type { CaReply, DrainView, PathsView, TrafficView } from "../../protocol/schema/mod.ts";
+import type { DeviceFinder } from "../../protocol/trace/mod.ts";
 import type { ClusterState } from "../state/mod.ts";
 
 /** The functions of a manager that the API needs. All of them may throw a {@linkcode PortError}. */
@@ -132,7 +133,7 @@ export interface LeaderControl {
    */
   checkNetwork(networkId: Id): Promise<NetworkCheck>;
   /** Has a host send a probe, and the hosts of both ends watch it. That takes some seconds at most. */
-  trace(request: TraceRequest): Promise<Trace>;
+  trace(request: TraceRequest, findDevice: DeviceFinder): Promise<Trace>;
   /** Asks the hosts of a network what its rules have counted, and waits some seconds at most. */
   countRules(networkId: Id): Promise<NetworkCounts>;
   /** Asks a node about a network's tunnel. If it does not answer, that is the `problem`. */

@@ -46,6 +46,7 @@ import type {
   WriteRequest,
 } from "../../model/mod.ts";
 import { faultIf, type HostUse, Level, sameAddresses, spreadMsOf } from "../../protocol/mod.ts";
+import type { DeviceFinder } from "../../protocol/trace/mod.ts";
 import type { LeaderControl, View } from "../api/mod.ts";
 import type { Applied, ClusterState } from "../state/mod.ts";
 import type { Leadership, Store } from "../store/mod.ts";
@@ -432,9 +433,10 @@ export class Leader implements LeaderControl {
     return this.#checks.start(networkId, "asked", null);
   }
 
-  async trace(request: TraceRequest): Promise<Trace> {
+  async trace(request: TraceRequest, findDevice: DeviceFinder): Promise<Trace> {
     await this.#log.read();
     return await traceByHosts(request, {
+      findDevice,
       hostFaults: (nodeId) => this.#presence.of(nodeId, true).hostFaults,
       absentOn: (networkId) => this.#readiness.on(networkId).items,
       random: this.#options.random,

@@ -16,6 +16,7 @@ import { connectionsToName, traceIngress, traceName } from "./border.ts";
 import { isAnswered, progressOf } from "./cause.ts";
 import { hasEnded, isConnected } from "./connection.ts";
 import { judgeCount, passedIn } from "./count.ts";
+import { traceDevice } from "./devices/device_trace.ts";
 import { warn } from "./finding.ts";
 import { isEchoed, judgeSize, judgeTrace, passedBytesOf } from "./judge.ts";
 import { TRACE_LIMITS } from "./limits.ts";
@@ -44,6 +45,8 @@ const ADDRESSES_AT_ONCE = 4;
 
 /** Does what a client of the source would, and says how far its packets and their answers came. */
 export async function conductTrace(request: TraceRequest, ports: TracePorts): Promise<Trace> {
+  const ofDevice = await traceDevice(request, ports.world);
+  if (ofDevice !== null) return ofDevice;
   const toName = connectionsToName(request, ports.world);
   const local = toName[0] && await resolveLocally(toName[0], ports);
   if (local !== undefined) {

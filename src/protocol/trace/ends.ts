@@ -30,6 +30,8 @@ export interface End {
   /** Absent: it was named, and has one of each family of its network. */
   readonly address?: IpAddress;
   readonly virtual?: VirtualEnd;
+  /** Of a device: the names by which rules match it, starting with its own. */
+  readonly selectors?: readonly string[];
 }
 
 /** What lies behind a virtual IP. */

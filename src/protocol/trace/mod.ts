@@ -25,4 +25,4 @@ export { hasEnded } from "./connection.ts";
 export { ProbePorts } from "./probe_ports.ts";
 export type { TracePorts } from "./tracing_hosts.ts";
 export { COUNT_ROUNDS, noSight, TRACE_CAUSES, TRACE_LIMITS } from "./limits.ts";
-export type { TraceNetwork, TraceWorld } from "./world.ts";
+export type { DeviceFinder, TraceNetwork, TraceWorld } from "./world.ts";

@@ -249,7 +249,8 @@ function outsideEnds(text: string, sources: readonly End[]): readonly End[] | Tr
     .map(({ network }) => ({ kind: "outside", label: `${address}`, network, address }));
 }
 
-function wrongName(text: string): TraceFinding {
+/** The request names something that cannot be traced. */
+export function wrongName(text: string): TraceFinding {
   return { cause: "name", step: bad("name", text), summary: `${text}.` };
 }
 
@@ -324,7 +325,8 @@ function describe(end: ProbeEnd, world: TraceWorld): string {
   }
 }
 
-function obstacleOf(probe: AskedConnection & Pick<TracePlan, "world">): TraceFinding | null {
+/** What stops a probe before it is sent, if anything. */
+export function obstacleOf(probe: AskedConnection & Pick<TracePlan, "world">): TraceFinding | null {
   const { world, from, to } = probe;
   const closed = [from, to].find(({ route, endpoint }) => route && endpoint === undefined);
   if (closed !== undefined) {

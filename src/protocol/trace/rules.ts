@@ -27,7 +27,7 @@ export interface RulesVerdict {
   readonly refusal: TraceFinding | null;
 }
 
-export function judgeRules(plan: TracePlan): RulesVerdict {
+export function judgeRules(plan: RuledConnection): RulesVerdict {
   const { world, network, from, to } = plan;
   const allowed = (text: string) => ({ step: ok(network, "rules", text), refusal: null });
   const isOutside = to.kind === "outside";
@@ -79,14 +79,19 @@ export function findRule(
   const port = service.protocol === "icmp" ? null : service.port;
   const fitting = rules
     .filter((rule) => matcherOf(rule)({ protocol: service.protocol, port }, ...parties));
+  // A device runs on no host, so only the target's host has to be trusted.
   const rule = fitting.find((one) =>
-    trustsEnds(one, parties, (nodeId) => one.nodeIds?.some((id) => id === nodeId) ?? true)
+    trustsEnds(
+      from.selectors ? { ...one, from: { kind: "any" } } : one,
+      parties,
+      (nodeId) => one.nodeIds?.some((id) => id === nodeId) ?? true,
+    )
   );
   return { rule, distrusting: fitting[0]?.id };
 }
 
 /** Undefined: the network allows all egress. */
-function egressRulesOf({ world, network }: TracePlan): ProjectedRules | undefined {
+function egressRulesOf({ world, network }: RuledConnection): ProjectedRules | undefined {
   const defaultAction = egressOf([network]);
   return defaultAction === "allow"
     ? undefined
@@ -126,12 +131,12 @@ export function refusalOf(plan: RuledConnection, distrusting: string | undefined
   return { ...finding, summary: closed, remedy: onManager(formatRuleCommand(network.name, rule)) };
 }
 
-function partyOf({ kind, address, endpoint, asked }: ProbeEnd): RuleParty {
+function partyOf({ kind, address, endpoint, asked, selectors = [] }: ProbeEnd): RuleParty {
   if (kind === "outside" || kind === "virtual") {
     return { address, names: asked === undefined ? [] : [asked], isOutside: kind === "outside" };
   }
   if (kind === "host") return { address, endpoint, names: hostRuleNamesOf(endpoint ?? {}) };
-  if (kind !== "workload" || endpoint === undefined) return { address, names: [] };
+  if (kind !== "workload" || endpoint === undefined) return { address, names: selectors };
   return { address, endpoint, names: ruleNamesOf(endpoint) };
 }
 
@@ -139,6 +144,7 @@ function partyOf({ kind, address, endpoint, asked }: ProbeEnd): RuleParty {
 function ruleEndOf(party: ProbeEnd): RuleEnd | null {
   const { kind, address, endpoint } = party;
   const label = party.asked ?? party.label;
+  if (party.selectors) return { kind: "name", name: label };
   if (kind === "host" && endpoint !== undefined) return { kind: "host", nodeId: endpoint.nodeId };
   if (kind === "outside" && party.asked !== undefined) return { kind, name: party.asked };
   if (kind !== "workload" && kind !== "virtual") {

@@ -31,12 +31,40 @@ export interface TraceNetwork extends
   readonly endpoints: readonly TraceEndpoint[];
 }
 
+/** A laptop or phone, with the live status from its device host. */
+export interface TracedDevice {
+  /** The fields of the API's `Device` that a trace needs. */
+  readonly device: {
+    readonly name: string;
+    readonly group: string;
+    readonly ip: string;
+    readonly state: "active" | "expired" | "blocked";
+    readonly expiresAt: string;
+    readonly allowedIps: readonly string[];
+    readonly stale: readonly ("key" | "endpoint" | "prefixes")[];
+    readonly status: { readonly lastHandshakeAt: string | null } | null;
+  };
+  /** Its network's tunnel. */
+  readonly access: {
+    readonly hostname: string | null;
+    readonly publicHost: string;
+    readonly port: number;
+  };
+  /** The leader's clock. */
+  readonly nowMs: number;
+}
+
+/** Looks a device up on one network. */
+export type DeviceFinder = (networkId: Id, nameOrIp: string) => Promise<TracedDevice | undefined>;
+
 /** All that the caller of a trace may know of the cluster. */
 export interface TraceWorld {
   /** All, or those of one host. */
   readonly networks: readonly TraceNetwork[];
   /** The host that traces by itself, and sees no other; null: the leader traces. */
   readonly onlyNodeId: Id | null;
+  /** Only the leader has it. */
+  readonly findDevice?: DeviceFinder | undefined;
   /** Undefined: the network is open. */
   rulesOf(networkId: Id): ProjectedRules | undefined;
   /** Which endpoints of a network are not ready, and why. */

@@ -1,4 +1,4 @@
-import { countedNetworks, type Observation } from "../../../health/mod.ts";
+import { countedNetworks, type Observation, type SeenDevices } from "../../../health/mod.ts";
 import type { HostStatus } from "../../../model/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
 import { RefusedError } from "../errors.ts";
@@ -52,7 +52,14 @@ async function observeCluster(agent: AgentClient): Promise<Omit<Observation, "no
     ...((cluster.level ?? 0) >= Level.fleets && await observeFleet(agent)),
     ...(hasServices && { services: await agent.services() }),
     ...(hasRoutes && { routes: await agent.routes() }),
+    ...(networks.some(({ devices }) => devices) && { devices: await observeDevices(agent) }),
   };
+}
+
+async function observeDevices(agent: AgentClient): Promise<readonly SeenDevices[]> {
+  const [accesses, devices] = await Promise.all([agent.deviceAccesses(), agent.devices()]);
+  const byNetwork = Map.groupBy(devices, ({ networkId }) => networkId);
+  return accesses.map((access) => ({ access, items: byNetwork.get(access.networkId) ?? [] }));
 }
 
 async function observeFleet(

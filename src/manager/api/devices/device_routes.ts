@@ -12,6 +12,7 @@ import {
 } from "../../../protocol/schema/devices/device.ts";
 import type { DeviceView, Page } from "../../../protocol/schema/mod.ts";
 import { noQuery, nothing, pageOf as pageShapeOf } from "../../../protocol/schema/parts.ts";
+import type { DeviceFinder } from "../../../protocol/trace/mod.ts";
 import { devicesNotEnabled, noSuchDevice, valueOf } from "../../state/mod.ts";
 import {
   type ClusterCall,
@@ -175,6 +176,20 @@ const listAll = clusterRoute({
 
 /** `/v1/devices` and `/v1/networks/{network}/devices`. */
 export const deviceRoutes: readonly Route<ClusterContext>[] = [add, renew, list, listAll, remove];
+
+/** Gives a trace the same view of a device as `agent device inspect`. */
+export function deviceFinder(leader: LeaderControl): DeviceFinder {
+  return async (networkId, nameOrIp) => {
+    const view = leader.peek();
+    const devices = view.state.devices.get(networkId);
+    const stored = devices?.named(nameOrIp) ?? devices?.at(nameOrIp);
+    if (stored === undefined) return undefined;
+    const views = new DeviceViews(view, networkId);
+    const access = views.access();
+    const status = (await statusesOf(leader, views, [stored])).get(stored.id);
+    return { device: views.device(stored, status), access, nowMs: view.stateTimeMs() };
+  };
+}
 
 /** Reads the state, and finds the network in the path. */
 async function open(

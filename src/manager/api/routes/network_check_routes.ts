@@ -11,6 +11,7 @@ import {
 } from "../../../protocol/schema/parts.ts";
 import { trace, traceRequest } from "../../../protocol/schema/trace.ts";
 import { type ClusterContext, clusterRoute, Found } from "../cluster_context.ts";
+import { deviceFinder } from "../devices/device_routes.ts";
 import { pageOf } from "../page.ts";
 
 const IN_PATH = { in: "path", field: "network" } as const;
@@ -100,7 +101,10 @@ const runTrace = clusterRoute({
   body: traceRequest,
   query: noQuery,
   reply: trace,
-  handle: async ({ context, body }) => ({ body: await context.control.leader().trace(body) }),
+  handle: async ({ context, body }) => {
+    const leader = context.control.leader();
+    return { body: await leader.trace(body, deviceFinder(leader)) };
+  },
 });
 
 /** `/v1/networks/{network}/check`, `/v1/checks` and `/v1/traces`. */

@@ -12,6 +12,7 @@ import type {
 import { borderActionsOf, hasTakenOver, Level, readinessIn } from "../../../protocol/mod.ts";
 import {
   conductTrace,
+  type DeviceFinder,
   noSight,
   ProbePorts,
   TRACE_LIMITS,
@@ -38,6 +39,7 @@ export interface LeaderTracePorts {
   readonly absentOn: (networkId: Id) => readonly AbsentEndpoint[];
   readonly hostFaults: (nodeId: Id) => readonly Fault[];
   readonly questions: HostQuestions;
+  readonly findDevice: DeviceFinder;
 }
 
 /** Conducts a trace with the hosts of both ends. Nothing is in the log. */
@@ -67,6 +69,7 @@ function worldOf(ports: LeaderTracePorts): TraceWorld {
   return {
     networks: [...state.networks.values()].map((network) => networkOf(ports, network)),
     onlyNodeId: null,
+    findDevice: ports.findDevice,
     rulesOf: (networkId) => rulesOf(state, networkId),
     borderRulesOf: (networkId) => trustedRules(state, networkId),
     readinessOn: (networkId) => readinessIn({ absent: absentOn(networkId) }),

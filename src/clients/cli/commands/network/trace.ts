@@ -13,7 +13,7 @@ import { MARKS } from "../host/notice_text.ts";
 function end(metavar: string): Value<string> {
   const read = (text: string) => {
     if (text === "") throw new SyntaxError("the name is empty");
-    const [, name, port] = /^(?!host:|name:)([^:]+):([0-9]+)$/.exec(text) ?? [];
+    const [, name, port] = /^(?!host:|name:|device:)([^:]+):([0-9]+)$/.exec(text) ?? [];
     if (port === undefined) return text;
     throw new SyntaxError(`the port is a separate argument. Use ${name} ${port}`);
   };
@@ -60,7 +60,7 @@ export const trace = command("trace", {
       end("FROM"),
       "Source: a workload's name or address, a pod's address, or host:HOSTNAME. web.shop " +
         "means the workload web on the network shop. For an external address, only ingress " +
-        "rules are checked.",
+        "rules are checked. For device:NAME, only its expiry, file, rules and last handshake are.",
     ),
     to: argument(
       end("TO"),

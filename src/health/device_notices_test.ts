@@ -1,0 +1,56 @@
+import assert from "node:assert/strict";
+import { DEVICES } from "../protocol/mod.ts";
+import { checkupOf } from "./checkup.ts";
+import { deviceNotices } from "./device_notices.ts";
+import { routeNotices } from "./route_notices.ts";
+import { ACCESS, device, inDays } from "./testing/devices.ts";
+import { NOW_MS } from "./testing/observation.ts";
+
+function said(items, { alive = true, state = "open", nodeId = "gate" } = {}) {
+  const seen = {
+    nowMs: NOW_MS,
+    devices: [{ access: { ...ACCESS, nodeId }, items }],
+    nodes: [{ id: "gate", hostname: "gate", alive }],
+    networks: [{ id: "net1", name: "pos" }],
+    routes: [{ networkId: "net1", prefix: ACCESS.range, via: DEVICES.endpointName, nodeId, state }],
+  };
+  return [...deviceNotices(seen), ...routeNotices(seen)]
+    .map(({ tone, title, text, command }) => `${tone}: ${title}. ${text} ${command}`).join("\n");
+}
+
+Deno.test("a device is reported around its expiry, and a short pass only near its end", () => {
+  const expiring = (days, more) => said([device("alice", { expiresAt: inDays(days), ...more })]);
+  assert.equal(expiring(8) + expiring(-8) + expiring(0.3, { createdAt: inDays(0) }), "");
+  assert.match(expiring(5), /^warn: .*expires soon for alice.* in 5 days.* renew pos alice$/);
+  assert.match(expiring(0.01, { createdAt: inDays(-0.3) }), /expires soon/);
+  assert.match(expiring(-1), /^warn: Access to pos has expired for alice/);
+});
+
+Deno.test("devices that a restore has expired share one notice", () => {
+  const restored = { expiresAt: new Date(0).toISOString(), state: "expired", stale: ["key"] };
+  assert.match(
+    said([device("bob", restored), device("alice", restored)]),
+    /^warn: .*suspended for alice and bob\. A restore.* renew pos DEVICE$/,
+  );
+});
+
+Deno.test("a stale file is reported with its consequence", () => {
+  assert.match(
+    said([device("alice", { stale: ["prefixes"] }), device("bob", { stale: ["key", "prefixes"] })]),
+    /^.*on alice.*unencrypted.* alice --new-key\n.*on bob.*has changed.* bob --new-key$/,
+  );
+});
+
+Deno.test("a failed device host gets one notice, and none of the advice for routes", () => {
+  assert.match(said([], { nodeId: null }), /^bad: pos has no device host.*--node HOST$/);
+  assert.match(said([], { alive: false }), /^warn: .*gate, is unreachable.*device block.*HOST$/);
+  assert.match(said([], { state: "closed" }), /^bad: The device tunnel of pos is down.*HOST$/);
+});
+
+Deno.test("doctor has a line for devices only if a network has enabled them", () => {
+  const lineOf = (devices) =>
+    checkupOf({ nowMs: NOW_MS, devices }).find(({ subject }) => subject === "devices");
+  assert.equal(lineOf([]), undefined);
+  assert.equal(lineOf([{ access: ACCESS, items: [device("alice")] }]).summary, "1 of 1 unexpired");
+  assert.equal(lineOf([{ access: { ...ACCESS, nodeId: null }, items: [] }]).state, "bad");
+});
