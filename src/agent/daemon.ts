@@ -9,7 +9,7 @@ import {
   readCheckedRecord,
   resumeProxy,
 } from "../host/mod.ts";
-import { adoptStateDirectory } from "../host/service/mod.ts";
+import { adoptStateDirectory, checkContainer } from "../host/service/mod.ts";
 import { parseGivenAddress } from "../host/underlay/mod.ts";
 import { LockableFiles } from "../lib/autolock/mod.ts";
 import { createLogger, lockFile, onStopSignal, systemClock, systemRandom } from "../lib/sys/mod.ts";
@@ -62,6 +62,7 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   }
   settleStore(options);
   const logger = createLogger({ level: options.logLevel, files: paths });
+  const containerFaults = checkContainer(options, (line) => logger.warn(line));
   const stop = Promise.withResolvers<number>();
   const files = new LockableFiles(new StateFiles(options.stateDir), systemRandom);
   const record = readCheckedRecord(options, files);
@@ -126,6 +127,7 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   };
   agent.addFaults(() => faultIf("no-metrics", scrapes?.fault()));
   agent.addFaults(proxyFaults);
+  agent.addFaults(() => containerFaults);
   started.resolve({ host, app });
   options.onStarted?.();
   host.agent.ready.then(options.onReady);

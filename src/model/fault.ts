@@ -146,6 +146,8 @@ export interface FaultArguments {
   "store-unusable": "reason";
   /** The state directory has little room. */
   "state-directory-full": "path" | "free";
+  /** The agent's container lacks an option of `docker run`. */
+  "container-option": "option" | "reason";
   /** A reboot may erase the state directory. */
   "state-volatile": "path" | "reason";
   /** The run directory has little room. */

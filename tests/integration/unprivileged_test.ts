@@ -46,7 +46,7 @@ Deno.test("init and join name a capability that root lacks, and change nothing",
       "--token",
       (await manager.createToken({ uses: 1 })).token,
     ];
-    for (const name of ["net_admin", "sys_admin"]) {
+    for (const name of ["net_admin", "net_broadcast", "sys_admin"]) {
       const without = ["setpriv", "--bounding-set", `-${name}`, "--inh-caps", "-all"];
       for (const args of [["init"], join]) {
         const { status, stderr } = await host.lab.output([...without, AGENT, ...args]);

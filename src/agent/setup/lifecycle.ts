@@ -26,7 +26,12 @@ import {
   resolveManager,
   untilAnswered,
 } from "../../host/mod.ts";
-import { adoptStateDirectory, AgentStart, releaseStateDirectory } from "../../host/service/mod.ts";
+import {
+  adoptStateDirectory,
+  AgentStart,
+  checkContainer,
+  releaseStateDirectory,
+} from "../../host/service/mod.ts";
 import {
   checkPublicAddresses,
   chooseAddresses,
@@ -229,6 +234,7 @@ export async function becomeMember(
   say: Say,
   become: (store: IdentityStore, prepare: () => Promise<void>) => Promise<Joined>,
 ): Promise<Membership> {
+  checkContainer(options, (line) => say(`Warning: ${line}`));
   const problem = privilegeProblem();
   if (problem !== null) throw new LifecycleError(problem);
   Deno.mkdirSync(options.stateDir, { recursive: true, mode: 0o700 });

@@ -92,6 +92,14 @@ export const RESOURCE_FAULTS = {
       command: "agent upgrade status",
     }),
   },
+  "container-option": {
+    notice: ({ host, option, reason }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `The agent's container on ${host} lacks ${option}`,
+      text: `Without it, ${reason}. Recreate the container with this option.`,
+    }),
+  },
   "state-volatile": {
     notice: ({ host, path, reason, ssh }) => ({
       subject: "disk",

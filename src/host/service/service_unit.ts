@@ -21,7 +21,7 @@ export const READY_STATUS = "Ready";
  * - CAP_DAC_READ_SEARCH: a namespace's file may be in a directory that only a different user may enter;
  * - CAP_NET_BIND_SERVICE: name servers have port 53, and the control port may be below 1024.
  */
-const CAPABILITIES = [
+export const CAPABILITIES = [
   "CAP_NET_ADMIN",
   "CAP_NET_RAW",
   "CAP_NET_BROADCAST",

@@ -4,10 +4,18 @@ const RAM_DISK = /^\/dev\/z?ram\d/;
 /** Where writes end up. `unknown`: in the upper layer of an overlay, which is not visible from here. */
 export type Backing = "disk" | "memory" | "unknown";
 
+/** The peer groups of mount_namespaces(7): a mount exchanges events with `shared`, and only receives those of `master`. */
+export interface Propagation {
+  readonly shared?: string | undefined;
+  readonly master?: string | undefined;
+}
+
 /** A line of proc_pid_mountinfo(5). */
 interface MountEntry {
   readonly id: string;
   readonly parentId: string;
+  readonly device: string;
+  readonly propagation: Propagation;
   /** The directory of the file system that is mounted; not `/` for a bind mount of a part. */
   readonly root: string;
   readonly point: string;
@@ -41,6 +49,27 @@ export class Mounts {
   /** Whether the path is on a read-only mount. */
   isReadOnly(path: string): boolean {
     return this.#mountOf(path)?.options.includes("ro") ?? false;
+  }
+
+  /** Whether the path is on the root mount. In a container, it is then on no volume. */
+  isOnRoot(path: string): boolean {
+    return this.#mountOf(path)?.point === "/";
+  }
+
+  /** Whether both tables have the same directory as their root. */
+  hasRootOf(other: Mounts): boolean {
+    const [own, theirs] = [this.#mountOf("/"), other.#mountOf("/")];
+    return own?.device === theirs?.device && own?.root === theirs?.root;
+  }
+
+  /** The `major:minor` of the path's file system, which is the same in all mount namespaces. */
+  deviceOf(path: string): string | undefined {
+    return this.#mountOf(path)?.device;
+  }
+
+  /** How new mounts below the path propagate. */
+  propagationOf(path: string): Propagation {
+    return this.#mountOf(path)?.propagation ?? {};
   }
 
   /** Where writes to the path end up. */
@@ -92,10 +121,24 @@ export function isReadOnly(path: string): boolean {
 
 function parseMount(line: string): MountEntry {
   const fields = line.split(" ");
-  const [id = "", parentId = "", root = "", point = "", own = ""] = fields.toSpliced(2, 1);
+  const [id = "", parentId = "", device = "", root = "", point = "", own = ""] = fields;
   const [type = "", source = "", shared = ""] = fields.slice(fields.indexOf("-", 6) + 1);
   const options = `${own},${shared}`.split(",").map(unescaped);
-  return { id, parentId, root, point: unescaped(point), type, source, options };
+  const tags = fields.slice(6, fields.indexOf("-", 6));
+  const group = (kind: string): string | undefined =>
+    tags.find((tag) => tag.startsWith(`${kind}:`))?.split(":")[1];
+  const propagation = { shared: group("shared"), master: group("master") };
+  return {
+    id,
+    parentId,
+    device,
+    propagation,
+    root,
+    point: unescaped(point),
+    type,
+    source,
+    options,
+  };
 }
 
 function unescaped(field: string): string {

@@ -31,7 +31,7 @@ export async function replaceBootId(host: ClusterHost): Promise<void> {
  */
 function hold(directory: string): (target: string) => Promise<void> {
   const script = `read -r to; mkdir -p "$to"
-    for name in *; do case $name in runtime*) ;; *) cp -a "$name" "$to/" ;; esac; done`;
+    for name in *; do case $name in runtime* | '*') ;; *) cp -a "$name" "$to/" ;; esac; done`;
   const holder = new Deno.Command("sh", {
     args: ["-ec", script],
     cwd: directory,

@@ -1,7 +1,18 @@
 import { isRoot } from "./process.ts";
 
 /** The bits of linux/capability.h. */
-const BITS = { CAP_NET_ADMIN: 12n, CAP_SYS_ADMIN: 21n } as const;
+const BITS = {
+  CAP_DAC_READ_SEARCH: 2n,
+  CAP_NET_BIND_SERVICE: 10n,
+  CAP_NET_BROADCAST: 11n,
+  CAP_NET_ADMIN: 12n,
+  CAP_NET_RAW: 13n,
+  CAP_SYS_CHROOT: 18n,
+  CAP_SYS_PTRACE: 19n,
+  CAP_SYS_ADMIN: 21n,
+} as const;
+/** Without these, the agent never becomes ready. */
+const ESSENTIAL = ["CAP_NET_ADMIN", "CAP_NET_BROADCAST", "CAP_SYS_ADMIN"] as const;
 
 /** Whether this process has a capability in its own user namespace. */
 export function hasCapability(name: keyof typeof BITS): boolean {
@@ -14,11 +25,9 @@ export function privilegeProblem(): string | null {
   if (!isRoot()) {
     return "Only root can create networks. Run this command as root, for example with sudo";
   }
-  const lacking = (["CAP_NET_ADMIN", "CAP_SYS_ADMIN"] as const).filter((one) =>
-    !hasCapability(one)
-  );
+  const lacking = ESSENTIAL.filter((one) => !hasCapability(one));
   if (lacking.length === 0) return null;
-  const names = lacking.join(" and ");
-  return `Cannot create networks: root lacks ${names} here. Run this command on the host, not in ` +
-    "a container";
+  const names = lacking.join(", ");
+  return `Cannot create networks: root lacks ${names} here. Run this command on the host, or grant ` +
+    "the container each capability with --cap-add";
 }
