@@ -10,5 +10,5 @@
  *
  * @module
  */
-export { isReadOnly, Mounts } from "./mounts.ts";
+export { type Backing, isReadOnly, Mounts, type Propagation } from "./mounts.ts";
 export { DEFAULT_DIRECTORIES, StateLocation } from "./state_location.ts";

@@ -6,7 +6,9 @@ export type Backing = "disk" | "memory" | "unknown";
 
 /** The peer groups of mount_namespaces(7): a mount exchanges events with `shared`, and only receives those of `master`. */
 export interface Propagation {
+  /** The ID of its own peer group. */
   readonly shared?: string | undefined;
+  /** The ID of the group that it follows. */
   readonly master?: string | undefined;
 }
 
@@ -30,7 +32,7 @@ export class Mounts {
   readonly #entries: readonly MountEntry[];
   readonly #locate: typeof nearestExisting;
 
-  /** @param locate resolves symbolic links */
+  /** Parses a mount table. `locate` resolves symbolic links. */
   constructor(mountinfo: string, locate: typeof nearestExisting = nearestExisting) {
     this.#entries = mountinfo.split("\n").filter(Boolean).map(parseMount);
     this.#locate = locate;

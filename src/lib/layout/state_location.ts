@@ -65,7 +65,7 @@ export class StateLocation {
     return this.#default;
   }
 
-  /** @throws if later commands must not use this directory */
+  /** Changes nothing. @throws if later commands must not use this directory */
   check(stateDir: string): void {
     const current = this.find();
     if (current === stateDir) return;
