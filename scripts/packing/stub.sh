@@ -92,19 +92,45 @@ agent_hide_variables() {
   unset COMPLETE SSLKEYLOGFILE
 }
 
+# Sets $target to the absolute target of the link $1. Image builders often make links relative.
+agent_read_link() {
+  target=$(readlink "$1") || exit 1
+  case $target in /*) ;; *) target=${1%/*}/$target ;; esac
+}
+
+# Whether only root can change where the absolute path $1 leads. $2 counts the links so far.
+agent_is_protected() {
+  local path="$1" depth="$2" target entries entry
+  [ "$depth" -le 40 ] || return 1
+  set --
+  while [ -n "$path" ]; do
+    if [ -L "$path" ]; then
+      agent_read_link "$path"
+      agent_is_protected "$target" $((depth + 1)) || return 1
+    fi
+    if [ -L "$path" ] || [ -e "$path" ]; then set -- "$@" "$path"; fi
+    path=${path%/*}
+  done
+  [ $# -gt 0 ] || return 0
+  entries=$(stat -c %u:%A "$@") || return 1
+  for entry in $entries; do
+    case $entry in 0:l* | 0:?????-??-?) ;; *) return 1 ;; esac
+  done
+}
+
 # Sets $state for a command without --state-dir. The program applies the same rule, and writes the links.
 agent_find_state() {
-  local link
+  local link target
   state=/var/lib/agent
   [ ! -e $state/node.json ] || return 0
   for link in /run/agent/state-dir $state/state-dir /etc/agent/state-dir; do
     [ -L "$link" ] || continue
     agent_require stat readlink
-    case $(stat -c /%u:%a "$link" "${link%/*}/") in
-      /0:*/0:*[0145][0145]) state=$(readlink "$link") || exit 1 ;;
-      # Other users have their runtime in their cache.
-      *) [ "$(id -u)" != 0 ] || agent_fail "refusing to follow $link: a user other than root could have changed it; remove it" ;;
-    esac
+    # Other users have their runtime in their cache.
+    agent_is_protected "$link" 0 || [ "$(id -u)" != 0 ] ||
+      agent_fail "refusing to follow $link: other users can change it, its target or their parents; make those writable by root only"
+    agent_read_link "$link"
+    state=$target
     return
   done
 }
