@@ -208,3 +208,11 @@ Deno.test("device 1,000 changes one projection, by less than a kilobyte", () => 
   const { length } = encodeEdits(sent(), before);
   assert.ok(length < 1000, `${length} bytes`);
 });
+
+Deno.test("a former device host also counts when hosts do not work offline", () => {
+  const talk = after("set workAlone=off", "enable host2", "enable host3");
+  assert.equal(talk.state.tunnelHostsOf(networkId).length, 2);
+  const released = projected(talk, "host2").revoked;
+  talk.apply({ kind: "places.report", body: { nodeId: idOf("host2"), stopped: [], released } });
+  assert.deepEqual(talk.state.tunnelHostsOf(networkId), [idOf("host3")]);
+});

@@ -227,10 +227,13 @@ function nodesSeeing(tables: Tables, endpoints: readonly Endpoint[]): Set<Id> {
 }
 
 /** An older host would never confirm it. */
-function revoke(tables: Tables, { id, networkId, nodeId, ip, spoke }: Endpoint): void {
+function revoke(tables: Tables, endpoint: Endpoint): void {
+  const { id, networkId, nodeId, ip, spoke } = endpoint;
+  // A disconnected host keeps its device tunnel open, even with `work-alone=off`.
+  const mayBeInUse = keepsPlaces(tables, nodeId) || isGatewayEndpoint(tables, endpoint);
   const hasRoom = spoke === undefined ||
     tables.revoked.ofNode(nodeId).length < MAX_REVOKED_OF_SPOKE_HOST;
-  if (keepsPlaces(tables, nodeId) && hasRoom) {
+  if (mayBeInUse && hasRoom) {
     tables.revoked.add({ id, networkId, nodeId, ip: ipv4Number(ip) });
   }
 }
