@@ -78,6 +78,10 @@ export const removeDevice: Decide<"device.remove"> = (tables, body) => {
   const device = devices.named(body.name);
   const earlier = devices.gateway.removedNames;
   if (device === undefined) {
+    // A group can take the name of a removed device. Success would suggest that its members are gone.
+    if (devices.all().some(({ group }) => group === body.name)) {
+      reject("not-found", `${body.name} is a group, not a device. Remove its devices by name`);
+    }
     return earlier.includes(body.name) ? { value: {} } : rejectUnknown(tables, body);
   }
   return {

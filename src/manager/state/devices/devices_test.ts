@@ -216,3 +216,8 @@ Deno.test("a former device host also counts when hosts do not work offline", () 
   talk.apply({ kind: "places.report", body: { nodeId: idOf("host2"), stopped: [], released } });
   assert.deepEqual(talk.state.tunnelHostsOf(networkId), [idOf("host3")]);
 });
+
+Deno.test("rm refuses a group, even one with the name of a removed device", () => {
+  const talk = after("enable host2", "add guests", "rm guests", "add bob guests");
+  assertRefused(talk, "rm guests", /is a group/);
+});
