@@ -11,7 +11,7 @@ export interface WireGuardKeys {
 
 /** Devices that share a /24, so that a rule can match them with one prefix. */
 export interface DeviceGroup {
-  /** Unique among the devices and groups of its network. */
+  /** Unique among its network's groups. A device can take it only while no device or rule uses the group. */
   readonly name: string;
   /** `10.63.1.0/24`. */
   readonly prefix: string;

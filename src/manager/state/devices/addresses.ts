@@ -35,14 +35,19 @@ export function assignAddress(
   );
 }
 
+/** The names that devices or rules refer to. Any other group gives up its name and its prefix on demand. */
+export function groupsInUse(devices: DeviceTable, rules: readonly Rule[]): ReadonlySet<string> {
+  return new Set([
+    ...devices.all().map(({ group }) => group),
+    ...rules.flatMap(({ from }) => deviceSelectorOf(from) ?? []),
+  ]);
+}
+
 /** A /24 that was never used, or else that of a group with neither devices nor rules. */
 function freeGroupIndex(devices: DeviceTable, rules: readonly Rule[]): number {
   const { groups, range } = devices.gateway;
   if (groups.length < 2 ** (GROUP_LENGTH - ipv4Prefix(range).length)) return groups.length;
-  const used = new Set([
-    ...devices.all().map(({ group }) => group),
-    ...rules.map(({ from }) => deviceSelectorOf(from)),
-  ]);
+  const used = groupsInUse(devices, rules);
   const index = groups.findIndex(({ name }) => !used.has(name));
   if (index >= 0) return index;
   reject(

@@ -1,12 +1,12 @@
 /** Adds, renews and removes devices. Unless a rule names the device, only its host's projection changes. */
 import { type Id, quote } from "../../../base/mod.ts";
-import type { DeviceGateway, StoredDevice } from "../../../model/mod.ts";
+import type { DeviceGateway, Rule, StoredDevice } from "../../../model/mod.ts";
 import type { Decide } from "../decision.ts";
 import { reject } from "../rejected.ts";
 import { findNetwork } from "../routes/routes.ts";
 import type { Tables } from "../tables.ts";
 import { MAX_TIME_MS } from "../validate.ts";
-import { assignAddress } from "./addresses.ts";
+import { assignAddress, groupsInUse } from "./addresses.ts";
 import type { DeviceTable } from "./device_table.ts";
 import { findDevices } from "./gateways.ts";
 import { deviceHostOf } from "./placement.ts";
@@ -19,9 +19,10 @@ const MAX_REMOVED_NAMES = 256;
 export const addDevice: Decide<"device.add"> = (tables, body) => {
   const { networkId, name, group } = body;
   const devices = findDevices(tables, body);
-  requireFreeNames(devices, body);
+  const rules = tables.rules.of(networkId);
+  requireFreeNames(devices, body, rules);
   requireUnusedKey(devices, body.publicKey);
-  const { ip, groups } = assignAddress(devices, group, tables.rules.of(networkId));
+  const { ip, groups } = assignAddress(devices, group, rules);
   const { profileId, profiles } = issueProfile(tables, devices);
   const { timeMs } = tables;
   const device = {
@@ -140,6 +141,7 @@ function issueProfile(
 function requireFreeNames(
   devices: DeviceTable,
   { name, group }: Pick<StoredDevice, "name" | "group">,
+  rules: readonly Rule[],
 ): void {
   if (devices.named(name) !== undefined) {
     reject(
@@ -148,7 +150,8 @@ function requireFreeNames(
       { field: "/name" },
     );
   }
-  const isGroup = name === group || devices.prefixOf(name) !== undefined;
+  const isGroup = name === group ||
+    (devices.prefixOf(name) !== undefined && groupsInUse(devices, rules).has(name));
   if (!isGroup && devices.named(group) === undefined) return;
   reject(
     "name-taken",

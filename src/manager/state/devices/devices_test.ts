@@ -221,3 +221,11 @@ Deno.test("rm refuses a group, even one with the name of a removed device", () =
   const talk = after("enable host2", "add guests", "rm guests", "add bob guests");
   assertRefused(talk, "rm guests", /is a group/);
 });
+
+Deno.test("a device can take the name of a group that has neither devices nor rules", () => {
+  const talk = after("enable host2", "add staff alice", "rule e device:alice db", "rm staff");
+  assertRefused(talk, "add alice", /cannot both be called alice/);
+  assertDone(talk, "unrule e device:alice db", "add alice", "rule e device:alice db");
+  assert.deepEqual(sourcesOf(talk), ["10.63.1.1/32"]);
+  assertRefused(talk, "add bob alice", /cannot both be called alice/);
+});
