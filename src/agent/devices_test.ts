@@ -163,6 +163,7 @@ Deno.test("bad input names its cause, and changes nothing", async () => {
       ["device add pos bob --output b.conf --public-key abc", /a WireGuard key/],
       [`device add pos bob --output b.conf --public-key ${KEY}`, /belongs to alice/],
       ["device renew pos alice --qr", /--new-key/],
+      [`device renew pos alice --new-key --public-key ${KEY} --output -`, /cannot be combined/],
       ["device rm pos alise", /no device "alise"/],
       ["device disable pos", /still has devices/],
       ["network rm pos", /agent device disable pos/],

@@ -79,6 +79,12 @@ const renew = command("renew", {
     ...fileOptions,
   },
   run: async (ports, { runDir, network, name, lifetimeMs, newKey, ...options }) => {
+    if (newKey && options.publicKey !== undefined) {
+      throw new CommandError(
+        EXIT_CODES.usage,
+        "--new-key cannot be combined with --public-key.\nUse --new-key to generate a key, or --public-key to supply one",
+      );
+    }
     const issuesFile = newKey || options.publicKey !== undefined;
     if (!issuesFile && (options.qr || options.output !== undefined)) {
       throw new CommandError(
