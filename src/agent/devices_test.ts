@@ -200,7 +200,7 @@ Deno.test("after a move, rm also needs the former host, until that is removed", 
     facts.hostname === "host2" ? { problem: "it is away" } : {};
   assert.match(
     (await scene.run("device enable pos --node host3")).stderr,
-    /host2 has not confirmed[^]*Point vpn.example.com at host3/,
+    /host2 has not confirmed[^]*Blocks do not move[^]*Point vpn.example.com at host3/,
   );
   assert.match((await scene.run("device rm pos alice")).stderr, /block pos alice` on host2/);
   await scene.must("node rm host2");

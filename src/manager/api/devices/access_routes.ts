@@ -83,7 +83,7 @@ const enable = clusterRoute({
     const warnings = [
       ...(await confirmTunnel(leader, networkId, "optional")).map(({ reason }) => reason),
       ...exposureWarnings(views),
-      ...hasMoved ? [moveWarning(views)] : [],
+      ...hasMoved ? moveWarnings(views) : [],
       ...staleFileWarnings(views.network.name, views.stale()),
     ];
     return { body: { ...views.access(), warnings } };
@@ -216,6 +216,9 @@ function exposureWarnings({ network, devices: { gateway } }: DeviceViews): strin
   ];
 }
 
-function moveWarning({ host, devices: { gateway } }: DeviceViews): string {
-  return `Point ${gateway.publicHost} at ${host?.facts.hostname}. Users must then turn their tunnels off and on.`;
+function moveWarnings({ host, devices: { gateway } }: DeviceViews): string[] {
+  return [
+    "Blocks do not move with the tunnel. If you blocked a device on the old host, remove it now with `agent device rm`.",
+    `Point ${gateway.publicHost} at ${host?.facts.hostname}. Users must then turn their tunnels off and on.`,
+  ];
 }
