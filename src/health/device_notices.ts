@@ -79,7 +79,7 @@ function* expiryNotices(
     subject: "devices",
     tone: "warn",
     title: `Access to ${networkName} ${what} for ${namesOf(some)}`,
-    text: `${text} A renewed device keeps its file.`,
+    text: some === groups.restored ? text : `${text} A renewed device keeps its file.`,
     command: renewCommand(networkName, some),
   });
   const { restored, expired, expiring } = groups;
@@ -88,7 +88,8 @@ function* expiryNotices(
       restored,
       "is suspended",
       "A restore or recovery expires all devices, because it can bring back removed ones. " +
-        "Renew those that you still trust, and remove the others.",
+        "Renew those that you still trust, and remove the others. " +
+        "Add --new-key if a device's key was replaced after the backup; otherwise, its old file works again.",
     );
   }
   if (expired) yield notice(expired, "has expired", "Renew or remove each device.");

@@ -30,7 +30,7 @@ Deno.test("devices that a restore has expired share one notice", () => {
   const restored = { expiresAt: new Date(0).toISOString(), state: "expired", stale: ["key"] };
   assert.match(
     said([device("bob", restored), device("alice", restored)]),
-    /^warn: .*suspended for alice and bob\. A restore.* renew pos DEVICE$/,
+    /^warn: .*suspended for alice and bob\. A restore.*--new-key.* renew pos DEVICE$/,
   );
 });
 
