@@ -317,3 +317,16 @@ Deno.test("a refused connection suggests a rule for the device, and never one fo
     "No rule can allow a connection to a device",
   ]);
 });
+
+Deno.test("a rule for connections to a device's address gets a warning", async () => {
+  await using scene = await pos(ENABLE);
+  for (
+    const [ends, warns] of [["any --to 10.63.0.1", true], ["any --to 10.63.0.0/16", false], [
+      "10.63.0.1 --to any",
+      false,
+    ]]
+  ) {
+    const output = await scene.must(`rule add pos --from ${ends} --json`);
+    assert.equal(output.includes("accept no connections"), warns, ends);
+  }
+});

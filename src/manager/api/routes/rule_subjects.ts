@@ -120,6 +120,9 @@ export class RuleSubjects {
     if (end.kind === "outside") {
       return this.#outsideWarning(end, side === "to" ? "egress" : "ingress");
     }
+    if (end.kind === "subnet" && side === "to" && this.#isInDeviceRange(end.prefix)) {
+      return `${end.prefix} is in the device range, and devices accept no connections.`;
+    }
     if (end.kind === "subnet") return this.#subnetWarning(end.prefix, side, rule.protocol);
     if (end.kind === "host") {
       if (this.#attachedHosts.has(end.nodeId)) return null;
@@ -140,6 +143,13 @@ export class RuleSubjects {
     }
     if (holders.some(({ nodeId }) => this.isTrusted(rule, nodeId))) return null;
     return `No workload named ${end.name} is on a host that the rule trusts.`;
+  }
+
+  #isInDeviceRange(prefix: string): boolean {
+    const gateway = this.#state.devices.get(this.#network?.id ?? "")?.gateway;
+    if (gateway === undefined) return false;
+    const [range, { address, prefixLength }] = [Cidr.parse(gateway.range), Cidr.parse(prefix)];
+    return range.contains(address) && prefixLength >= range.prefixLength;
   }
 
   #deviceWarning(selector: string): string | null {
