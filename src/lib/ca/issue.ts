@@ -1,12 +1,13 @@
 import type { JsonGeneralName } from "@peculiar/x509";
 import { type Bytes, type Id, type IpAddress, isId, plainTime, type Role } from "../../base/mod.ts";
+import { readCertificate } from "./encoding/certificate.ts";
 import { PeerRejectedError, RootRejectedError } from "./errors.ts";
 import { formatMemberUri, managerServerName } from "./identity.ts";
 import { formatSerial, isP256 } from "./profile.ts";
 import { BACKDATE_MS, SECOND_MS, wholeSecond } from "./renewal.ts";
 import { readRoot } from "./roots/root.ts";
 import { derOf, importRootKey, keyIdOf, loadX509, nameOf, P256_SHA256 } from "./signing.ts";
-import { verifyPeer } from "./verification/verify.ts";
+import { type PeerIdentity, spkiHashOf, verifyPeer } from "./verification/verify.ts";
 
 /** Options of {@linkcode issue}. */
 export interface IssueOptions {
@@ -37,7 +38,7 @@ export interface IssueOptions {
  * `lifetimeMs` after it, both in whole seconds, and no longer than the root. Only managers may be servers.
  *
  * Read the facts for the record (serial number, key hash, notAfter) from the result with
- * {@linkcode verifyPeer}: they differ slightly from the options.
+ * {@linkcode readIssued}: they differ slightly from the options.
  *
  * @throws {RootRejectedError} when `root` is not a root of `clusterId`, or is outside its validity period
  * @throws {TypeError} when an id is not valid, the public key is not P-256, or `rootKey` is not the root's
@@ -79,6 +80,14 @@ export async function issue(options: IssueOptions): Promise<Bytes> {
     ],
   });
   return checked(derOf(written), options);
+}
+
+/** Reads a result of {@linkcode issue}, which has verified it already. Never use it for a peer's certificate. */
+export function readIssued(
+  der: Uint8Array,
+): Pick<PeerIdentity, "serial" | "spkiHash" | "notAfterMs"> {
+  const { serial, notAfterMs } = readCertificate(der);
+  return { serial, spkiHash: spkiHashOf(der), notAfterMs };
 }
 
 /** Checks a new certificate as members do. This finds a root of a different cluster, and a wrong root key. */

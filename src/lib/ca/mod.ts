@@ -52,7 +52,7 @@ export {
 } from "./errors.ts";
 export { externalRootCommand, readExternalRoot } from "./roots/external_root.ts";
 export { formatMemberUri, managerServerName, type Member, parseMemberUri } from "./identity.ts";
-export { issue, type IssueOptions } from "./issue.ts";
+export { issue, type IssueOptions, readIssued } from "./issue.ts";
 
 export {
   certificateToPem,

@@ -1,11 +1,11 @@
-import { decodeBase64url, encodeBase64url, RepeatingTask } from "../../base/mod.ts";
+import { decodeBase64url, encodeBase64url, type Id, RepeatingTask } from "../../base/mod.ts";
 import { digestOfRoots, type Trust } from "../../lib/ca/mod.ts";
 import { systemClock } from "../../lib/sys/mod.ts";
 import type { Dialer, Listener } from "../../lib/tls/mod.ts";
 import type { Authority } from "../../model/mod.ts";
 import type { Applied, ClusterState } from "../state/mod.ts";
 
-/** How long connections with a retired key may stay open. One check then covers many keys. */
+/** How long connections with a retired key may stay open. Their pending requests can finish meanwhile. */
 const RECHECK_MS = 1_000;
 /** Maximum number of callers that are asked for their roots at a time: any stranger can be one. */
 const MAX_ASKED = 4;
@@ -17,7 +17,10 @@ const MAX_ASKED = 4;
 export class ManagerTrust {
   readonly #state: () => ClusterState;
   readonly #dialer: Dialer;
-  readonly #rechecks = new RepeatingTask(systemClock, () => this.#listener?.recheck());
+  readonly #rechecks = new RepeatingTask(systemClock, () => this.#recheck());
+  /** Members whose connections the next recheck covers. */
+  readonly #rekeyed = new Set<Id>();
+  #hasNewAuthority = false;
   readonly #asked = new Set<string>();
   #listener: Listener | null = null;
   #ofHost: Trust;
@@ -64,9 +67,11 @@ export class ManagerTrust {
 
   /** Entries or a snapshot were applied. */
   onApplied(results: readonly Applied[]): void {
-    if (results.some(({ changed }) => changed.authority === "changed")) {
-      this.#rechecks.later(RECHECK_MS);
+    for (const { changed } of results) {
+      this.#hasNewAuthority ||= changed.authority === "changed";
+      for (const id of changed.rekeyedNodes ?? []) this.#rekeyed.add(id);
     }
+    if (this.#hasNewAuthority || this.#rekeyed.size > 0) this.#rechecks.later(RECHECK_MS);
     const state = this.#state();
     // A snapshot does not say what it has changed.
     if (!state.exists || this.#authority === state.authority) return;
@@ -86,6 +91,14 @@ export class ManagerTrust {
 
   close(): void {
     this.#rechecks.close();
+  }
+
+  /** A root rotation retires a key of every member. Checking all connections for each would take quadratic time. */
+  #recheck(): void {
+    if (this.#hasNewAuthority) this.#listener?.recheck();
+    else for (const id of this.#rekeyed) this.#listener?.recheckPeer(id);
+    this.#hasNewAuthority = false;
+    this.#rekeyed.clear();
   }
 
   #update(): void {

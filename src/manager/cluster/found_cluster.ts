@@ -82,7 +82,7 @@ export async function foundCluster(options: FoundOptions): Promise<Founded> {
         labels: {},
         ...placeOf(options.place ?? {}),
         facts,
-        certificate: recordOf(certificate, { clusterId, roots: [root.certificate] }, nowMs),
+        certificate: recordOf(certificate),
       },
     },
   }, {

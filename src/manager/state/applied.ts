@@ -12,9 +12,11 @@ export interface ChangeSet {
   readonly removedNodes: ReadonlySet<Id>;
   /** Members that have a new role. */
   readonly reroledNodes: ReadonlySet<Id>;
+  /** Members whose previous key was retired. Absent: none. */
+  readonly rekeyedNodes?: readonly Id[];
   /** Any setting. */
   readonly settings: "changed" | "same";
-  /** Roots, their key, or a member's key that was retired. */
+  /** The roots, or their key. */
   readonly authority: "changed" | "same";
   /** The set of managers, or the address of a manager. */
   readonly managers: "changed" | "same";
@@ -39,6 +41,7 @@ export function changeSetOf(touched: Touched): ChangeSet {
     ...(touched.patientNodes && { patientNodes: touched.patientNodes }),
     removedNodes: new Set(touched.removedNodes ?? []),
     reroledNodes: new Set(touched.reroledNodes ?? []),
+    ...(touched.rekeyedNodes && { rekeyedNodes: touched.rekeyedNodes }),
     settings: touched.settings ? "changed" : "same",
     authority: touched.authority ? "changed" : "same",
     managers: touched.managers ? "changed" : "same",

@@ -10,6 +10,7 @@ export interface Touched {
   readonly patientNodes?: ReadonlySet<Id>;
   readonly removedNodes?: readonly Id[];
   readonly reroledNodes?: readonly Id[];
+  readonly rekeyedNodes?: readonly Id[];
   readonly settings?: true;
   readonly authority?: true;
   readonly managers?: true;

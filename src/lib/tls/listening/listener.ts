@@ -199,6 +199,12 @@ export class Listener {
     this.#recheckSome();
   }
 
+  /** As {@linkcode Listener.recheck}, for the connections of one member. */
+  recheckPeer(nodeId: Id): void {
+    for (const guest of this.#byId.of(nodeId)) this.#unchecked.add(guest);
+    this.#recheckSome();
+  }
+
   #recheckSome(): void {
     for (const guest of this.#unchecked) {
       if (!this.#rechecks.hasRoom) return;

@@ -13,9 +13,8 @@ import {
   type CheckedCsr,
   CsrRejectedError,
   issue,
+  readIssued,
   RootRejectedError,
-  type Trust,
-  verifyPeer,
 } from "../../../lib/ca/mod.ts";
 import type { CertificateRecord } from "../../../model/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
@@ -82,13 +81,11 @@ export class Issuer {
       if (!(error instanceof RootRejectedError)) throw error;
       throw new RejectedError({ code: "clock-skewed", message: error.message });
     });
-    const record = recordOf(certificate, { clusterId: state.clusterId, roots: [root] }, nowMs);
-    return { ...record, rootNumber };
+    return { ...recordOf(certificate), rootNumber };
   }
 }
 
 /** The record of a certificate that was just signed, read from the certificate itself. */
-export function recordOf(certificate: Bytes, trust: Trust, nowMs: number): CertificateRecord {
-  const { serial, spkiHash, notAfterMs } = verifyPeer(certificate, trust, nowMs);
-  return { serial, spkiHash, notAfterMs, certificate: encodeBase64url(certificate) };
+export function recordOf(certificate: Bytes): CertificateRecord {
+  return { ...readIssued(certificate), certificate: encodeBase64url(certificate) };
 }

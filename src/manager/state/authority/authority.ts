@@ -97,7 +97,7 @@ export const retireKey: Decide<"node.retire-key"> = (tables, { id, serial }) => 
       // The node's revision stays, so that a person's change of the node does not fail.
       tables.putNode({ ...node, certificates: [newest] });
       const managers = node.role === "manager" && { managers: true as const };
-      return { value: { id }, touched: { authority: true, ...managers } };
+      return { value: { id }, touched: { rekeyedNodes: [node.id], ...managers } };
     },
   };
 };
