@@ -26,6 +26,7 @@ import {
 } from "../lib/tls/mod.ts";
 import {
   KnownManagers,
+  LeaderPolls,
   ManagerTrust,
   principalOf,
   standingOf,
@@ -97,6 +98,7 @@ export class Manager implements OwnLeader {
   #app: ClusterApp | null = null;
   #listener: Listener | null = null;
   readonly #trust: ManagerTrust;
+  readonly #polls = new LeaderPolls(systemClock);
 
   private constructor(parts: Parts, trust: Trust, programs: ProgramStore) {
     this.#parts = parts;
@@ -113,6 +115,7 @@ export class Manager implements OwnLeader {
       onRemoved: (ids) => void systemClock.schedule(LAST_WORDS_MS, () => this.#endPeers(ids)),
     });
     store.watch((results) => this.#trust.onApplied(results));
+    store.watchLeader((id) => this.#polls.setLeader(id));
   }
 
   /** @throws {DataLostError} when the disk has lost acknowledged data */
@@ -267,6 +270,7 @@ export class Manager implements OwnLeader {
     await store.close();
     await this.#plane.close();
     this.#trust.close();
+    this.#polls.close();
     streams.close();
     await this.#listener?.close({ graceMs: GRACE_MS });
     dialer.closeAll();
@@ -300,8 +304,8 @@ export class Manager implements OwnLeader {
       isToldOfKey: ({ role, spkiHash }) =>
         ["manager", "worker"].includes(role) &&
         this.#plane.state.nodeBySpki(spkiHash) === undefined,
-      handle: (request, peer) =>
-        app.fetch(request, {
+      handle: (request, peer, standing) =>
+        this.#polls.serve(request, standing) ?? app.fetch(request, {
           principal: principalOf(this.#plane.state, peer),
           address: peer.address,
         }).then((response) => known.describe(request, response, store.leader?.id)),

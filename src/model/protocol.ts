@@ -280,6 +280,8 @@ export interface ReportReply {
   readonly networksDigest?: string | undefined;
   /** A node that loses its stream comes back after a random part of this time. Absent: at once. */
   readonly spreadMs?: number | undefined;
+  /** True if the node should keep a long poll open at each follower, to learn of elections. */
+  readonly watchElections?: boolean | undefined;
   /** Absent: there is nothing to do, and no rollout runs. */
   readonly upgrade?: UpgradeOrder | undefined;
 }

@@ -111,6 +111,7 @@ export const Level = {
    * - The wording of a rejection no longer counts towards a worker's quota of remembered responses.
    * - The leader can ask a host for its log.
    * - The order of a check can limit its ways, and the answer to a report names the host's unchecked networks.
+   * - Followers hold a long poll of each host, and answer it when the leader changes.
    * - A host on a slow line asks for more time between its reports.
    * - Tunnels copy the inner DSCP to the outer header, unless the setting `copyDscp` is `off`.
    * - A host reports the loss, round trip and public address of its line.

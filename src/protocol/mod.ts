@@ -271,6 +271,7 @@ export {
   QUICK_PACE,
   spreadMsOf,
   streamTimes,
+  watchesElections,
 } from "./pace.ts";
 export { LOG_LIMITS, questionIn, QUESTIONS, type QuestionWay } from "./questions.ts";
 export { ageMs, clockSkew, dateMs } from "./time.ts";

@@ -65,6 +65,17 @@ export function spreadMsOf(pace: HostPace, members: number): number {
   return Math.max(0, Math.min(neededMs, 1.5 * pace.reportMs));
 }
 
+/**
+ * Whether a host keeps a long poll open at each follower. It would add about half to a metered host's traffic, and two managers
+ * cannot replace a failed leader.
+ */
+export function watchesElections(
+  node: Pick<Node, "role" | "labels">,
+  cluster: { readonly level: number; readonly managers: number },
+): boolean {
+  return cluster.level >= Level.unattended && cluster.managers > 2 && !isMetered(node);
+}
+
 /** What a host makes of the time between two heartbeats. */
 export function streamTimes(heartbeatMs: number): {
   /** How long the stream may be silent before the kernel probes it. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Level } from "./levels.ts";
-import { namedTimeMs, paceOf, QUICK_PACE, streamTimes } from "./pace.ts";
+import { namedTimeMs, paceOf, QUICK_PACE, streamTimes, watchesElections } from "./pace.ts";
 
 const worker = { role: "worker", labels: {}, facts: { featureLevel: Level.scale } } as const;
 const metered = { ...worker, labels: { "agent.link": "metered" } };
@@ -26,6 +26,14 @@ Deno.test("managers, older hosts, and clusters with an older manager keep the qu
   assert.equal(paceOf({ ...metered, role: "manager" }, clusterOf(5_000)), QUICK_PACE);
   assert.equal(paceOf({ ...metered, facts: { featureLevel: 6 } }, clusterOf(5_000)), QUICK_PACE);
   assert.equal(paceOf(metered, clusterOf(5_000, 6)), QUICK_PACE);
+});
+
+Deno.test("only unmetered hosts poll followers, and only those of three or more current managers", () => {
+  const cluster = { level: Level.unattended, managers: 3 };
+  assert(watchesElections(worker, cluster));
+  assert(!watchesElections(metered, cluster));
+  assert(!watchesElections(worker, { ...cluster, managers: 2 }));
+  assert(!watchesElections(worker, { ...cluster, level: Level.fleets }));
 });
 
 Deno.test("no leader can make a host hurry, or wait without end", () => {

@@ -56,6 +56,8 @@ export interface LeaderCheckOptions {
   readonly headers: () => Readonly<Record<string, string>>;
   /** Further time that a manager gets for an answer. */
   readonly slackMs: () => number;
+  /** Addresses of managers that have reported the election of this one, and can be asked without a handshake. */
+  readonly connectedWitnessesOf: (id: Id) => readonly string[];
 }
 
 /**
@@ -90,6 +92,11 @@ export class LeaderCheck {
     unknown: readonly string[],
   ): Promise<Finding> {
     if (known.length === 0) return { verdict: "confirmed", named: null };
+    const connected = claimant.refuses ? [] : this.#options.connectedWitnessesOf(claimant.id);
+    if (connected.length > 0 && await this.#isConfirmedAt(connected, claimant)) {
+      this.#sinceMs.clear();
+      return { verdict: "confirmed", named: null };
+    }
     const replies: Reply[] = [];
     const enough = Promise.withResolvers<void>();
     const asked = [...known, ...unknown].map(async (address) => {
@@ -104,6 +111,14 @@ export class LeaderCheck {
     if (verdict === "confirmed") this.#sinceMs.clear();
     const named = replies.find(({ says, named }) => says !== "yes" && named)?.named ?? null;
     return { verdict, named };
+  }
+
+  /** Asks on open connections. Only a majority on record counts here; anything less is left to the full check. */
+  async #isConfirmedAt(addresses: readonly string[], claimant: Claimant): Promise<boolean> {
+    const replies = await Promise.all(
+      addresses.map((address) => this.#askOnce(address, claimant, "pooled")),
+    );
+    return this.#suffice(claimant, witnessesOf(replies, "yes"));
   }
 
   #suffice(claimant: Claimant, witnesses: readonly Id[]): boolean {
@@ -144,7 +159,11 @@ export class LeaderCheck {
     return own.says === "unclear" && own.witness !== undefined ? own : reply;
   }
 
-  async #askOnce(address: string, claimant: Claimant): Promise<Reply> {
+  async #askOnce(
+    address: string,
+    claimant: Claimant,
+    connection: "fresh" | "pooled" = "fresh",
+  ): Promise<Reply> {
     const { dialer, keys, headers, slackMs } = this.#options;
     try {
       const answer = await dialer.request({
@@ -153,7 +172,7 @@ export class LeaderCheck {
         address,
         headers: headers(),
         // A node with an expired certificate is recognized by its key, which only a full handshake proves.
-        freshConnection: true,
+        freshConnection: connection === "fresh",
       });
       const { peer } = answer;
       // The claimant may answer at several addresses, but it cannot confirm itself.

@@ -15,6 +15,7 @@ import {
   ManagerRoutes,
   NodeError,
 } from "../../protocol/trust/mod.ts";
+import { ElectionWatch } from "./election/election_watch.ts";
 import { type Claimant, LeaderCheck } from "./leader_check.ts";
 import { LeaderChoice } from "./leader_choice.ts";
 import { LeaderWatch } from "./leader_watch.ts";
@@ -104,6 +105,9 @@ export class LeaderLink {
   readonly #dialFailures = new DialFailures();
   readonly #choice: LeaderChoice;
   readonly #watch: LeaderWatch;
+  readonly #elections: ElectionWatch;
+  /** Aborts when the followers report a new leader, which ends the pauses between tries. */
+  #elected = new AbortController();
   readonly #slowLink: SlowLink;
   /** The stream that was opened last, until it is closed. */
   #stream: LeaderStream | null = null;
@@ -121,13 +125,26 @@ export class LeaderLink {
     const { dialer, keys, clock, onConfirmed = () => {} } = options;
     const slackMs = () => this.returns.slackMs + this.slackMs;
     const ports = { dialer, keys, clock, slackMs, headers: () => this.#headers() };
+    const othersThan = (address: string) => this.#managers.othersThan(address);
+    this.#elections = new ElectionWatch({
+      ...ports,
+      othersThan,
+      random: options.random,
+      spreadMs: () => this.returns.spreadMs,
+      onElected: (winner) => this.#moveTo(winner),
+    });
     this.#watch = new LeaderWatch({
       ...ports,
-      othersThan: (address) => this.#managers.othersThan(address),
+      othersThan,
+      searchDelayMs: (address) => this.#elections.searchDelayMs(address),
       adopt: (claimant) => this.#adopt(claimant),
     });
     this.#choice = new LeaderChoice({
-      check: new LeaderCheck({ ...ports, routes: this.routes }),
+      check: new LeaderCheck({
+        ...ports,
+        routes: this.routes,
+        connectedWitnessesOf: (id) => this.#elections.witnessesOf(id),
+      }),
       clock,
       managersToAsk: ({ address }) => this.#managers.witnessesOf(address),
       onConfirmed,
@@ -164,6 +181,11 @@ export class LeaderLink {
     return this.#choice.isConfirmed;
   }
 
+  /** Whether to poll the followers for elections, as the leader has last said. */
+  set watchesElections(isWanted: boolean) {
+    this.#elections.isEnabled = isWanted;
+  }
+
   /** Adds an address at which there may be an unknown manager: it is asked, too, if no leader is found. */
   consider(address: string): void {
     this.#managers.consider(address);
@@ -174,12 +196,14 @@ export class LeaderLink {
     const oldAddress = this.#managers.relocate(manager);
     if (oldAddress === null) return false;
     if (this.#leader === oldAddress) this.#leader = manager.address;
+    this.#elections.update();
     return true;
   }
 
   /** Replaces the known managers, for example when a leader has named them. */
   setManagers(managers: readonly ManagerPlace[]): void {
     this.#managers.replace(managers);
+    this.#elections.update();
   }
 
   /**
@@ -188,6 +212,7 @@ export class LeaderLink {
    */
   avoid(address: string): void {
     this.#managers.avoid(address);
+    this.#elections.close();
     if (this.#leader === address) this.#leader = null;
   }
 
@@ -241,6 +266,9 @@ export class LeaderLink {
       this.returns.streamEnded();
     };
     const opened = { address: found.address, stream: { ...found.stream, close } };
+    if (!this.#closing.signal.aborted) {
+      this.#elections.follow({ id: found.peer.id, address: found.address });
+    }
     return this.#stream = opened;
   }
 
@@ -248,6 +276,7 @@ export class LeaderLink {
   close(): void {
     this.#closing.abort(new NodeError("unavailable", "The agent is stopping"));
     this.returns.hurry();
+    this.#elections.close();
     this.#options.keys.close();
   }
 
@@ -297,8 +326,9 @@ export class LeaderLink {
     // The more hosts there are, the less each may ask of the managers.
     const longestPauseMs = Math.max(askedPauseMs ?? LONGEST_PAUSE_MS, spreadMs / 40);
     const patienceMs = longestPauseMs + spreadMs / 4;
-    const slowEndMs = clock.monotonicMs() + slowDeadlineMs;
-    let endMs = clock.monotonicMs() + deadlineMs + slackMs;
+    const beganMs = clock.monotonicMs();
+    const slowEndMs = beganMs + slowDeadlineMs;
+    let endMs = beganMs + deadlineMs + slackMs;
     let longestTryMs = TRY_TIMEOUT_MS + slackMs;
     const pauses = new Backoff({ firstMs: FIRST_PAUSE_MS, longestMs: longestPauseMs });
     let isRedirected = false;
@@ -314,6 +344,7 @@ export class LeaderLink {
       // A try at the named leader does not use up a turn: it may be dead while all others still name it.
       const address = this.#leader ?? this.#managers.at(turn++, among);
       const adoptions = this.#adoptions;
+      const elected = this.#elected.signal;
       const triedAtMs = clock.monotonicMs();
       const leftMs = endMs - triedAtMs;
       let failure: Error;
@@ -379,15 +410,28 @@ export class LeaderLink {
           endMs = Math.max(endMs, Math.min(slowEndMs, clock.monotonicMs() + longestTryMs));
         }
         const isBusy = isSlow || (error.code === "timeout" && this.#watch.isBusy(address));
-        if (this.#leader === address && !isBusy) this.#leader = null;
-        else if (this.#leader !== null) pauses.reset();
+        // A search during the election would cost handshakes, and find nothing.
+        const awaitsElection = clock.monotonicMs() - beganMs <
+          Math.min(this.#elections.searchDelayMs(address), deadlineMs / 2);
+        if (this.#leader === address && !isBusy && !awaitsElection) this.#leader = null;
+        else if (this.#leader !== null && !awaitsElection) pauses.reset();
         failure = this.#dialFailures.mostTelling(error);
         isRedirected = false;
       }
       this.#pace.failure = failure;
       if (clock.monotonicMs() + pauses.ms >= endMs) throw noLeader(rejection ?? failure);
-      await pause(clock, pauses.nextJittered(random), signal);
+      await pause(clock, pauses.nextJittered(random), AbortSignal.any([signal, elected]));
     }
+  }
+
+  /** Sends all requests and the stream to the winner of an election. Its answers are checked like those of any claimant. */
+  #moveTo({ id, address }: ManagerAddress): void {
+    this.#options.logger.info("The managers report a new leader", { address });
+    this.#leader = address;
+    this.#watch.moveTo(address);
+    if (this.#stream?.stream.peer.id !== id) this.#stream?.stream.close();
+    this.#elected.abort();
+    this.#elected = new AbortController();
   }
 
   /** Takes the claimant as the leader, if this node accepts it. */

@@ -3,16 +3,14 @@ import { type Claimant, type LeaderCheckOptions, READINESS } from "./leader_chec
 
 /** Minimum time between two questions to one manager, however many requests wait. */
 const MIN_INTERVAL_MS = 50;
-/**
- * How long a manager is left alone for each millisecond that its answer took beyond that interval and the round trip, and the longest such rest.
- * On starved cores every request is late, and the questions would cost as much as the requests.
- */
-const REST = { factor: 8, longestMs: 2_000 } as const;
 /** How long after its last answer a leader counts as busy, and not as silent. */
 const BUSY_MS = 1_000;
 
 /** Ports and callbacks of {@linkcode LeaderWatch}. */
-export interface LeaderWatchOptions extends Omit<LeaderCheckOptions, "keys" | "routes"> {
+export interface LeaderWatchOptions
+  extends Omit<LeaderCheckOptions, "keys" | "routes" | "connectedWitnessesOf"> {
+  /** How long to wait for the followers to report an election, before they are asked. */
+  readonly searchDelayMs: (address: string) => number;
   /** Addresses of the managers other than the one at this address. */
   readonly othersThan: (address: string) => readonly string[];
   /** A manager answers as the leader. Resolves with whether this node accepts it. */
@@ -23,6 +21,8 @@ export interface LeaderWatchOptions extends Omit<LeaderCheckOptions, "keys" | "r
  * Ends requests that wait at a manager which has died without a word, as after a power cut. Silence alone does
  * not tell such a manager from a busy one. So a request waits on until a different manager has proved that it
  * leads. Sending it to several managers instead would double the work of a leader that is busy already.
+ *
+ * Normally `ElectionWatch` reports the new leader. Asking the other managers is the fallback.
  */
 export class LeaderWatch {
   readonly #options: LeaderWatchOptions;
@@ -32,8 +32,6 @@ export class LeaderWatch {
   readonly #nextAtMs = new Map<string, number>();
   /** The last answer of a leader, with its monotonic time. */
   #answered = { address: "", atMs: 0 };
-  /** The time of the quickest answer so far. Distance delays every answer, and load only some. */
-  #roundTripMs = Infinity;
 
   constructor(options: LeaderWatchOptions) {
     this.#options = options;
@@ -51,7 +49,7 @@ export class LeaderWatch {
   }
 
   /**
-   * Sends a request. After `patienceMs` without any answer, it asks the other managers whether they lead, twice
+   * Sends a request. After `patienceMs` and the search delay without any answer, it asks the other managers whether they lead, twice
    * in each `patienceMs`, and less often the longer it has waited.
    *
    * @throws {TlsDialError} `closed` when one of them does; otherwise what `ask` throws
@@ -61,41 +59,40 @@ export class LeaderWatch {
     patienceMs: number,
     ask: (request: DialRequest) => Promise<Answer>,
   ): Promise<Answer> {
-    const { clock, othersThan } = this.#options;
+    const { clock, othersThan, searchDelayMs } = this.#options;
     const replaced = new AbortController();
     const look = () => {
-      if (!this.isBusy(request.address, patienceMs)) {
+      const waitedMs = clock.monotonicMs() - beganMs;
+      if (waitedMs >= searchDelayMs(request.address) && !this.isBusy(request.address, patienceMs)) {
         for (const other of othersThan(request.address)) void this.#probe(other);
       }
-      cancel = clock.schedule(Math.max(patienceMs / 2, (clock.monotonicMs() - beganMs) / 8), look);
+      cancel = clock.schedule(Math.max(patienceMs / 2, waitedMs / 8), look);
     };
     const beganMs = clock.monotonicMs();
     let cancel = clock.schedule(patienceMs, look);
     this.#waiting.set(replaced, request.address);
     try {
       const signal = AbortSignal.any([request.signal, replaced.signal]);
-      const answer = await ask({ ...request, signal });
-      this.#noteTime(beganMs);
-      return answer;
+      return await ask({ ...request, signal });
     } finally {
       cancel();
       this.#waiting.delete(replaced);
     }
   }
 
-  /** An answer has come. Returns how much longer than the round trip it took. */
-  #noteTime(askedAtMs: number): number {
-    const tookMs = this.#options.clock.monotonicMs() - askedAtMs;
-    this.#roundTripMs = Math.min(this.#roundTripMs, tookMs);
-    return tookMs - this.#roundTripMs;
+  /** Aborts the requests that wait at any manager but the new leader at this address. */
+  moveTo(address: string): void {
+    for (const [request, silent] of this.#waiting) {
+      if (silent === address) continue;
+      const message = `${silent} is unreachable, and ${address} is now the leader`;
+      request.abort(new TlsDialError("closed", silent, message));
+    }
   }
 
   async #probe(address: string): Promise<void> {
     const { dialer, clock, headers, adopt, slackMs } = this.#options;
     if (clock.monotonicMs() < (this.#nextAtMs.get(address) ?? 0)) return;
     this.#nextAtMs.set(address, Infinity);
-    const askedAtMs = clock.monotonicMs();
-    let restMs = 0;
     try {
       const timeoutMs = READINESS.timeoutMs + slackMs();
       const { status, peer } = await dialer.request({
@@ -104,23 +101,11 @@ export class LeaderWatch {
         address,
         headers: headers(),
       });
-      restMs = REST.factor * (this.#noteTime(askedAtMs) - MIN_INTERVAL_MS);
-      if (status !== 200 || !await adopt({ ...peer, address, refuses: false })) return;
-      for (const [request, silent] of this.#waiting) {
-        if (silent === address) continue;
-        request.abort(
-          new TlsDialError(
-            "closed",
-            silent,
-            `${silent} is unreachable, and ${address} is now the leader`,
-          ),
-        );
-      }
+      if (status === 200 && await adopt({ ...peer, address, refuses: false })) this.moveTo(address);
     } catch (error) {
       if (!(error instanceof TlsDialError)) throw error;
     } finally {
-      const pauseMs = Math.max(MIN_INTERVAL_MS, Math.min(restMs, REST.longestMs));
-      this.#nextAtMs.set(address, clock.monotonicMs() + pauseMs);
+      this.#nextAtMs.set(address, clock.monotonicMs() + MIN_INTERVAL_MS);
     }
   }
 }

@@ -176,6 +176,7 @@ export class Reporter {
       this.#nextMs = namedTimeMs(reply.nextReportMs, QUICK_PACE.reportMs);
       this.#networksDigest = reply.networksDigest ?? null;
       this.#options.link.returns.spreadMs = reply.spreadMs ?? 0;
+      this.#options.link.watchesElections = reply.watchElections === true;
       this.#meter = reply.wantsRates ? this.#meter ?? new RateMeter() : null;
       this.#setLevel(reply.level ?? UNNAMED_LEVEL);
       // The leader must learn of a growing queue before it misses a report. At a slow pace there is time enough.
@@ -293,6 +294,7 @@ function replyOf(value: unknown): ReportReply {
     keepsOldAddresses: reply?.keepsOldAddresses === true,
     awaitsProof: reply?.awaitsProof === true,
     wantsRates,
+    watchElections: reply?.watchElections === true,
     level: typeof reply?.level === "number" ? reply.level : undefined,
     credentials: credentialsOf(reply?.credentials),
     upgrade: upgradeOf(reply?.upgrade),

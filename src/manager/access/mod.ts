@@ -1,6 +1,7 @@
 /**
  * Whom a manager lets in. A peer is known by its certificate and the state together: either alone is not enough.
  * {@linkcode KnownManagers} says which peers are managers, and {@linkcode ManagerTrust} which roots are trusted.
+ * {@linkcode LeaderPolls} tells members of elections.
  *
  * ```ts
  * import type { PeerInfo } from "../../lib/tls/mod.ts";
@@ -13,5 +14,6 @@
  * @module
  */
 export { KnownManagers } from "./known_managers.ts";
+export { LeaderPolls } from "./leader_polls.ts";
 export { ManagerTrust } from "./manager_trust.ts";
 export { principalOf, standingOf, standingOfManager } from "./standing.ts";

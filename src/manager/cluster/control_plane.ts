@@ -147,7 +147,7 @@ export class ControlPlane implements Control {
     for (const { changed: { removedNodes, reroledNodes } } of results) {
       for (const nodeId of [...removedNodes, ...reroledNodes]) removed.add(nodeId);
     }
-    // A snapshot does not name removed nodes. Followers have connections only with managers and operators.
+    // A snapshot does not name removed nodes. A worker's long poll at a follower ends by itself.
     const peers = this.#peersNow();
     for (const id of this.#peers) if (!peers.has(id)) removed.add(id);
     this.#peers = peers;

@@ -45,7 +45,14 @@ import type {
   WireGuardKeys,
   WriteRequest,
 } from "../../model/mod.ts";
-import { faultIf, type HostUse, Level, sameAddresses, spreadMsOf } from "../../protocol/mod.ts";
+import {
+  faultIf,
+  type HostUse,
+  Level,
+  sameAddresses,
+  spreadMsOf,
+  watchesElections,
+} from "../../protocol/mod.ts";
 import type { DeviceFinder } from "../../protocol/trace/mod.ts";
 import type { LeaderControl, View } from "../api/mod.ts";
 import type { Applied, ClusterState } from "../state/mod.ts";
@@ -534,7 +541,16 @@ export class Leader implements LeaderControl {
     const uncheckedNetworks = this.#checks.uncheckedOf(nodeId);
     const { timeMs: stateTimeMs, steadyMs } = this.now();
     const { level } = this.#log.state;
-    const reply: ReportReply = { v: 1, stateTimeMs, steadyMs, seenBefore, faults, level };
+    const managers = this.#log.state.managers().length;
+    const reply: ReportReply = {
+      v: 1,
+      stateTimeMs,
+      steadyMs,
+      seenBefore,
+      faults,
+      level,
+      ...(watchesElections(node, { level, managers }) && { watchElections: true }),
+    };
     // The report is late, or from a copy of the machine: it does not describe the node.
     if (report.number <= seenBefore) return reply;
     if (this.#presence.record(nodeId, report) === "changed") this.#schedule.changed(nodeId);

@@ -89,6 +89,8 @@ Deno.test(
     const first = await managers.leader();
     const heard: (Leadership | null)[] = [];
     first.store.watchLeadership((leadership) => heard.push(leadership));
+    const named = [];
+    first.store.watchLeader((id) => id && named.push([id, first.store.isLeader]));
     const term = first.store.leadership?.term;
     const other = managers.all.find((manager) => manager !== first);
     assert.ok(other !== undefined && term !== undefined);
@@ -99,6 +101,7 @@ Deno.test(
     // A duty of the old term cannot write in a new one, even if the same manager leads again.
     await other.store.transferLeadership(first.id);
     await managers.leader([first]);
+    assert.deepEqual(named, [[first.id, true], [other.id, false], [first.id, true]]);
     await assert.rejects(first.store.propose(encodeUtf8("late"), { term }), NotLeaderError);
     assert.ok(!first.machine.entries.includes("late"));
   },

@@ -76,6 +76,11 @@ export interface Store<Result> {
    * leader may be deposed before it notices.
    */
   watchLeadership(listener: (leadership: Leadership | null) => void): () => void;
+  /**
+   * Calls `listener` at once, and whenever the known leader changes; with `null` during an election. This manager
+   * is named only when it has its {@linkcode Store.leadership}.
+   */
+  watchLeader(listener: (id: MemberId | null) => void): () => void;
   /** The status as this manager sees it. */
   status(): StoreStatus;
   /**

@@ -71,6 +71,10 @@ export class RaftStore<Result> implements Store<Result> {
     return this.#driver.leading.watch(listener);
   }
 
+  watchLeader(listener: (id: MemberId | null) => void): () => void {
+    return this.#driver.leading.watchLeader(listener);
+  }
+
   status(): StoreStatus {
     const { raft, disk, timing } = this.#driver;
     const snapshotIndex = disk.snapshot().index;

@@ -513,6 +513,7 @@ export const reportReply: z.ZodType<ReportReply> = modelShape("ReportReply", {
   nextReportMs: wholeNumber.optional(),
   networksDigest: digest.optional(),
   spreadMs: wholeNumber.optional(),
+  watchElections: z.boolean().optional(),
 });
 
 export const unchangedReport: z.ZodType<UnchangedReport> = modelShape("UnchangedReport", {

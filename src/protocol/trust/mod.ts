@@ -12,6 +12,7 @@
  *
  * @module
  */
+export { LEADER_POLL } from "./leader_poll.ts";
 export { ManagerKeys, type ShownKey } from "./manager_keys.ts";
 export {
   dialAddressOf,

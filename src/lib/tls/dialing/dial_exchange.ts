@@ -28,7 +28,7 @@ export function exchangeHeaders(
   { server: { host, port }, servername, agent, links, deadline }: DialWay,
   onConnected: () => void = () => {},
 ): Promise<Begun> {
-  const { method, path, body } = request;
+  const { method, path, body, probeAfterMs } = request;
   return new Promise((resolve, reject) => {
     const length = body === undefined ? {} : { "content-length": String(body.length) };
     const headers = { ...request.headers, ...length, host: servername };
@@ -40,6 +40,9 @@ export function exchangeHeaders(
     const onClose = (): void => reject(closedError(request.address));
     sent.on("error", reject);
     sent.once("socket", onConnected);
+    if (probeAfterMs !== undefined) {
+      sent.once("socket", (socket) => socket.setKeepAlive(true, probeAfterMs));
+    }
     sent.once("response", (message) => {
       sent.off("close", onClose);
       const { socket, statusCode: status = 0 } = message;

@@ -73,6 +73,8 @@ export interface DialRequest {
   readonly timeoutMs?: number;
   /** Whether to make a connection, with a full handshake, for this request alone. */
   readonly freshConnection?: boolean;
+  /** Turns on TCP keepalives after this idle time, for a request that the server holds. */
+  readonly probeAfterMs?: number;
   /**
    * Maximum size of the answer, 4 MiB by default. A longer one is cut off. For a stream: maximum size of
    * unread data.

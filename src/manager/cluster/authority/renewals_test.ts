@@ -67,7 +67,12 @@ Deno.test("the old key stays on record until the node reports the new one", sani
   await isTold(cluster, member, fresh);
   assert.deepEqual(serialsOf(cluster, member), [fresh, old]);
   clock.pass(2_000);
+  const rekeyed = [];
+  cluster.store.watch((all) =>
+    rekeyed.push(...all.flatMap((one) => one.changed.rekeyedNodes ?? []))
+  );
   assert.equal(await isTold(cluster, member, fresh), false);
+  assert.deepEqual(rekeyed, [member.id]);
   assert.deepEqual(serialsOf(cluster, member), [fresh]);
 });
 
