@@ -13,7 +13,6 @@
  *
  * @module
  */
-import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { type ClusterHost, withHosts } from "../lab/cluster/cluster.ts";
 import { leaderOf, voters } from "../lab/cluster/managers.ts";
@@ -21,7 +20,7 @@ import type { TestHost } from "../lab/hosts.ts";
 import { runLoad, tlsServer, useAllCpus } from "./load/load.ts";
 import type { LoadPlan, LoadResult, TlsServer } from "./load/load_client.ts";
 import { diskOf, fsyncsPerSecond } from "./peers/disk.ts";
-import { EtcdCluster } from "./peers/etcd.ts";
+import { EtcdCluster, etcdProgram } from "./peers/etcd.ts";
 import { median, ratioSpread, spread } from "./statistics.ts";
 
 const MANAGERS = 3;
@@ -92,12 +91,7 @@ async function startOurs(
 }
 
 async function startEtcd(hosts: readonly TestHost[], directory: string): Promise<Contender> {
-  const setup = fileURLToPath(new URL("../../scripts/setup", import.meta.url));
-  const args = ["--program", "etcd-server", "usr/bin/etcd"];
-  const { success, stdout } = await new Deno.Command(setup, { args, stderr: "inherit" }).output();
-  if (!success) throw new Error("etcd could not be had: see above");
-  const program = new TextDecoder().decode(stdout).trim();
-  const cluster = await EtcdCluster.start(hosts, { program, directory });
+  const cluster = await EtcdCluster.start(hosts, { program: await etcdProgram(), directory });
   return {
     name: "etcd",
     leader: () => cluster.leader(),

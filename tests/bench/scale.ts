@@ -6,7 +6,7 @@
  *
  * Usage: scripts/bench scale [--members N] [--managers N] [--rows NAME,…] [--idle SECONDS] [--limit SECONDS]
  *
- * The rows: failover, idle, docker, restart, endpoint, burst, rotation, restart-encrypted. The environment variable
+ * The rows: failover, cable, idle, docker, restart, endpoint, burst, rotation, restart-encrypted. The environment variable
  * `AGENT` can name the program of a release, which the managers then run. A row that takes longer than the limit ends
  * the run. The last line then has the rows before it, and the cause in `failed`.
  *
@@ -72,6 +72,17 @@ const ROWS: Readonly<Record<string, (scene: Scene) => Promise<Figures>>> = {
       failover_further_elections: loss.furtherElections,
       failover_cpu_s: loss.cpuMs / 1000,
       failover_mb: loss.mb,
+    };
+  },
+
+  async cable(scene) {
+    await pause(HURRY_MS);
+    const loss = await scene.loseLeader("cable");
+    return {
+      cable_write_s: loss.writeSeconds,
+      cable_back_s: loss.backSeconds,
+      cable_further_elections: loss.furtherElections,
+      cable_cpu_s: loss.cpuMs / 1000,
     };
   },
 
@@ -209,7 +220,8 @@ const SET_UP: typeof ROWS = {
   },
 };
 
-const chosen = values.rows?.split(",") ?? Object.keys(ROWS);
+const chosen = values.rows?.split(",") ??
+  Object.keys(ROWS).filter((name) => name !== "cable" || Number(values.managers) > 2);
 const unknown = chosen.find((name) => !Object.hasOwn(ROWS, name));
 if (unknown !== undefined) {
   throw new RangeError(`There is no row ${unknown}. There are: ${Object.keys(ROWS).join(", ")}`);
@@ -258,7 +270,7 @@ const failed = await withHosts(managerCount, async (lab, managers) => {
   await voters(managers, managers.length);
   const members = await Members.open(lab, managers, count);
   const watch = new Watch(managers, members);
-  await measureRows(new Scene(managers, members, watch), watch).finally(() => watch.close());
+  await measureRows(new Scene(lab, managers, members, watch), watch).finally(() => watch.close());
 }).catch(messageOf);
 if (failed !== undefined) say(failed);
 const sizes = { members: count, managers: managerCount };

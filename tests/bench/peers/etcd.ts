@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { fileURLToPath } from "node:url";
 import { waitFor } from "../../lab/cluster/wait.ts";
 import type { TestHost } from "../../lab/hosts.ts";
 import type { LoadPlan, TlsServer } from "../load/load_client.ts";
@@ -14,6 +15,15 @@ const KEY = "bench";
 
 /** What a client asks for, without how often. */
 type Exchange = Pick<LoadPlan, "method" | "path" | "body">;
+
+/** The path of Debian's etcd, which is fetched if necessary. */
+export async function etcdProgram(): Promise<string> {
+  const setup = fileURLToPath(new URL("../../../scripts/setup", import.meta.url));
+  const args = ["--program", "etcd-server", "usr/bin/etcd"];
+  const { success, stdout } = await new Deno.Command(setup, { args, stderr: "inherit" }).output();
+  if (!success) throw new Error("Cannot fetch etcd: see above");
+  return new TextDecoder().decode(stdout).trim();
+}
 
 export class EtcdCluster {
   readonly #hosts: readonly TestHost[];
@@ -61,13 +71,14 @@ export class EtcdCluster {
     return await waitFor("etcd to have a leader", async () => {
       for (const host of this.#hosts) {
         const { header, leader } = await this.#status(host);
-        if (leader !== undefined && leader === header.member_id) return this.#server(host);
+        if (leader !== undefined && leader === header.member_id) return this.serverOf(host);
       }
       return null;
     });
   }
 
-  #server(host: TestHost): TlsServer {
+  /** Where this member takes requests. */
+  serverOf(host: TestHost): TlsServer {
     const read = (name: string) => Deno.readTextFileSync(`${this.#directory}/${name}`);
     const identities = [{ key: read("client.key"), cert: read("client.pem") }];
     return {

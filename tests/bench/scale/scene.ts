@@ -1,6 +1,7 @@
 /** Real managers with light members, and what some work costs the leader. */
 import type { ClusterHost } from "../../lab/cluster/cluster.ts";
 import { leaderOf, voters } from "../../lab/cluster/managers.ts";
+import type { TestLab } from "../../lab/hosts.ts";
 import type { Members } from "./members.ts";
 import { forEach, places } from "./places.ts";
 import { cpuMsOf, residentMbOf } from "./processes.ts";
@@ -32,13 +33,15 @@ export class Scene {
   readonly managers: readonly ClusterHost[];
   readonly members: Members;
   readonly #watch: Watch;
+  readonly #lab: TestLab;
   /** The number of hosts on each large network. */
   readonly #sizes = new Map<string, number>();
 
-  constructor(managers: readonly ClusterHost[], members: Members, watch: Watch) {
+  constructor(lab: TestLab, managers: readonly ClusterHost[], members: Members, watch: Watch) {
     this.managers = managers;
     this.members = members;
     this.#watch = watch;
+    this.#lab = lab;
   }
 
   leader(): Promise<ClusterHost> {
@@ -80,17 +83,20 @@ export class Scene {
     await this.members.quiet();
   }
 
-  /** Kills the leader. An only manager starts again at once, one of several when all is quiet. */
-  async loseLeader(): Promise<Loss> {
+  /** Kills the leader, or pulls its cable. An only manager starts again at once, one of several when all is quiet. */
+  async loseLeader(fault: "kill" | "cable" = "kill"): Promise<Loss> {
     const { members } = this;
     const dead = await this.leader();
     const others = this.managers.filter((host) => host !== dead);
+    if (fault === "cable" && others.length < 2) throw new RangeError("it needs three managers");
+    const setLink = (state: string) =>
+      this.#lab.underlay.exec("ip", "link", "set", dead.lab.port, state);
     const cpuBefore = new Map(others.map((host) => [host, cpuMsOf(directoryOf(host))]));
     const bytesBefore = await members.receivedBytes();
     const killedAtMs = Date.now();
     const since = () => (Date.now() - killedAtMs) / 1000;
     this.#watch.kills(dead);
-    await dead.killAgent();
+    await (fault === "kill" ? dead.killAgent() : setLink("down"));
     const goneAtMs = Date.now();
     if (others.length === 0) dead.startAgent();
     await members.waitFor("a write", () => (others[0] ?? dead).createToken());
@@ -108,7 +114,8 @@ export class Scene {
       backSeconds,
       furtherElections: await termOf(this.managers) - firstTerm,
     };
-    if (others.length > 0) await dead.restartAgent();
+    if (fault === "cable") await setLink("up");
+    else if (others.length > 0) await dead.restartAgent();
     await voters(this.managers, this.managers.length);
     this.#watch.isBack(dead);
     return loss;
