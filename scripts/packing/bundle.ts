@@ -39,13 +39,24 @@ export async function bundle(entry: string, info: BuildInfo, directory: string):
   const [bundled, program] = [`${directory}/bundled`, `${directory}/program`];
   await mustRun([...bundleCommand, "--code-splitting", `--outdir=${bundled}`, entry]);
   Deno.mkdirSync(program);
-  const read = (name: string) => Deno.readTextFileSync(`${bundled}/${name}`);
+  const read = (name: string) => withLazyRequire(Deno.readTextFileSync(`${bundled}/${name}`));
   const banner = `globalThis.AGENT_BUILD=Object.freeze(${JSON.stringify(info)});\n`;
   for (const [name, text] of withStableNames(`${basename(entry, ".ts")}.js`, read)) {
     Deno.writeTextFileSync(`${program}/${name}`, name === "main.js" ? banner + text : text);
   }
   embedPage(program, await mustRun(bundlePage));
   return program;
+}
+
+/**
+ * The bundler imports `node:module` in a chunk that every command loads, although only the YAML library calls `require`.
+ * That import takes almost a third of the time of `--version`, so this defers it until the first call.
+ */
+export function withLazyRequire(text: string): string {
+  return text.replace(
+    /import\{createRequire as (\w+)\} from "node:module";/,
+    'var $1=url=>name=>globalThis.process.getBuiltinModule("node:module").createRequire(url)(name);',
+  );
 }
 
 /**

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import denoSettings from "../../deno.json" with { type: "json" };
 import npmSettings from "../../package.json" with { type: "json" };
-import { withStableNames } from "./bundle.ts";
+import { withLazyRequire, withStableNames } from "./bundle.ts";
 
 Deno.test("the modules' names do not depend on the bundler's hashes", () => {
   const renamed = (one: string, two: string) => {
@@ -19,6 +19,11 @@ Deno.test("the modules' names do not depend on the bundler's hashes", () => {
   ];
   assert.deepEqual(renamed("34WUE6YO", "SELSC2PI"), stable);
   assert.deepEqual(renamed("ZFN33AHA", "2CBQRNB3"), stable);
+});
+
+Deno.test("require works without an import of node:module", () => {
+  const text = withLazyRequire('import{createRequire as make} from "node:module";return make(url)');
+  assert.equal(new Function("url", text)(import.meta.url)("node:assert/strict"), assert);
 });
 
 Deno.test("npm installs the version that the program prints", () => {
