@@ -39,6 +39,8 @@ export class AttributeReader {
   #isNest = false;
 
   /**
+   * Starts before the first attribute.
+   *
    * @param offset where the first attribute begins, after the family's struct
    * @param view of the same bytes, if the caller has one
    */
@@ -87,34 +89,42 @@ export class AttributeReader {
     return true;
   }
 
+  /** Reads the value as a `__u8`. */
   u8(): number {
     return this.#view.getUint8(this.#value(1));
   }
 
+  /** Reads the value as a `__u16`. */
   u16(): number {
     return this.#view.getUint16(this.#value(2), true);
   }
 
+  /** Reads the value as a `__be16`. */
   u16be(): number {
     return this.#view.getUint16(this.#value(2));
   }
 
+  /** Reads the value as a `__u32`. */
   u32(): number {
     return this.#view.getUint32(this.#value(4), true);
   }
 
+  /** Reads the value as a `__be32`. */
   u32be(): number {
     return this.#view.getUint32(this.#value(4));
   }
 
+  /** Reads the value as a `__u64`. */
   u64(): bigint {
     return this.#view.getBigUint64(this.#value(8), true);
   }
 
+  /** Reads the value as a `__be64`. */
   u64be(): bigint {
     return this.#view.getBigUint64(this.#value(8));
   }
 
+  /** Reads the value as a `__s32`. */
   i32(): number {
     return this.#view.getInt32(this.#value(4), true);
   }
@@ -124,7 +134,11 @@ export class AttributeReader {
     return this.#bytes.subarray(this.#start, this.#end);
   }
 
-  /** @throws {DecodeError} when there are not 4 or 16 bytes */
+  /**
+   * Reads the value as an IP address.
+   *
+   * @throws {DecodeError} when there are not 4 or 16 bytes
+   */
   ip(): IpAddress {
     if (this.length !== 4 && this.length !== 16) {
       throw new DecodeError(`Attribute ${this.#type}: ${this.length} bytes are not an IP address`);
@@ -132,7 +146,11 @@ export class AttributeReader {
     return IpAddress.fromBytes(this.bytes());
   }
 
-  /** @throws {DecodeError} when there are not 6 bytes */
+  /**
+   * Reads the value as a MAC address.
+   *
+   * @throws {DecodeError} when there are not 6 bytes
+   */
   mac(): MacText {
     if (this.length !== 6) {
       throw new DecodeError(`Attribute ${this.#type}: ${this.length} bytes are not a MAC address`);

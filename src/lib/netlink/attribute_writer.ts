@@ -27,6 +27,8 @@ export class AttributeWriter {
   #length: number;
 
   /**
+   * Starts a message payload.
+   *
    * @param head the family's struct (`struct ifinfomsg`, …)
    * @param room expected length of the attributes in bytes, if known: it saves growing the buffer
    */
@@ -36,6 +38,7 @@ export class AttributeWriter {
     this.#bytes.set(head);
   }
 
+  /** Appends a `__u8`. */
   u8(type: number, value: number): this {
     if (value !== (value & 0xff)) refuse(type, value, 0, 0xff);
     const offset = this.#open(type, 1);
@@ -43,6 +46,7 @@ export class AttributeWriter {
     return this;
   }
 
+  /** Appends a `__u16`. */
   u16(type: number, value: number): this {
     if (value !== (value & 0xffff)) refuse(type, value, 0, 0xffff);
     const offset = this.#open(type, 2);
@@ -58,6 +62,7 @@ export class AttributeWriter {
     return this;
   }
 
+  /** Appends a `__u32`. */
   u32(type: number, value: number): this {
     if (value !== value >>> 0) refuse(type, value, 0, 0xffffffff);
     const offset = this.#open(type, 4);
@@ -83,6 +88,7 @@ export class AttributeWriter {
     return this.bytes(type, bytes);
   }
 
+  /** Appends a `__s32`. */
   i32(type: number, value: number): this {
     if (value !== (value | 0)) refuse(type, value, -0x80000000, 0x7fffffff);
     const offset = this.#open(type, 4);
@@ -90,16 +96,19 @@ export class AttributeWriter {
     return this;
   }
 
+  /** Appends raw bytes. */
   bytes(type: number, value: Uint8Array): this {
     const offset = this.#open(type, value.length);
     this.#bytes.set(value, offset);
     return this;
   }
 
+  /** Appends an IP address. */
   ip(type: number, address: IpAddress): this {
     return this.bytes(type, address.toBytes());
   }
 
+  /** Appends a MAC address. */
   mac(type: number, address: MacText): this {
     return this.bytes(type, parseMac(address));
   }

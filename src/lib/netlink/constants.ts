@@ -6,13 +6,16 @@ export const NLMSG_DONE = 3;
 /** Types below this one are control messages. */
 export const NLMSG_MIN_TYPE = 16;
 
+/** Set on every request. */
 export const NLM_F_REQUEST = 0x1;
 export const NLM_F_MULTI = 0x2;
+/** Asks for an acknowledgement on success, too. */
 export const NLM_F_ACK = 0x4;
 export const NLM_F_DUMP_INTR = 0x10;
 // Of requests that read:
 export const NLM_F_ROOT = 0x100;
 export const NLM_F_MATCH = 0x200;
+/** Asks for all matching objects. */
 export const NLM_F_DUMP = NLM_F_ROOT | NLM_F_MATCH;
 // Of requests that make:
 export const NLM_F_REPLACE = 0x100;

@@ -100,7 +100,7 @@ export {
 } from "./sockets/netlink_socket.ts";
 export type { NotificationListener, SubscriptionOptions } from "./sockets/notification_socket.ts";
 export { PacketSocket } from "./sockets/packet_socket.ts";
-export { hasCapability, privilegeProblem } from "./processes/capabilities.ts";
+export { type Capability, hasCapability, privilegeProblem } from "./processes/capabilities.ts";
 export {
   bootId,
   hostname,

@@ -1,7 +1,18 @@
 import { isRoot } from "./process.ts";
 
+/** The capabilities that the agent uses. */
+export type Capability =
+  | "CAP_DAC_READ_SEARCH"
+  | "CAP_NET_BIND_SERVICE"
+  | "CAP_NET_BROADCAST"
+  | "CAP_NET_ADMIN"
+  | "CAP_NET_RAW"
+  | "CAP_SYS_CHROOT"
+  | "CAP_SYS_PTRACE"
+  | "CAP_SYS_ADMIN";
+
 /** The bits of linux/capability.h. */
-const BITS = {
+const BITS: Readonly<Record<Capability, bigint>> = {
   CAP_DAC_READ_SEARCH: 2n,
   CAP_NET_BIND_SERVICE: 10n,
   CAP_NET_BROADCAST: 11n,
@@ -10,12 +21,12 @@ const BITS = {
   CAP_SYS_CHROOT: 18n,
   CAP_SYS_PTRACE: 19n,
   CAP_SYS_ADMIN: 21n,
-} as const;
+};
 /** Without these, the agent never becomes ready. */
 const ESSENTIAL = ["CAP_NET_ADMIN", "CAP_NET_BROADCAST", "CAP_SYS_ADMIN"] as const;
 
 /** Whether this process has a capability in its own user namespace. */
-export function hasCapability(name: keyof typeof BITS): boolean {
+export function hasCapability(name: Capability): boolean {
   const effective = Deno.readTextFileSync("/proc/self/status").match(/^CapEff:\s*(\w+)$/m)?.[1];
   return (BigInt(`0x${effective ?? 0}`) >> BITS[name] & 1n) === 1n;
 }
