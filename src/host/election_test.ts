@@ -231,3 +231,24 @@ Deno.test("a manager holds no poll of a stranger, and answers many members in se
   assert.equal(answers, 32);
   await Promise.all(all);
 });
+
+Deno.test("a new stream has no polls until its own leader asks for them", async () => {
+  await using test = await setUp(3);
+  await test.open();
+  await test.holds(0);
+  test.link.watchesElections = true;
+  await test.holds(2);
+});
+
+Deno.test("a host that polls too few followers does not delay its search", async () => {
+  await using test = await setUp(3);
+  const [old, winner, unreachable] = test.managers;
+  await unreachable.listener.close();
+  await test.holds(1);
+  old.isSilent = true;
+  winner.requests = 0;
+  test.ask().catch(() => {});
+  await eventually(() => old.requests === 2);
+  test.clock.pass(1_000);
+  await eventually(() => winner.requests > 0);
+});

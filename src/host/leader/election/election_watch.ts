@@ -40,7 +40,8 @@ export class ElectionWatch {
   follow(leader: ManagerAddress): void {
     this.close();
     this.#leader = leader;
-    this.update();
+    // After a recovery the listed followers may belong to the old incarnation, so wait until this leader asks for polls.
+    this.#isEnabled = false;
   }
 
   /** Adapts the polls to the current list of managers. */
@@ -62,10 +63,11 @@ export class ElectionWatch {
     }
   }
 
-  /** How long a request to this address should wait before it asks other managers; 0 if no follower would report an election. */
+  /** How long a request to this address should wait before it asks other managers; 0 if too few followers would report an election. */
   searchDelayMs(address: string): number {
+    const connected = [...this.#polls.values()].filter((poll) => poll.isConnected);
     const isWatched = this.#winnerId === null
-      ? address === this.#leader?.address && this.#polls.values().some((poll) => poll.isConnected)
+      ? address === this.#leader?.address && connected.length >= this.#options.keys.majority
       // All hosts arrive at the winner together, so its first answers are slow.
       : this.#polls.get(address)?.news?.by === this.#winnerId;
     return isWatched ? SEARCH_DELAY_MS : 0;
