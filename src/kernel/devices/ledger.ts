@@ -9,8 +9,10 @@ export interface LedgerContent {
   readonly v: 1;
   /** The latest time that this host has seen. */
   readonly timeMs: number;
-  /** For each blocked device, its `renewedAtMs` at the time of the block. */
+  /** For each blocked device, the leader's time of the block. Only a later renewal lifts it. */
   readonly blocks: Readonly<Record<Id, number>>;
+  /** Devices that were blocked while the leader's time was unknown. Their times in `blocks` are only lower bounds. */
+  readonly undated?: readonly Id[];
 }
 
 /** A file that survives a reboot. Both methods may throw. */
@@ -29,6 +31,9 @@ export class DeviceLedger {
   readonly #clock: Clock;
   /** Never pruned: a restore or a move can bring a device back. */
   #blocks = new Map<Id, number>();
+  /** Blocks that await the leader's time, each with a monotonic time at which it already existed. */
+  readonly #undated = new Map<Id, number>();
+  #leaderOffsetMs: number | null = null;
   /** The time minus the monotonic clock. */
   #offsetMs = -Infinity;
   #savedMs = 0;
@@ -60,7 +65,8 @@ export class DeviceLedger {
 
   /** Adopts the leader's time, given as its distance from the monotonic clock. This undoes a jump into the future. */
   followLeader(offsetMs: number): void {
-    this.#offsetMs = offsetMs;
+    this.#offsetMs = this.#leaderOffsetMs = offsetMs;
+    this.#dateBlocks();
   }
 
   /** Those of the devices that have access now. */
@@ -73,15 +79,16 @@ export class DeviceLedger {
     return devices.filter((one) => one.expiresAtMs > nowMs && !this.isBlocked(one));
   }
 
-  /** Only a later renewal ends a block. A restore may bring back an earlier one. */
+  /** Only a renewal made after a block lifts it. An earlier one may arrive late, or return with a restore. */
   isBlocked({ id, renewedAtMs }: ProjectedDevice): boolean {
-    return renewedAtMs <= (this.#blocks.get(id) ?? -Infinity);
+    return this.#undated.has(id) || renewedAtMs <= (this.#blocks.get(id) ?? -Infinity);
   }
 
   /** Takes effect even if it cannot be saved. */
   block(device: ProjectedDevice): void {
-    if (!this.isBlocked(device)) this.#blocks.set(device.id, device.renewedAtMs);
-    this.#isDirty = true;
+    this.#blockUpTo(device.id, device.renewedAtMs);
+    this.#undated.set(device.id, this.#clock.monotonicMs());
+    this.#dateBlocks();
   }
 
   /** Retries a file that could not be read. */
@@ -95,13 +102,28 @@ export class DeviceLedger {
     const timeMs = this.nowMs();
     if (!this.#isDirty && Math.abs(timeMs - this.#savedMs) <= lagMs) return null;
     try {
-      this.#file.write({ v: 1, timeMs, blocks: Object.fromEntries(this.#blocks) });
+      const blocks = Object.fromEntries(this.#blocks);
+      this.#file.write({ v: 1, timeMs, blocks, undated: [...this.#undated.keys()] });
     } catch (error) {
       return messageOf(error);
     }
     this.#savedMs = timeMs;
     this.#isDirty = false;
     return null;
+  }
+
+  /** Renewals carry the leader's time, so this host's clock cannot tell whether one came before a block. */
+  #dateBlocks(): void {
+    if (this.#leaderOffsetMs === null) return;
+    for (const [id, monotonicMs] of this.#undated) {
+      this.#blockUpTo(id, Math.ceil(monotonicMs + this.#leaderOffsetMs));
+    }
+    this.#undated.clear();
+  }
+
+  #blockUpTo(id: Id, timeMs: number): void {
+    this.#blocks.set(id, Math.max(timeMs, this.#blocks.get(id) ?? -Infinity));
+    this.#isDirty = true;
   }
 
   #read(): void {
@@ -114,11 +136,16 @@ export class DeviceLedger {
     }
   }
 
-  #adopt({ v, timeMs, blocks }: LedgerContent): void {
-    if (v !== 1 || ![timeMs, ...Object.values(blocks)].every(Number.isSafeInteger)) {
+  #adopt({ v, timeMs, blocks, undated = [] }: LedgerContent): void {
+    if (
+      v !== 1 || !Array.isArray(undated) ||
+      ![timeMs, ...Object.values(blocks)].every(Number.isSafeInteger)
+    ) {
       throw new Error("unknown format");
     }
     this.#blocks = new Map([...Object.entries(blocks), ...this.#blocks]);
+    for (const id of undated) this.#undated.set(id, this.#clock.monotonicMs());
+    this.#dateBlocks();
     this.#savedMs = timeMs;
     this.#offsetMs = Math.max(this.#offsetMs, timeMs - this.#clock.monotonicMs());
   }

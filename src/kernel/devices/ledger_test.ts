@@ -57,6 +57,7 @@ Deno.test("a leader undoes a jump into the future, but cannot hold back the host
 Deno.test("a block holds on a full disk and across a boot, and only a later renewal ends it", () => {
   const { file, alice, boot, ledger } = start();
   ledger.save();
+  ledger.followLeader(0);
   file.isFull = true;
   ledger.block(alice);
   assert.deepEqual([ledger.save(), ledger.admitted([alice])], ["no space", []]);
@@ -83,5 +84,33 @@ Deno.test("a damaged file admits no device, and is not overwritten", () => {
     file.text = undefined;
     ledger.readAgain();
     assert.deepEqual(ledger.admitted([alice]), [alice]);
+  }
+});
+
+Deno.test("a renewal made before a block does not lift it, whatever the host's clock says", () => {
+  for (const skewMs of [0, -DAY_MS, DAY_MS]) {
+    for (
+      const [knewLeader, restarts] of [[true, true], [true, false], [false, true], [false, false]]
+    ) {
+      const { clock, alice, boot, ledger } = start();
+      const offsetMs = clock.nowMs() - clock.monotonicMs();
+      const renew = () => ({ ...alice, renewedAtMs: clock.monotonicMs() + offsetMs });
+      clock.jump(skewMs);
+      if (knewLeader) ledger.followLeader(offsetMs);
+      clock.pass(1000);
+      const earlier = renew();
+      clock.pass(1000);
+      ledger.block(alice);
+      ledger.save();
+      const next = restarts ? boot() : ledger;
+      assert.ok(next.isBlocked(earlier));
+      clock.pass(1000);
+      const later = renew();
+      next.followLeader(offsetMs);
+      next.save();
+      for (const one of [next, boot()]) {
+        assert.deepEqual([one.isBlocked(earlier), one.isBlocked(later)], [true, false]);
+      }
+    }
   }
 });
