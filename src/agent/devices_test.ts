@@ -152,7 +152,9 @@ Deno.test("bad input names its cause, and changes nothing", async () => {
       [`${lab} --range 10.63.1.0/24`, /overlaps the device range/],
       [`${lab} --range 10.65.0.0/24`, /overlaps the pool/],
       ["device enable pos --range 10.62.0.0/20", /disable devices first/],
-      ["device enable pos --public 127.0.0.1", /that devices can reach/],
+      ...["127.0.0.1", "::1", "[::1]", "127.1", "localhost", "LocalHost.", "vpn.localhost"]
+        .map((host) => [`device enable pos --public ${host}`, /that devices can reach/]),
+      ["route add pos 10.200.0.0/24 --via agent-devices --node host2", /cannot be a router/],
       ["device enable pos --public a\nPostUp=x", /line|control|DNS name/],
       ["device enable pos --public 198.51.100.1 --cover 198.51.100.0/24", /tunnel's own address/],
       ["device add pos bob", /pos.conf already exists/],
@@ -192,6 +194,18 @@ Deno.test("rm succeeds only once the device host has confirmed that revision, an
     (await scene.run("device disable pos")).stderr,
     /host2 has not confirmed that its tunnel is closed/,
   );
+});
+
+Deno.test("an unconfirmed disable can be repeated, and its host counts after devices are enabled again", async () => {
+  await using scene = await pos(ENABLE);
+  let answer = { problem: "it is away" };
+  scene.control.askDeviceHost = ({ facts }) => facts.hostname === "host2" ? answer : {};
+  await scene.run("device disable pos");
+  await assertRefused(scene, "device disable pos", /host2 has not confirmed[^]*Repeat this/);
+  await scene.must(ENABLE.replace("host2", "host3"));
+  assert.match((await scene.run("device disable pos")).stderr, /host2 has not confirmed/);
+  answer = {};
+  assert.equal(await scene.must("device disable pos"), "pos\n");
 });
 
 Deno.test("after a move, rm also needs the former host, until that is removed", async () => {

@@ -49,8 +49,6 @@ export interface DeviceGateway extends DeviceSettings {
   readonly networkId: Id;
   /** The endpoint that routes the range. Its node is the device host; once that is removed, there is none. */
   readonly endpointId: Id;
-  /** Its endpoints on earlier device hosts, which may not have heard of the move. */
-  readonly formerEndpointIds: readonly Id[];
   /** The device host's keys. */
   readonly keys: WireGuardKeys;
   /** In the order of their prefixes. */

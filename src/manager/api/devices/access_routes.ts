@@ -158,7 +158,7 @@ const disable = clusterRoute({
       "not-confirmed",
       `Devices are disabled on ${name}, but may still be connected. ${
         adviseBlock(unconfirmed, name, "NAME")
-      }`,
+      }. Repeat this command to check again`,
     );
   },
 });

@@ -13,7 +13,7 @@ import {
 import type { DeviceView, Page } from "../../../protocol/schema/mod.ts";
 import { noQuery, nothing, pageOf as pageShapeOf } from "../../../protocol/schema/parts.ts";
 import type { DeviceFinder } from "../../../protocol/trace/mod.ts";
-import { devicesNotEnabled, noSuchDevice, valueOf } from "../../state/mod.ts";
+import { noSuchDevice, valueOf } from "../../state/mod.ts";
 import {
   type ClusterCall,
   type ClusterContext,
@@ -110,10 +110,6 @@ const remove = clusterRoute({
     const { name } = call.query;
     const body = { networkId: network.id, name, ...found.revisionAsked() };
     await submit(call, { kind: "device.remove", body }, { fieldOf: () => null });
-    // After a concurrent `disable`, there would be no host left to ask.
-    if (!leader.peek().state.devices.has(network.id)) {
-      throw new ApiProblem("not-found", devicesNotEnabled(network));
-    }
     const unconfirmed = await confirmTunnel(leader, network.id, "required");
     if (unconfirmed.length === 0) return { body: undefined };
     throw new ApiProblem(

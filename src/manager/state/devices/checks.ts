@@ -27,6 +27,9 @@ export function isIpLiteral(host: string): boolean {
   return /^[0-9.]+$|:/.test(host);
 }
 
+/** Names that a device resolves to itself: RFC 6761, section 6.3, and the usual entries of /etc/hosts. */
+const LOOPBACK_NAME = /(^|\.)localhost(\.localdomain)?$|^ip6-(localhost|loopback)$/;
+
 const publicHost: Check<string> = (value, at) => {
   const given = text(1, 253)(value, at);
   if (/^([^:]*|\[.*\]):[0-9]+$/.test(given)) {
@@ -34,7 +37,7 @@ const publicHost: Check<string> = (value, at) => {
   }
   try {
     const { host } = parsePublicAddress(given, DEVICES.defaultPort);
-    if (!isIpLiteral(host) || isPublicCandidate(host)) return host;
+    if (isIpLiteral(host) ? isPublicCandidate(host) : !LOOPBACK_NAME.test(host)) return host;
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
   }
@@ -84,7 +87,6 @@ export const savedGateway: Check<DeviceGateway> = object({
   ...settings,
   networkId: id,
   endpointId: id,
-  formerEndpointIds: listOf(id),
   keys,
   groups: listOf(object({ name, prefix, lastAssigned: integer(0, 254) }, {})),
   profiles: listOf(

@@ -57,6 +57,9 @@ export const enableDevices: Decide<"devices.enable"> = (tables, body) => {
 };
 
 export const disableDevices: Decide<"devices.disable"> = (tables, body) => {
+  const value = { nodeIds: tunnelHostsOf(tables, findNetwork(tables, body).id) };
+  // A repeat changes nothing, but names the hosts that have yet to confirm.
+  if (!tables.devices.has(body.networkId)) return { value };
   const devices = findDevices(tables, body);
   const { gateway, size } = devices;
   if (size > 0 && !body.force) {
@@ -67,7 +70,6 @@ export const disableDevices: Decide<"devices.disable"> = (tables, body) => {
       } still has devices (${size}). Remove them first, or use --force`,
     );
   }
-  const value = { nodeIds: tunnelHostsOf(tables, body.networkId) };
   return {
     commit: () => {
       removePlacement(tables, gateway);
@@ -153,7 +155,6 @@ function newGateway(
     cover: [],
     keys,
     endpointId: "",
-    formerEndpointIds: [],
     groups: [],
     profiles: [],
     removedNames: [],

@@ -1,8 +1,8 @@
 /** Keeps other commands away from a gateway's endpoint, route and port. Only `agent device` changes them. */
 import type { Id } from "../../../base/mod.ts";
-import type { Endpoint, PublishedPort } from "../../../model/mod.ts";
+import type { Endpoint, NetworkRoute, PublishedPort } from "../../../model/mod.ts";
 import { DEVICES } from "../../../protocol/mod.ts";
-import { reject } from "../rejected.ts";
+import { reject, rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 
 type Claim = Pick<Endpoint, "networkId"> & Partial<Pick<Endpoint, "name" | "aliases">>;
@@ -37,6 +37,15 @@ export function requireUnreserved(tables: Tables, claim: Claim, field: string): 
       field: `${field}/name`,
     });
   }
+}
+
+/** A gateway forwards only what devices begin. On a network without one, a workload may have its name. @throws {Rejected} */
+export function requireNoRouteToDevices(tables: Tables, { networkId, via }: NetworkRoute): void {
+  if (via !== DEVICES.endpointName || !tables.devices.has(networkId)) return;
+  rejectValue(
+    "/via",
+    `${via} cannot be a router: devices only open connections. Choose a workload with --via`,
+  );
 }
 
 /** Checks that publishing a port would not divert a tunnel's packets. @param nodeId null for all hosts @throws {Rejected} */

@@ -20,23 +20,14 @@ export function gatewaysOn(tables: Tables, nodeId: Id): DeviceGateway[] {
     );
 }
 
-/** The nodes that may be running a network's tunnel: its host, and earlier ones that have not heard of a move. */
+/** The nodes that may be running a network's tunnel: its host, and earlier ones that have not reported it closed. */
 export function tunnelHostsOf(tables: Tables, networkId: Id): Id[] {
   const gateway = tables.devices.get(networkId)?.gateway;
-  if (gateway === undefined) return [];
   const endpoints = [
-    tables.endpoints.get(gateway.endpointId) ?? [],
-    lingeringEndpoints(tables, gateway),
+    tables.endpoints.get(gateway?.endpointId ?? "") ?? [],
+    tables.revoked.ofNetwork(networkId).filter(({ isDevices }) => isDevices),
   ].flat();
   return [...new Set(endpoints.map(({ nodeId }) => nodeId))].sort();
-}
-
-/** A gateway's earlier endpoints whose hosts have not reported them gone, and so may still run the tunnel. */
-function lingeringEndpoints(
-  tables: Tables,
-  { networkId, formerEndpointIds }: DeviceGateway,
-): readonly { readonly id: Id; readonly nodeId: Id }[] {
-  return tables.revoked.ofNetwork(networkId).filter(({ id }) => formerEndpointIds.includes(id));
 }
 
 /**
@@ -75,15 +66,8 @@ export function planPlacement(
   });
   return (revision) => {
     if ("commit" in creation) creation.commit(revision);
-    const formerEndpointIds = lingeringEndpoints(tables, gateway).map(({ id }) => id);
-    if (oldHost) formerEndpointIds.push(gateway.endpointId);
     removePlacement(tables, gateway);
-    tables.putGateway({
-      ...gateway,
-      endpointId: id,
-      formerEndpointIds: formerEndpointIds.sort(),
-      revision,
-    });
+    tables.putGateway({ ...gateway, endpointId: id, revision });
     tables.putRoute({ networkId, prefix: range, nodeId: node.id, via: name, isDevices: true });
   };
 }

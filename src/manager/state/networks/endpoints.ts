@@ -229,12 +229,19 @@ function nodesSeeing(tables: Tables, endpoints: readonly Endpoint[]): Set<Id> {
 /** An older host would never confirm it. */
 function revoke(tables: Tables, endpoint: Endpoint): void {
   const { id, networkId, nodeId, ip, spoke } = endpoint;
+  const isDevices = isGatewayEndpoint(tables, endpoint);
   // A disconnected host keeps its device tunnel open, even with `work-alone=off`.
-  const mayBeInUse = keepsPlaces(tables, nodeId) || isGatewayEndpoint(tables, endpoint);
+  const mayBeInUse = keepsPlaces(tables, nodeId) || isDevices;
   const hasRoom = spoke === undefined ||
     tables.revoked.ofNode(nodeId).length < MAX_REVOKED_OF_SPOKE_HOST;
   if (mayBeInUse && hasRoom) {
-    tables.revoked.add({ id, networkId, nodeId, ip: ipv4Number(ip) });
+    tables.revoked.add({
+      id,
+      networkId,
+      nodeId,
+      ip: ipv4Number(ip),
+      ...(isDevices && { isDevices }),
+    });
   }
 }
 

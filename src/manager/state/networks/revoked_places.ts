@@ -1,5 +1,5 @@
 import type { Id } from "../../../base/mod.ts";
-import { type Check, integer, object } from "../check.ts";
+import { type Check, flag, integer, object } from "../check.ts";
 import { id } from "../validate.ts";
 
 /** Maximum number of revoked places in the cluster. The oldest is forgotten first. */
@@ -12,6 +12,8 @@ export interface RevokedPlace {
   readonly nodeId: Id;
   /** IPv4, as a number. */
   readonly ip: number;
+  /** It routed the network's devices, so its host may still run their tunnel. */
+  readonly isDevices?: boolean;
 }
 
 /** A revoked place in a snapshot. */
@@ -20,7 +22,7 @@ export const revokedPlace: Check<RevokedPlace> = object({
   networkId: id,
   nodeId: id,
   ip: integer(0, 2 ** 32 - 1),
-}, {});
+}, { isDevices: flag });
 
 /** The revoked places of the cluster. All lists are oldest first. */
 export class RevokedPlaces {

@@ -2,7 +2,7 @@ import { present } from "../../../base/mod.ts";
 import type { Endpoint, Network, NetworkRoute, Node } from "../../../model/mod.ts";
 import { isMapped, isRouterEndpoint, MAX_ROUTES, spokeOf } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
-import { rejectUsedByDevices } from "../devices/guards.ts";
+import { rejectUsedByDevices, requireNoRouteToDevices } from "../devices/guards.ts";
 import { FORMER_MAX_ROUTES, MANY_ROUTES, MAPPED_ROUTE, requireKnownOn, ROUTES } from "../levels.ts";
 import { requireAllowed } from "../networks/allowed.ts";
 import { requireFreeOnHosts } from "../networks/free_subnets.ts";
@@ -26,6 +26,7 @@ export const addRoute: Decide<"route.add"> = (
       `Only a host's interface rewrites source addresses. The workload ${route.via} receives them unchanged`,
     );
   }
+  requireNoRouteToDevices(tables, route);
   const before = tables.routes.get(route.prefix);
   if (before?.isDevices) requireUnclaimed(tables, route.prefix, "/prefix");
   if (standby) {
