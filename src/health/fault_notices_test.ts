@@ -89,3 +89,9 @@ Deno.test("a kernel that cannot check an IPv6 source is a warning that names the
   assert.deepEqual([notice.tone, notice.command], ["warn", "ssh -t host2 modprobe nft_fib_inet"]);
   assert.match(notice.title, /in the clear/);
 });
+
+Deno.test("a firewall alarm for the device port does not blame workloads", () => {
+  const reason = "this host's firewall drops connections from devices to UDP port 51820";
+  const [notice] = ofOther(...faultIf("firewall-drops", reason));
+  assert.equal(notice?.title, "The firewall on host2 is dropping connections");
+});

@@ -200,7 +200,7 @@ export const PACKET_FAULTS = {
     notice: ({ host, reason }) => ({
       subject: "ports",
       tone: "bad",
-      title: `Workload connections are failing on ${host}`,
+      title: `The firewall on ${host} is dropping connections`,
       text: sentence(reason),
     }),
   },

@@ -68,7 +68,7 @@ const ELSEWHERE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "stack":
       "The agent does not start workloads. Start them with Docker, Podman, systemd or `agent exec`",
     "upgrade": "Run the new binary's `install` command, then `systemctl restart agent`",
-    "logs log": "Run `journalctl -u agent`; without systemd, read /var/lib/agent/agent.log",
+    "logs log": "Run `journalctl -u agent`; without systemd, read agent.log in the state directory",
     "policy acl": "Use `agent rule` to control which workloads can connect",
     "attach connect": TO_ATTACH,
   },

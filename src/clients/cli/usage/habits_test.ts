@@ -24,6 +24,7 @@ for (
   const [line, says] of [
     ["--json node ls", /Options must come after the command/],
     ["node --json ls", /Options must come after the command/],
+    ["logs", /agent.log in the state directory/],
     ["network list", /Did you mean `ls`/],
     ["endpoint new shop", /Did you mean `add`/],
     ["restore cluster.backup", /`agent init --restore FILE`/],

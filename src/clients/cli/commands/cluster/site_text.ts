@@ -57,8 +57,8 @@ export function formatWaitingHosts(hosts: readonly WaitingHostView[]): string {
   );
   if (hosts.length === 0) return table;
   const sharedKeys = hosts.some(({ isKeyShared }) => isKeyShared)
-    ? "! Several machines use this key. Before you approve them, delete /var/lib/agent/waiting.json " +
-      "from each one and from their image, and restart them.\n"
+    ? "! Several machines use this key. Before you approve them, delete waiting.json " +
+      "from the state directory of each one and of their image, and restart them.\n"
     : "";
   const hasEqual = hosts.some(({ equalClaims }) => equalClaims.length > 0);
   return `${table}\n${sharedKeys}${hasEqual ? "* Another host reports the same value.\n" : ""}` +
