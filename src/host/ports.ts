@@ -178,6 +178,8 @@ export interface Overlay {
     load(): Promise<DeviceKernel>;
     /** The leader has just sent its time. */
     noteLeaderTime(timeMs: number): void;
+    /** Whether the kernel has a tunnel that this projection lacks. */
+    hasStrayTunnel(projection: Projection): boolean;
   };
   /** Sets what the kernel should have. Returns at once; only the latest call counts. */
   setDesired(projection: MergedProjection, local: readonly LocalEndpoint[]): void;

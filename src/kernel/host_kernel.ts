@@ -78,7 +78,10 @@ export class HostKernel {
   readonly slicer: Slicer;
   readonly rules: Pick<RulesPart, "readCounts">;
   readonly services: Pick<ServicesPart, "readUse">;
-  readonly border: Pick<BorderPart, "addCounts" | "names" | "useFile">;
+  readonly border: Pick<
+    BorderPart,
+    "addCounts" | "names" | "useFile" | "hasStrayTunnel" | "deleteTunnels"
+  >;
   readonly subnets: Pick<SubnetPart, "hide">;
   readonly refusals: Pick<RefusalPart, "counts">;
   readonly devices: Pick<LazyDevicePart, "load" | "noteLeaderTime" | "useFile">;

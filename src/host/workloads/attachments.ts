@@ -63,7 +63,12 @@ export class Attachments {
     // A restore brings places back, and a new file of attachments knows none.
     const used = this.#keptAtLeader.length === 0 ? new Set() : this.#records.used();
     const unknown = this.#keptAtLeader.filter((id) => !used.has(id));
-    return [...gone, ...unknown, ...received.revoked ?? []];
+    const { revoked = [] } = received;
+    const { overlay, desired } = this.#options;
+    // One of them may be a tunnel's. Once that is reported, `device rm` no longer waits for this host.
+    const mayBeInUse = revoked.length > 0 &&
+      (desired.kept.outdatedFault !== null || overlay.devices?.hasStrayTunnel(received));
+    return [...gone, ...unknown, ...mayBeInUse ? [] : revoked];
   }
 
   /** Those whose workloads run on without an endpoint that they had. */

@@ -12,8 +12,8 @@ export interface DesiredPort {
   readonly leader: NewestProjection;
   readonly merged: MergedProjection | null;
   readonly connection: ConnectionState;
-  /** `fault`: why the projection is not on the disk. */
-  readonly kept: { readonly fault: string | null };
+  /** `fault`: why the projection is not on the disk. `outdatedFault`: the same, if a restart could bring back a right. */
+  readonly kept: { readonly fault: string | null; readonly outdatedFault: string | null };
   /** `probe`: the addresses of the peers that do not answer. */
   readonly peers: { probe(signal: AbortSignal): Promise<readonly string[]> };
   /** The addresses of the peers on a network that may know an endpoint of this host by a name that it no longer has. */
@@ -37,10 +37,10 @@ export interface AttachmentsOptions {
   /** Throws when the host cannot hold this many attachments. */
   readonly requireResources: (attachments: number) => void;
   readonly records: AttachmentRecords;
-  readonly desired: Pick<DesiredPort, "merged" | "connection">;
+  readonly desired: Pick<DesiredPort, "merged" | "connection" | "kept">;
   readonly projection: NewestProjection;
   readonly workloads: Workloads;
-  readonly overlay: Pick<Overlay, "settled">;
+  readonly overlay: Pick<Overlay, "settled" | "devices">;
   readonly clock: Clock;
   readonly random: Random;
   /**

@@ -2,12 +2,7 @@
 import { Cidr } from "../../base/mod.ts";
 import type { LocalEndpoint, Projection } from "../../model/mod.ts";
 import { nameServerIn } from "../../protocol/mod.ts";
-import {
-  type DesiredDeviceTunnel,
-  DEVICE_SUFFIX,
-  DEVICE_UPLINK,
-  sandboxName,
-} from "../round/mod.ts";
+import { type DesiredDeviceTunnel, DEVICE_UPLINK, tunnelName } from "../round/mod.ts";
 
 /** The tunnels that this host should have. */
 export function buildDeviceTunnels(
@@ -18,7 +13,7 @@ export function buildDeviceTunnels(
     return network === undefined ? [] : {
       ...tunnel,
       networkName: network.name,
-      namespace: sandboxName(network.name) + DEVICE_SUFFIX,
+      namespace: tunnelName(network.name),
       nameServer: `${nameServerIn(Cidr.parse(network.subnet))}`,
     };
   });

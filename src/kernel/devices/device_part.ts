@@ -5,7 +5,7 @@ import { createOwned, hasIpv6 } from "../access/mod.ts";
 import type { HostNamespace } from "../host_namespace/mod.ts";
 import {
   type DesiredDeviceTunnel,
-  DEVICE_SUFFIX,
+  isTunnelName,
   type KernelPart,
   networkAlias,
   type Round,
@@ -128,7 +128,7 @@ export class DevicePart implements KernelPart {
     }
     // An earlier process may have left a namespace that this part has never opened.
     const hasLeftover = this.#options.host.listNamed().some((name) =>
-      name.startsWith(sandboxName("")) && name.endsWith(DEVICE_SUFFIX) &&
+      isTunnelName(name) &&
       !this.#wanted.some((one) => one.namespace === name)
     );
     return live !== undefined || hasLeftover

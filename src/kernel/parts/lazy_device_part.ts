@@ -1,6 +1,6 @@
 import type { DevicePart, DevicePartOptions, LedgerFile } from "../devices/mod.ts";
-import type { KnownFault } from "../../model/mod.ts";
-import type { KernelPart, Round } from "../round/mod.ts";
+import type { KnownFault, Projection } from "../../model/mod.ts";
+import { isTunnelName, type KernelPart, type Round, tunnelName } from "../round/mod.ts";
 
 /** Stands in for the {@linkcode DevicePart} until this host has a tunnel. Most hosts never load that code. */
 export class LazyDevicePart implements KernelPart {
@@ -26,6 +26,18 @@ export class LazyDevicePart implements KernelPart {
   noteLeaderTime(timeMs: number): void {
     this.#leaderOffsetMs = timeMs - this.#options.clock.monotonicMs();
     this.#part?.ledger.followLeader(this.#leaderOffsetMs);
+  }
+
+  /** Whether the kernel has a tunnel that this projection lacks, perhaps one of an earlier process. */
+  hasStrayTunnel({ networks, tunnels = [] }: Projection): boolean {
+    const wanted = networks.filter(({ id }) => tunnels.some(({ networkId }) => networkId === id))
+      .map(({ name }) => tunnelName(name));
+    return this.#tunnelNames().some((name) => !wanted.includes(name));
+  }
+
+  /** Deletes the namespaces of all tunnels. Call it after the last round, or they come back. */
+  deleteTunnels(): void {
+    for (const name of this.#tunnelNames()) this.#options.host.deleteNamed(name);
   }
 
   async load(): Promise<DevicePart> {
@@ -64,5 +76,9 @@ export class LazyDevicePart implements KernelPart {
 
   close(): void {
     this.#part?.close();
+  }
+
+  #tunnelNames(): readonly string[] {
+    return this.#options.host.listNamed().filter(isTunnelName);
   }
 }

@@ -81,7 +81,17 @@ export const AT_FRONT = 0x41474e46;
  * Follows a sandbox's name in the name of the namespace with that network's WireGuard tunnel. No network has a dot in its name.
  * The namespace is also marked like a sandbox. So an agent that does not want it, or is too old to know devices, deletes it.
  */
-export const DEVICE_SUFFIX = ".devices";
+const DEVICE_SUFFIX = ".devices";
+
+/** The namespace of a network's tunnel. */
+export function tunnelName(networkName: string): string {
+  return sandboxName(networkName) + DEVICE_SUFFIX;
+}
+
+/** Whether a namespace's name is that of a tunnel. */
+export function isTunnelName(name: string): boolean {
+  return name.startsWith(SANDBOX_PREFIX) && name.endsWith(DEVICE_SUFFIX);
+}
 
 /** The WireGuard link there. The kernel would refuse a name that a link of the host has, such as `wg0`. */
 export const DEVICE_LINK = "agent_wg";
