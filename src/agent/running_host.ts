@@ -56,7 +56,12 @@ import {
   publicCleartextFaults,
 } from "../host/underlay/mod.ts";
 import { volatileStateFaults } from "../host/service/mod.ts";
-import { fallbackOf, type Upgrades, upgradesIn } from "../host/upgrade/mod.ts";
+import {
+  deleteTunnelsIfDowngraded,
+  fallbackOf,
+  type Upgrades,
+  upgradesIn,
+} from "../host/upgrade/mod.ts";
 import { UNTRIED } from "../kernel/access/mod.ts";
 import { FAR_NAMESPACE } from "../kernel/far/mod.ts";
 import { probeGateway } from "../kernel/gateway/mod.ts";
@@ -347,6 +352,7 @@ export async function startHost(
     kubernetes,
     tracer,
     overlay,
+    { close: () => deleteTunnelsIfDowngraded(overlay.devices, logger) },
     heapRest,
     watcher,
   ], (source) => agent.addFaults(source));

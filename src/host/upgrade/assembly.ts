@@ -1,7 +1,8 @@
 import { ProgramStore, ReleaseKeys, touchOwnRuntime } from "../../lib/releases/mod.ts";
 import { bootId, systemClock } from "../../lib/sys/mod.ts";
 import { StateFiles } from "../files/mod.ts";
-import { systemd, UNIT_PATH, versionOfProgram } from "../service/mod.ts";
+import { systemd, UNIT_PATH } from "../service/mod.ts";
+import { installedVersion } from "./downgrade.ts";
 import { Fallback, type FallbackOptions } from "./fallback/fallback.ts";
 import { startInstalled, startOnTrial } from "./fallback/startup.ts";
 import {
@@ -30,7 +31,7 @@ export function upgradesIn(
     keys: new ReleaseKeys(stateDir),
     findProbes: (terms, log) => findProbes(options, terms, log),
     machine: new ThisMachine({ ...options, stateDir, store }),
-    installedVersion: () => versionOfProgram(Deno.env.get("AGENT_EXECUTABLE") ?? ""),
+    installedVersion,
   });
 }
 

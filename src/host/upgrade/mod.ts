@@ -22,5 +22,6 @@
  * @module
  */
 export { fallbackOf, guarded, restartIfAsked, upgradesIn } from "./assembly.ts";
+export { deleteTunnelsIfDowngraded } from "./downgrade.ts";
 export { judge } from "./judge.ts";
 export { Upgrades } from "./upgrades.ts";
