@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import type { ClusterHost } from "../lab/cluster/cluster.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 import { expectations, ipv6Of } from "./expectations.ts";
-import type { Model } from "./model.ts";
+import { DEVICE_ENDPOINT, type Model } from "./model.ts";
 import { SECRET, wrongAnswers } from "./probes.ts";
 import { unexplainedRefusals, watchRefusals } from "./refusals.ts";
 import { PATIENCE_MS, type Walk } from "./walk.ts";
@@ -115,14 +115,15 @@ interface Listed {
   readonly isSpare?: boolean;
 }
 
-async function wrongEndpoints({ managers, endpoints }: Model): Promise<string[]> {
+async function wrongEndpoints({ managers, endpoints, tunnel }: Model): Promise<string[]> {
   // Docker may give a container its short ID as an alias.
   const isChosen = (alias: string): boolean => !/^[0-9a-f]{12}$/.test(alias);
   const line = ({ ip, name, aliases, attachment = "attached" }: Listed): string =>
     `${ip} ${name || "-"} [${aliases.filter(isChosen).sort()}] ${attachment}`;
   const { items } = await managers[0].socket.get<{ items: Listed[] }>("/v1/endpoints?limit=1000");
   const listed = new Set(items.filter(({ isSpare }) => !isSpare).map(line));
-  return [...listed.symmetricDifference(new Set(endpoints.map(line)))]
+  const tunnels = tunnel ? [{ ip: tunnel.ip, name: DEVICE_ENDPOINT, aliases: [] }] : [];
+  return [...listed.symmetricDifference(new Set([...endpoints, ...tunnels].map(line)))]
     .map((text) => `agent endpoint ls ${listed.has(text) ? "has" : "lacks"}: ${text}`);
 }
 

@@ -27,7 +27,29 @@ const SUBJECTS = [overlay, services, egress, routes, publishedPorts, names, mtus
 /** All probes whose answers the manual states. */
 export function expectations(model: Model): Probe[] {
   return model.parties.filter(({ host }) => !model.away.includes(host))
-    .flatMap((from) => SUBJECTS.flatMap((subject) => [...subject(model, from)]));
+    .flatMap((from) => SUBJECTS.flatMap((subject) => [...subject(model, from)]))
+    .concat([...devices(model)]);
+}
+
+/** docs/network/devices.md: an active device reaches what the rules allow, and resolves all names. Nothing reaches it. */
+function* devices(model: Model): Generator<Probe> {
+  if (model.tunnel === undefined) return;
+  const { network } = model.tunnel;
+  for (const { party, group, ip, state } of model.devices) {
+    const selectors = state === "active" ? [party.id, group, "any"] : [];
+    for (const to of model.endpointsOn(network)) {
+      for (const port of LISTENERS) {
+        const passes = (to.open?.includes(port) ?? true) &&
+          selectors.some((one) => model.allows(network, `device:${one}`, to, port));
+        yield connection(party, to.ip, port, passes ? [to.party.id] : []);
+        yield connection(to.party, ip, port, []);
+      }
+      if (to.name === "") continue;
+      const text = `${to.name}.${network.name}.agent.internal`;
+      const right = [state === "active" ? to.ip : SILENCE];
+      yield { from: party, kind: "A", to: `${network.stem}1`, port: 53, text, right };
+    }
+  }
 }
 
 /** A connection that one of `servers` answers. Without any, it must fail. */

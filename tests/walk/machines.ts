@@ -10,7 +10,7 @@ import { AGENT, ClusterHost, STATE_DIR } from "../lab/cluster/cluster.ts";
 import { addPrograms, startDockerd } from "../lab/cluster/programs.ts";
 import { pause, waitFor } from "../lab/cluster/wait.ts";
 import { assertNone, checkLog } from "./checks.ts";
-import { LAN, ROUTER, type Stopped, underlay6 } from "./model.ts";
+import { LAN, type Party, ROUTER, type Stopped, underlay6 } from "./model.ts";
 import { PROBE } from "./probes.ts";
 import { watchRefusals, WITNESS_TABLE } from "./refusals.ts";
 import type { Walk } from "./walk.ts";
@@ -55,6 +55,14 @@ export async function setUpMachines(walk: Walk): Promise<ClusterHost[]> {
     untouched.set(host, await traces(host));
   }
   return [router, lan];
+}
+
+/** Starts the probes' server on one more machine without an agent. */
+export async function addOutsider(walk: Walk, host: ClusterHost): Promise<Party> {
+  await addPrograms(host);
+  // The new /etc hides the machine's own resolv.conf.
+  await host.sh(`cp "${PROBE_SOURCE}" /etc/ && ln -sf /run/lab-resolv.conf /etc/resolv.conf`);
+  return { id: host.name, host, pid: await serve(walk, host, host.name) };
 }
 
 /** Lets a host join a spoke. */

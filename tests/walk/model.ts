@@ -126,6 +126,18 @@ export interface Route {
   readonly host: ClusterHost;
 }
 
+/** The name under which `agent endpoint ls` lists a tunnel. */
+export const DEVICE_ENDPOINT = "agent-devices";
+
+/** A laptop. It keeps its last file, and keeps trying, after its access has ended. */
+export interface Device {
+  readonly party: Party;
+  group: string;
+  ip: string;
+  /** `suspended`: expired or blocked. */
+  state: "active" | "suspended" | "removed";
+}
+
 export class Model {
   readonly hosts: readonly ClusterHost[];
   managers: ClusterHost[];
@@ -133,6 +145,9 @@ export class Model {
   parties: Party[] = [];
   endpoints: Endpoint[] = [];
   routes: Route[] = [];
+  devices: Device[] = [];
+  /** The network of all devices, its device host, and the address of its endpoint. */
+  tunnel?: { readonly network: Network; readonly host: ClusterHost; readonly ip: string };
   /** Workloads that a later step starts again. No new workload asks for their names and ports. */
   stopped: Stopped[] = [];
   /** Hosts whose agent is off or has no link. */
@@ -242,7 +257,7 @@ export class Model {
     return this.named(network, via).find(({ party }) => party.host === host);
   }
 
-  /** Whether the rules let a connection begin. A string is the prefix of a route. */
+  /** Whether the rules let a connection begin. A string is the prefix of a route, or a `device:` selector. */
   allows(network: Network, from: Endpoint | string, to: Endpoint | string, port: string): boolean {
     const matches = (term: string, side: Endpoint | string, { nodes }: Rule): boolean => {
       if (term === "any") return true;
