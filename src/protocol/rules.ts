@@ -2,7 +2,16 @@
  * The limits of rules, and their text. The API, the command line, a file of rules and the events spell a rule in one way:
  * `from web to db port 5432/tcp`.
  */
-import { addressBits, Cidr, type Id, IpAddress, isAlias, isName, quote, shellQuote } from "../base/mod.ts";
+import {
+  addressBits,
+  Cidr,
+  type Id,
+  IpAddress,
+  isAlias,
+  isName,
+  quote,
+  shellQuote,
+} from "../base/mod.ts";
 import type {
   BorderDirection,
   DefaultAction,
