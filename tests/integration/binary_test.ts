@@ -287,18 +287,21 @@ Deno.test("it prints why it cannot unpack or run", sanitized, async (t) => {
 
 Deno.test("it follows a link to the state directory only if root alone controls it", async (t) => {
   using place = await Place.make();
+  // Everyone can write to the temporary directory, so a target there would be refused.
+  const target = "/var/lib/data";
   const after = (script: string) =>
     run([
       ...["/usr/bin/unshare", "--mount", "/bin/sh", "-ec"],
       `for top in /run /var/lib /etc; do mount -t tmpfs -o mode=755 none $top; mkdir -m 755 $top/agent; done
-      link() { ln -s ${place.state} $1/agent/state-dir; }
+      mkdir -m 700 ${target}
+      link() { ln -s ${target} $1/agent/state-dir; }
       ${script}; exec ${place.agent}`,
     ], { PATH: "/usr/bin:/bin" });
   for (
     const [script, state] of [
-      ["link /etc", place.state],
-      ["link /var/lib; ln -s /proc/none /etc/agent/state-dir", place.state],
-      ["link /run; ln -s /proc/none /var/lib/agent/state-dir", place.state],
+      ["link /etc", target],
+      ["link /var/lib; ln -s /proc/none /etc/agent/state-dir", target],
+      ["link /run; ln -s /proc/none /var/lib/agent/state-dir", target],
       ["link /run; touch /var/lib/agent/node.json", "/var/lib/agent"],
     ]
   ) {
