@@ -208,13 +208,32 @@ Deno.test("an unconfirmed disable can be repeated, and its host counts after dev
   assert.equal(await scene.must("device disable pos"), "pos\n");
 });
 
+Deno.test("a move expires the devices that the old host has blocked, until they are renewed", async () => {
+  await using scene = await pos(ENABLE, "device add pos alice", "device add pos bob --output -");
+  const blockedId = devicesOf(scene).named("alice").id;
+  scene.control.askDeviceHost = ({ facts }, { deviceIds }) => ({
+    devices: deviceIds?.map((id) => (
+      { id, handshakeAgeMs: null, isBlocked: facts.hostname === "host2" && id === blockedId }
+    )),
+  });
+  const admitted = () =>
+    devicesOf(scene).all().filter((one) => one.expiresAtMs > one.renewedAtMs)
+      .map(({ name }) => name).sort();
+  const { stderr } = await scene.run("device enable pos --node host3");
+  assert.deepEqual(admitted(), ["bob"]);
+  assert.match(stderr, /alice was blocked/);
+  assert.doesNotMatch(stderr, /did not report/);
+  await scene.must("device renew pos alice");
+  assert.deepEqual(admitted(), ["alice", "bob"]);
+});
+
 Deno.test("after a move, rm also needs the former host, until that is removed", async () => {
   await using scene = await pos(ENABLE, "device add pos alice");
   scene.control.askDeviceHost = ({ facts }) =>
     facts.hostname === "host2" ? { problem: "it is away" } : {};
   assert.match(
     (await scene.run("device enable pos --node host3")).stderr,
-    /host2 has not confirmed[^]*Blocks do not move[^]*Point vpn.example.com at host3/,
+    /host2 has not confirmed[^]*did not report its blocks[^]*Point vpn.example.com at host3/,
   );
   assert.match((await scene.run("device rm pos alice")).stderr, /block pos alice` on host2/);
   await scene.must("node rm host2");

@@ -16,7 +16,7 @@ export const DEVICE_HOST_FAULTS = {
       tone: "warn",
       title: `Device ${subject} of network ${network} is blocked on ${host}`,
       text:
-        "Only that host knows about the block, so moving the tunnel would lift it. Remove the device, or renew it to restore its access.",
+        "The block is stored only on that host, and would be lost with it. Remove the device, or renew it to restore its access.",
       command: `agent device rm ${network} ${subject}`,
     }),
   },

@@ -85,6 +85,8 @@ export interface DeviceCommands {
   readonly "devices.enable": Partial<DeviceSettings> & Pick<DeviceGateway, "networkId" | "keys"> & {
     readonly nodeId?: Id;
     readonly newKey?: boolean;
+    /** Names of the devices that expire if the tunnel moves, because the old host has blocked them. */
+    readonly expire?: readonly string[];
     readonly ifRevision?: number;
   };
   /** Without `force`, it is rejected while there are devices. */

@@ -23,9 +23,11 @@ import {
   Found,
   submit,
 } from "../cluster_context.ts";
+import type { LeaderControl } from "../control.ts";
 import { pageOf } from "../page.ts";
 import { requireUnused } from "../routes/closing.ts";
 import { adviseBlock, confirmTunnel, HOST_TIMEOUT_MS } from "./confirmation.ts";
+import { type Blocks, findBlocks } from "./statuses.ts";
 import { DeviceViews, NETWORK_IN_PATH } from "./views.ts";
 
 const PATH = "/v1/networks/{network}/device-access";
@@ -73,17 +75,18 @@ const enable = clusterRoute({
       ...(cover && { cover }),
       ...(newKey && { newKey }),
     };
-    const before = found.view.state.devices.get(networkId)?.gateway;
     if (call.context.answered === undefined) await preflight(call, body);
-    await submit(call, { kind: "devices.enable", body: { ...body, ...found.revisionAsked() } }, {
-      fieldOf,
-    });
+    const blocks = await blocksLeftBehind(leader, body);
+    const expire = blocks?.names ?? [];
+    await submit(call, {
+      kind: "devices.enable",
+      body: { ...body, ...(expire.length > 0 && { expire }), ...found.revisionAsked() },
+    }, { fieldOf });
     const views = new DeviceViews(leader.peek(), networkId);
-    const hasMoved = before !== undefined && before.endpointId !== views.devices.gateway.endpointId;
     const warnings = [
       ...(await confirmTunnel(leader, networkId, "optional")).map(({ reason }) => reason),
       ...exposureWarnings(views),
-      ...hasMoved ? moveWarnings(views) : [],
+      ...blocks === null ? [] : moveWarnings(views, blocks),
       ...staleFileWarnings(views.network.name, views.stale()),
     ];
     return { body: { ...views.access(), warnings } };
@@ -216,9 +219,23 @@ function exposureWarnings({ network, devices: { gateway } }: DeviceViews): strin
   ];
 }
 
-function moveWarnings({ host, devices: { gateway } }: DeviceViews): string[] {
+/** The blocks on the host that this command moves the tunnel away from, or null if it is not a move. */
+async function blocksLeftBehind(
+  leader: LeaderControl,
+  { networkId, nodeId }: CommandBodies["devices.enable"],
+): Promise<Blocks | null> {
+  const view = leader.peek();
+  if (nodeId === undefined || !view.state.devices.has(networkId)) return null;
+  const views = new DeviceViews(view, networkId);
+  return views.host?.id === nodeId ? null : await findBlocks(leader, views);
+}
+
+function moveWarnings({ host, devices: { gateway } }: DeviceViews, blocks: Blocks): string[] {
   return [
-    "Blocks do not move with the tunnel. If you blocked a device on the old host, remove it now with `agent device rm`.",
+    ...blocks.names.map((name) => `${name} was blocked on the old host, and has now expired.`),
+    ...blocks.isComplete ? [] : [
+      "The old host did not report its blocks. If you blocked a device there, remove it now with `agent device rm`.",
+    ],
     `Point ${gateway.publicHost} at ${host?.facts.hostname}. Users must then turn their tunnels off and on.`,
   ];
 }

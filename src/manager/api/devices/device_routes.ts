@@ -1,5 +1,5 @@
 import type { Id } from "../../../base/mod.ts";
-import type { DeviceStatus, Network, StoredDevice } from "../../../model/mod.ts";
+import type { Network, StoredDevice } from "../../../model/mod.ts";
 import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
 import { DEVICES } from "../../../protocol/mod.ts";
 import {
@@ -23,7 +23,8 @@ import {
 } from "../cluster_context.ts";
 import type { LeaderControl, View } from "../control.ts";
 import { pageOf, type PageQuery } from "../page.ts";
-import { adviseBlock, confirmTunnel, HOST_TIMEOUT_MS } from "./confirmation.ts";
+import { adviseBlock, confirmTunnel } from "./confirmation.ts";
+import { statusesOf } from "./statuses.ts";
 import { DeviceViews, NETWORK_IN_PATH } from "./views.ts";
 
 const PATH = "/v1/networks/{network}/devices";
@@ -237,18 +238,4 @@ async function pageOfDevices(
     items: (await Promise.all(parts)).flat().sort((one, other) => one.id < other.id ? -1 : 1),
     next,
   };
-}
-
-async function statusesOf(
-  leader: LeaderControl,
-  { host, network }: DeviceViews,
-  devices: readonly StoredDevice[],
-): Promise<ReadonlyMap<Id, DeviceStatus>> {
-  const question = {
-    ask: "status",
-    networkId: network.id,
-    deviceIds: devices.map(({ id }) => id),
-  } as const;
-  const answer = host && await leader.askDeviceHost(host, question, HOST_TIMEOUT_MS.optional);
-  return new Map(answer?.devices?.map((status) => [status.id, status]));
 }

@@ -72,6 +72,7 @@ export const deviceBodies: {
     ...condition,
     nodeId: id,
     newKey: flag,
+    expire: array(named.name, 1, Infinity),
   }),
   "devices.disable": object({ networkId: id }, { ...condition, force: flag }),
   "device.add": object(added, {}),

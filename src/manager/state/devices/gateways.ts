@@ -50,6 +50,11 @@ export const enableDevices: Decide<"devices.enable"> = (tables, body) => {
         return { value: {}, touched: { nodes: [node.id] } };
       }
       place(revision);
+      const devices = findDevices(tables, { networkId: body.networkId });
+      for (const device of body.expire?.flatMap((name) => devices.named(name) ?? []) ?? []) {
+        // The last renewal is in the past even for a host whose clock lags.
+        devices.put({ ...device, expiresAtMs: Math.min(device.expiresAtMs, device.renewedAtMs) });
+      }
       updateSelectors(tables, body.networkId, ["any"], "resolve");
       return { value: {}, touched: { nodes: tables.nodes.keys(), subnets: true } };
     },
