@@ -80,11 +80,14 @@ export class HostKernel {
   readonly services: Pick<ServicesPart, "readUse">;
   readonly border: Pick<
     BorderPart,
-    "addCounts" | "names" | "useFile" | "hasStrayTunnel" | "deleteTunnels"
+    "addCounts" | "names" | "useFile"
   >;
   readonly subnets: Pick<SubnetPart, "hide">;
   readonly refusals: Pick<RefusalPart, "counts">;
-  readonly devices: Pick<LazyDevicePart, "load" | "noteLeaderTime" | "useFile">;
+  readonly devices: Pick<
+    LazyDevicePart,
+    "load" | "noteLeaderTime" | "useFile" | "hasStrayTunnel" | "deleteTunnels"
+  >;
   readonly #parts: readonly KernelPart[];
   readonly #problems = new Problems();
   /** Names of sandboxes that may not be right; "all" means every sandbox that exists or should exist. */
