@@ -78,10 +78,7 @@ export class HostKernel {
   readonly slicer: Slicer;
   readonly rules: Pick<RulesPart, "readCounts">;
   readonly services: Pick<ServicesPart, "readUse">;
-  readonly border: Pick<
-    BorderPart,
-    "addCounts" | "names" | "useFile"
-  >;
+  readonly border: Pick<BorderPart, "addCounts" | "names" | "useFile">;
   readonly subnets: Pick<SubnetPart, "hide">;
   readonly refusals: Pick<RefusalPart, "counts">;
   readonly devices: Pick<
