@@ -39,7 +39,7 @@ Deno.test("a rollout strands no host, and loses no packet", (t) =>
 
     await t.step("the command first names the hosts that cannot take part", async () => {
       await trust(box, signer);
-      await waitFor("the key", async () => (await leader.socket.get("/v1/upgrade")).keys.length);
+      await waitFor("the key", async () => (await leader.socket.get("/v1/upgrade")).keys[0]);
       const { status, stderr } = await start("9.0.0");
       assert.equal(status, 1);
       assert.match(
@@ -48,6 +48,10 @@ Deno.test("a rollout strands no host, and loses no packet", (t) =>
       );
       await trust(leader, signer);
       for (const host of hosts) await installOn(host);
+      await waitFor("both hosts to report that they can upgrade", async () => {
+        const { status, stderr } = await start("9.0.0", {}, "--dry-run");
+        return status === 0 && !stderr.includes("Left out");
+      });
     });
     await t.step("a program that crashes reaches one worker, which goes back", async () => {
       const { status, stdout, stderr } = await start(
