@@ -94,7 +94,7 @@ Deno.test("hosts keep the IPv6 of networks guarded", (t) =>
       await one.sh(`ip -6 route add ${subnet6} dev eth0`);
       await waitFor(
         "the notice",
-        async () => (await one.agent("doctor")).stdout.includes(`route ${subnet6} of host1`),
+        async () => (await one.agent("doctor")).stdout.includes(`Route ${subnet6} on host1`),
       );
       await one.sh(`ip -6 route delete ${subnet6} dev eth0`);
     });

@@ -73,7 +73,7 @@ Deno.test("a trace by operators, workers, and hosts whose agents are gone", (t) 
     await t.step("bad input gets its cause", async () => {
       for (
         const [words, message] of [
-          ["web db:5432", /write db 5432/],
+          ["web db:5432", /Use db 5432/],
           ["web db 0", /not a port/],
           ["web db 53/sctp", /not a port/],
           ["web", /TO/],
