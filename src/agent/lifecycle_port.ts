@@ -41,6 +41,7 @@ export const lifecycle: Lifecycle = {
   namedWorkload: async (name) =>
     (await import("./setup/workload_namespace.ts")).namedWorkload(name),
   run: (options) => needingRoot("run the agent", () => runAndTell(options)),
+  checkLeave: async (directories) => (await import("./setup/leave.ts")).checkLeave(directories),
   leave: (directories, say) =>
     needingRoot(
       "remove the agent",

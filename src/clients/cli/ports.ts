@@ -121,6 +121,8 @@ export interface Lifecycle {
    * the cluster.
    */
   leave(directories: Directories, say: Say): Promise<void>;
+  /** Throws if {@linkcode leave} could not finish. It changes nothing. */
+  checkLeave(directories: Directories): Promise<void>;
   /** The command line that starts this program again, by an absolute path. */
   ownCommand(): Promise<readonly string[]>;
   /** Copies this program and its companion files below a prefix, and refreshes its unit. Resolves with their paths. */

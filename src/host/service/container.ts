@@ -6,6 +6,7 @@ import { Mounts } from "../../lib/layout/mod.ts";
 import { hasCapability } from "../../lib/sys/mod.ts";
 import type { Directories, KnownFault } from "../../model/mod.ts";
 import { isThere } from "../files/mod.ts";
+import type { RunningAgent } from "./running_agent.ts";
 import { CAPABILITIES } from "./service_unit.ts";
 
 /** The programs that runtimes start as process 1 to reap zombies. */
@@ -85,6 +86,18 @@ export function missingOptions(view: OwnContainer, stateDir: string): MissingOpt
   return rows.filter(([isMissing]) => isMissing).map(([, option, reason]) => ({ option, reason }));
 }
 
+/** Whether the agent is the main process of the container that this command runs in, as under `docker exec`. */
+export function containerStopsWith(agent: RunningAgent): boolean {
+  if (agent.pid === 1) return true;
+  if (agent.isInBackground() || readContainer() === null) return false;
+  const isInside = (pid: number | string): boolean =>
+    ifReadable(() => Deno.readLinkSync(`/proc/${pid}/ns/mnt`)) ===
+      Deno.readLinkSync("/proc/self/ns/mnt");
+  const parent = /^PPid:\s*(\d+)$/m.exec(read(`/proc/${agent.pid}/status`))?.[1];
+  return parent !== undefined && isInside(agent.pid) &&
+    (!isInside(parent) || CONTAINER_INIT.test(read(`/proc/${parent}/comm`)));
+}
+
 /** Whether the agent has the host's sockets, its namespaces reach the host, and Docker's reach the agent. */
 function sharesRun({ mounts, hostMounts }: OwnContainer): boolean {
   const [own, docker] = ["/run/netns", "/run/docker/netns"];
@@ -99,7 +112,6 @@ function sharesRun({ mounts, hostMounts }: OwnContainer): boolean {
 
 /** Null outside a container. */
 function readContainer(): OwnContainer | null {
-  const read = (path: string): string => ifReadable(() => Deno.readTextFileSync(path)) ?? "";
   const isFirst = Deno.pid === 1 || (Deno.ppid === 1 && CONTAINER_INIT.test(read("/proc/1/comm")));
   if (!isFirst && !Deno.env.has("container") && !isThere("/.dockerenv")) return null;
   const mounts = Mounts.read();
@@ -116,6 +128,10 @@ function readContainer(): OwnContainer | null {
     missingCapabilities: CAPABILITIES.filter((name) => !hasCapability(name)),
     securityLabel: read("/proc/self/attr/current"),
   };
+}
+
+function read(path: string): string {
+  return ifReadable(() => Deno.readTextFileSync(path)) ?? "";
 }
 
 /** A confined container may be denied any part of /proc. */

@@ -43,6 +43,7 @@ export const container = {
   },
 
   async afterJoin(box, web) {
+    assert.match(await box.sh(`! ${agent} leave 2>&1`), /^agent: Cannot leave from inside/);
     await box.sh(`${agent} docker enable`);
     await waitFor("Docker's network", () => box.sh("docker network inspect shop"));
     await box.sh("docker run -d --name app --restart always --network shop busybox sleep 9999");

@@ -85,6 +85,7 @@ const nothingLives: Lifecycle = {
   uninstall: () => Promise.reject(new TypeError("uninstall is not expected here")),
   namedWorkload: () => Promise.reject(new TypeError("namedWorkload is not expected here")),
   ownCommand: () => Promise.reject(new TypeError("ownCommand is not expected here")),
+  checkLeave: () => Promise.resolve(),
   leave: () => Promise.reject(new TypeError("leave is not expected here")),
 };
 

@@ -25,6 +25,7 @@ export const leave = command("leave", {
     const say: Say = (step) => note(ports, step);
     // Load it first, so that the node does not leave the cluster if this program cannot clean up the host.
     const lifecycle = await ports.lifecycle();
+    await lifecycle.checkLeave({ stateDir, runDir });
     const isTold = await tellCluster(new AgentClient(runDir), ports, { keepRoot }).then(
       () => true,
       (error) => {

@@ -62,3 +62,11 @@ Deno.test("a failed cleanup is reported", CLEAN, async () => {
   assert.equal(code, EXIT_CODES.failed);
   assert.match(stderr, /agent: eth0 is busy\n$/);
 });
+
+Deno.test("a host that could not finish its cleanup stays in the cluster", CLEAN, async () => {
+  await using agent = new AgentDouble({ ...SELF, [REMOVE]: null });
+  const { code, stderr } = await runLine(`leave --force --run-dir ${agent.runDir}`, {
+    lifecycle: { checkLeave: () => Promise.reject(new Error("Cannot leave")) },
+  });
+  assert.deepEqual([code, stderr], [EXIT_CODES.failed, "agent: Cannot leave\n"]);
+});
