@@ -351,7 +351,7 @@ function textOf(result: ReconcileResult): string {
   return JSON.stringify({ ...result, desired: null, encryption: [...result.encryption] });
 }
 
-/** These follow from what a user has chosen: the networks of a workload, a module, or a block. Nothing has failed. */
+/** Faults that follow from a user's choice: the networks of a workload, a module, or a block. Nothing has failed. */
 const CHOSEN_FAULTS: readonly string[] = [
   "egress-undone",
   "border-bypassed",

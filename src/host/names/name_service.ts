@@ -12,7 +12,7 @@ import type { DnsReply, NameServer } from "./server/name_server.ts";
 const CONNECTIONS = 64;
 /** The same for one workload. */
 const CONNECTIONS_OF_ONE = 8;
-/** The same for all laptops and phones of a network, which share one address. */
+/** Maximum number of TCP connections from all laptops and phones of a network, which share one address. */
 const CONNECTIONS_OF_DEVICES = 40;
 /** How long a TCP connection may be silent. */
 const IDLE_MS = 5_000;

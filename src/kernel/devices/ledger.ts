@@ -69,7 +69,7 @@ export class DeviceLedger {
     this.#dateBlocks();
   }
 
-  /** Those of the devices that have access now. */
+  /** The devices that have access now. */
   admitted(devices: readonly ProjectedDevice[]): readonly ProjectedDevice[] {
     if (this.#damage !== null) return [];
     const nowMs = this.nowMs();

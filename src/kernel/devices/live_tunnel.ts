@@ -85,7 +85,7 @@ export class LiveTunnel {
   readonly #kept: KeptNamespace;
   readonly #tables: KeptTables;
   #installed: DesiredDeviceTunnel | null = null;
-  /** Those of its devices that have a peer and an element. */
+  /** The devices that have a WireGuard peer and a set element. */
   readonly #admitted = new Set<Id>();
   #nextExpiryMs = Infinity;
 

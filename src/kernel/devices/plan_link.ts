@@ -50,7 +50,7 @@ export interface ObservedRouting {
   readonly link: Link;
   readonly settings: ReadonlyMap<string, string>;
   readonly rules: readonly MarkRule[];
-  /** Those of the table {@linkcode FILTERED}. */
+  /** The routes in table {@linkcode FILTERED}. */
   readonly routes: readonly Route[];
 }
 

@@ -96,5 +96,5 @@ export function isTunnelName(name: string): boolean {
 /** The WireGuard link there. The kernel would refuse a name that a link of the host has, such as `wg0`. */
 export const DEVICE_LINK = "agent_wg";
 
-/** That namespace's interface on its network. */
+/** The interface that connects a device tunnel's namespace to its network. */
 export const DEVICE_UPLINK = "eth0";

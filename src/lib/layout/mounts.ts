@@ -23,7 +23,7 @@ interface MountEntry {
   readonly point: string;
   readonly type: string;
   readonly source: string;
-  /** Those of the mount and of its file system. */
+  /** The options of the mount and of its file system. */
   readonly options: readonly string[];
 }
 

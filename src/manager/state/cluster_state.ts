@@ -520,7 +520,7 @@ export class ClusterState {
     return { ...outcome, ...(network && { network }) };
   }
 
-  /** The same for `devices.enable`. There is a plan unless it is rejected. */
+  /** A dry run of `devices.enable`. There is a plan unless it is rejected. */
   tryEnableDevices(
     body: CommandBodies["devices.enable"],
   ): { readonly outcome: Outcome; readonly plan: Omit<EnablePlan, "place"> | undefined } {

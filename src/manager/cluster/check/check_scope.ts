@@ -39,7 +39,7 @@ export function pairKey([one, other]: NodePair): string {
   return one < other ? `${one} ${other}` : `${other} ${one}`;
 }
 
-/** The same for a pair on a network. */
+/** A key for a pair on a network, independent of the order of its hosts. */
 export function networkPairKey({ networkId, pair }: NetworkPair): string {
   return `${networkId} ${pairKey(pair)}`;
 }

@@ -20,7 +20,7 @@ interface Backoff {
 
 /** A pair that has not passed its last check. */
 export interface OpenPair extends NetworkPair {
-  /** Those of its hosts that are on a metered link. */
+  /** The pair's hosts that are on a metered link. */
   readonly meteredIds: readonly Id[];
   /** False: a retry would be useless now. The pair keeps its back-off. */
   readonly canRetry: boolean;

@@ -110,7 +110,7 @@ export class FarTurns {
   /** By {@linkcode networkPairKey}. */
   #lastTurns = new Map<string, number>();
 
-  /** Those of the candidates that take the next turn. */
+  /** The candidates that take the next turn. */
   next(candidates: readonly NetworkPair[]): readonly NetworkPair[] {
     const queue = candidates.map((candidate) => {
       const key = networkPairKey(candidate);
