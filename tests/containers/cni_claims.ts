@@ -71,7 +71,10 @@ export const CNI_CLAIMS: Claims = {
   },
   async "ADD must fail if the interface exists, and leaves it alone"({ host }) {
     await host.sh("ip -n b link add eth0 type bridge");
-    await assert.rejects(cni(host, "ADD", {}, container("b")), { code: 100, msg: /eth0 already/ });
+    await assert.rejects(cni(host, "ADD", {}, container("b")), {
+      code: 100,
+      msg: /already has an interface named eth0/,
+    });
     await cni(host, "ADD");
     await assert.rejects(cni(host, "ADD"), { code: 100, msg: /already/ });
     await host.sh("ip -n a link show eth0");

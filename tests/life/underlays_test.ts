@@ -35,7 +35,7 @@ test("the choice of a VPN's address is shown, and one command corrects it", asyn
   const { token } = await one.createToken();
   await refused(
     two,
-    /If 10.8.0.6 .* `agent advertise ADDRESS` on host1/,
+    /If other hosts cannot reach 10.8.0.6, run `agent advertise ADDRESS` on host1/,
     "join",
     one.address,
     "--token",

@@ -115,7 +115,7 @@ Deno.test(
       });
       assert.match(
         status,
-        /^.*firewall drops .*: let chain forward of table inet office accept .*$/m,
+        /^.*firewall drops .*: configure chain forward of table inet office to accept .*$/m,
       );
       await waitFor("the check to name them", async () =>
         /table inet office/.test(await host.must("network", "check", "shop")), REPAIR_MS);
