@@ -27,7 +27,7 @@ export function leaderTimeMs({ nowMs, host }: Observation): number {
   return nowMs - (host?.clockAheadMs ?? 0);
 }
 
-/** One sentence about all notices: `All is well.`, `2 things need a look.` */
+/** One sentence about all notices: `All is well.`, `2 problems need attention.` */
 export function headlineOf({ length }: readonly Notice[]): string {
   if (length === 0) return "All is well.";
   return length === 1 ? "One problem needs attention." : `${length} problems need attention.`;

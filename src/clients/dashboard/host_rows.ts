@@ -52,7 +52,7 @@ export function compareHosts(a: HostRow, b: HostRow): number {
     Number(a.role === "worker") - Number(b.role === "worker") || compareNames(a.name, b.name);
 }
 
-/** The title of the notice without the host's name: `Silent`. */
+/** The title of the notice without the host's name: `Unreachable`. */
 function stateOf(hostname: string, worst: Notice | undefined): Remark {
   if (worst === undefined) return { tone: "ok", text: "Well" };
   const { tone, title } = worst;
