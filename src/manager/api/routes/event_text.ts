@@ -32,6 +32,8 @@ const UNSET: ReadonlyMap<string, string> = new Map([
   ["site", DEFAULT_SITE],
   ["relay", "default"],
   ["hasPods", "no"],
+  ["guardsBridges", "no"],
+  ["compose", "no"],
   ["isConfirmed", "no"],
   ["defaultAction", "allow"],
   ["egress", "allow"],
@@ -114,6 +116,8 @@ function isFlag(field: string, value: string | null): boolean {
     "isSpoke",
     "isConfirmed",
     "needsApproval",
+    "guardsBridges",
+    "compose",
   ].includes(
     field,
   ) && value !== null;

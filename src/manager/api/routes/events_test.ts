@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { encodeUtf8 } from "../../../base/mod.ts";
 import type { EventView } from "../../../protocol/schema/mod.ts";
 import { TestClient } from "../testing/client.ts";
+import { formatEvent } from "./event_text.ts";
 
 async function eventsOf(client: TestClient, query: string): Promise<EventView[]> {
   return (await client.ask("GET", `/v1/events?${query}`)).json.items;
@@ -48,6 +49,16 @@ Deno.test("the text of an event has none of the API's names of fields", async ()
   ]);
   const joined = texts.filter((text) => text.includes("joined"));
   assert.match(joined.at(-1) ?? "", /: role worker, control address 192/);
+});
+
+Deno.test("the text of an event shows a network's flags as yes or no", () => {
+  const text = formatEvent({
+    actor: { kind: "cluster" },
+    action: "changed",
+    object: { kind: "network", id: "n", name: "shop" },
+    changes: ["guardsBridges", "compose"].map((field) => ({ field, from: null, to: "true" })),
+  });
+  assert.equal(text, "the leader changed network shop: guards bridges no → yes, compose no → yes");
 });
 
 Deno.test("an event has less than 2,000 bytes, and counts the changes that it leaves out", async () => {
