@@ -41,7 +41,8 @@ export const lifecycle: Lifecycle = {
   namedWorkload: async (name) =>
     (await import("./setup/workload_namespace.ts")).namedWorkload(name),
   run: (options) => needingRoot("run the agent", () => runAndTell(options)),
-  checkLeave: async (directories) => (await import("./setup/leave.ts")).checkLeave(directories),
+  checkLeave: async (directories) =>
+    (await import("../host/service/mod.ts")).checkLeave(directories),
   leave: (directories, say) =>
     needingRoot(
       "remove the agent",

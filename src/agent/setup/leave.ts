@@ -16,7 +16,6 @@ import { removePodNetwork } from "../../host/kubernetes/mod.ts";
 import { holdsMembership } from "../../host/mod.ts";
 import { releaseHeldQueries } from "../../host/names/mod.ts";
 import {
-  containerStopsWith,
   PendingService,
   releaseStateDirectory,
   RunningAgent,
@@ -31,17 +30,6 @@ import { clearKernel, LifecycleError, removeLeftGateway, withHost } from "./life
 
 const STOP_DEADLINE_MS = 15_000;
 const LOOK_AGAIN_MS = 20;
-
-/** @throws {LifecycleError} if stopping the agent would kill this command before it has cleaned up */
-export function checkLeave(directories: Directories): void {
-  // Other users cannot open the lock, and get their error from the agent's socket.
-  const agent = Deno.uid() === 0 ? RunningAgent.find(directories) : null;
-  if (agent === null || !containerStopsWith(agent)) return;
-  throw new LifecycleError(
-    "Cannot leave from inside the agent's container, which would stop before the cleanup. " +
-      "Run `docker update --restart no agent`, then `docker compose run --rm agent leave`",
-  );
-}
 
 /**
  * Removes the agent from this host: its process, its networks in the kernel, and its files. The caller

@@ -239,3 +239,13 @@ export function isThere(path: string): boolean {
     throw error;
   }
 }
+
+/** Whether a process's standard error is this file. False if either is missing. */
+export function logsTo(pid: number, path: string): boolean {
+  try {
+    const [stderr, file] = [Deno.statSync(`/proc/${pid}/fd/2`), Deno.statSync(path)];
+    return stderr.dev === file.dev && stderr.ino === file.ino;
+  } catch {
+    return false;
+  }
+}

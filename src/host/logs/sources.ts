@@ -1,7 +1,7 @@
 /** The two places where an agent's log can be. */
 import type { LogFiles } from "../../lib/sys/mod.ts";
 import { LOG_LIMITS } from "../../protocol/mod.ts";
-import { isThere } from "../files/mod.ts";
+import { isThere, logsTo } from "../files/mod.ts";
 import { UNIT } from "../service/mod.ts";
 
 /** Maximum amount of text that is held in memory. */
@@ -24,15 +24,6 @@ export async function readOwnLog(files: LogFiles, lines: number): Promise<LogTex
   // See systemd.exec(5).
   if (Deno.env.has("JOURNAL_STREAM")) return await readJournal(lines);
   throw new Error(`the agent logs to neither the journal nor ${files.log}`);
-}
-
-function logsTo(pid: number, path: string): boolean {
-  try {
-    const [stderr, file] = [Deno.statSync(`/proc/${pid}/fd/2`), Deno.statSync(path)];
-    return stderr.dev === file.dev && stderr.ino === file.ino;
-  } catch {
-    return false;
-  }
 }
 
 /** Includes the rotated file, because the current one may have only just begun. */

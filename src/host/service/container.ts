@@ -6,7 +6,7 @@ import { Mounts } from "../../lib/layout/mod.ts";
 import { hasCapability } from "../../lib/sys/mod.ts";
 import type { Directories, KnownFault } from "../../model/mod.ts";
 import { isThere } from "../files/mod.ts";
-import type { RunningAgent } from "./running_agent.ts";
+import { RunningAgent } from "./running_agent.ts";
 import { CAPABILITIES } from "./service_unit.ts";
 
 /** The programs that runtimes start as process 1 to reap zombies. */
@@ -86,10 +86,21 @@ export function missingOptions(view: OwnContainer, stateDir: string): MissingOpt
   return rows.filter(([isMissing]) => isMissing).map(([, option, reason]) => ({ option, reason }));
 }
 
+/** @throws if stopping the agent would kill this command before it has cleaned up the host */
+export function checkLeave(directories: Directories): void {
+  // Other users cannot open the lock, and get their error from the agent's socket.
+  const agent = Deno.uid() === 0 ? RunningAgent.find(directories) : null;
+  if (agent === null || !containerStopsWith(agent)) return;
+  throw new Error(
+    "Cannot leave from inside the agent's container, which would stop before the cleanup. " +
+      "Run `docker update --restart no agent`, then `docker compose run --rm agent leave`",
+  );
+}
+
 /** Whether the agent is the main process of the container that this command runs in, as under `docker exec`. */
-export function containerStopsWith(agent: RunningAgent): boolean {
+function containerStopsWith(agent: RunningAgent): boolean {
   if (agent.pid === 1) return true;
-  if (agent.isInBackground() || readContainer() === null) return false;
+  if (readContainer() === null || agent.isInBackground()) return false;
   const isInside = (pid: number | string): boolean =>
     ifReadable(() => Deno.readLinkSync(`/proc/${pid}/ns/mnt`)) ===
       Deno.readLinkSync("/proc/self/ns/mnt");

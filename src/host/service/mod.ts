@@ -5,7 +5,7 @@
  * @module
  */
 export { AgentStart } from "./agent_start.ts";
-export { checkContainer, containerStopsWith } from "./container.ts";
+export { checkContainer, checkLeave } from "./container.ts";
 export { ownCommand } from "./background.ts";
 export { isSameFile, ProgramFiles, versionOfProgram } from "./program_files.ts";
 export { installInto } from "./install.ts";

@@ -3,7 +3,7 @@ import { closeSync, openSync } from "node:fs";
 import { pause } from "../../base/mod.ts";
 import { identifyProcess, lockFile, systemClock } from "../../lib/sys/mod.ts";
 import type { Directories } from "../../model/mod.ts";
-import { isThere, pathsOf, readIfThere } from "../files/mod.ts";
+import { isThere, logsTo, pathsOf, readIfThere } from "../files/mod.ts";
 import { ownCommand, runArguments, StartError, WAITING_OPTIONS } from "./background.ts";
 
 /** How long an agent may take to stop, or to open its socket. */
@@ -40,7 +40,7 @@ export class RunningAgent {
     );
     const link = (pid: number, name: string) => Deno.readLinkSync(`/proc/${pid}/${name}`);
     return hasArguments &&
-      link(this.pid, "fd/2") === Deno.realPathSync(pathsOf(this.#directories).log) &&
+      logsTo(this.pid, pathsOf(this.#directories).log) &&
       ["ns/net", "ns/mnt"].every((name) => link(this.pid, name) === link(Deno.pid, name));
   }
 
