@@ -99,7 +99,8 @@ export function checkLeave(directories: Directories): void {
 
 /** Whether the agent is the main process of the container that this command runs in, as under `docker exec`. */
 function containerStopsWith(agent: RunningAgent): boolean {
-  if (agent.pid === 1) return true;
+  // Outside the agent's PID namespace, process 1 is this command or a different program.
+  if (agent.pid === 1) return Deno.pid !== 1 && read("/proc/1/comm") === read("/proc/self/comm");
   if (readContainer() === null || agent.isInBackground()) return false;
   const isInside = (pid: number | string): boolean =>
     ifReadable(() => Deno.readLinkSync(`/proc/${pid}/ns/mnt`)) ===
