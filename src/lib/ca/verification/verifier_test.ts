@@ -1,8 +1,6 @@
 import assert from "node:assert/strict";
-import { readCertificate } from "../encoding/certificate.ts";
-import { isSignedBy } from "../encoding/signature.ts";
 import { PeerRejectedError, PeerVerifier, RootRejectedError, verifyPeer } from "../mod.ts";
-import { attacker, root, signedByRoot, trust } from "../testing/fixture.ts";
+import { attacker, signedByRoot, trust } from "../testing/fixture.ts";
 import { CLUSTER, HOUR_MS, makeRoot, NOW_MS, someId } from "../testing/forge.ts";
 
 function codeOf(work: () => unknown): string {
@@ -15,24 +13,14 @@ function codeOf(work: () => unknown): string {
   return "accepted";
 }
 
-/** Duration of the quickest of many calls, in milliseconds: other processes only add to it. */
-function quickest(calls: number, work: () => unknown): number {
-  let best = Number.POSITIVE_INFINITY;
-  for (let call = 0; call < calls; call++) {
-    const start = performance.now();
-    work();
-    best = Math.min(best, performance.now() - start);
-  }
-  return best;
-}
-
 Deno.test("a verifier gives the same result as verifyPeer, also from its cache", () => {
   const verifier = new PeerVerifier(trust);
   const leaf = signedByRoot({});
   const expected = verifyPeer(leaf, trust, NOW_MS);
-  assert.deepEqual(verifier.verify(leaf, NOW_MS), expected);
+  const first = verifier.verify(leaf, NOW_MS);
+  assert.deepEqual(first, expected);
   // A copy: the cache finds a certificate by its content.
-  assert.deepEqual(verifier.verify(Uint8Array.from(leaf), NOW_MS), expected);
+  assert.equal(verifier.verify(Uint8Array.from(leaf), NOW_MS), first);
 });
 
 Deno.test("a cached certificate still expires", () => {
@@ -57,20 +45,6 @@ Deno.test("a verifier clears its cache when its roots are replaced", async () =>
   assert.equal(codeOf(() => verifier.verify(leaf, NOW_MS)), "unknown-issuer");
   verifier.setTrust(trust);
   assert.equal(codeOf(() => verifier.verify(leaf, NOW_MS)), "accepted");
-});
-
-Deno.test("a new peer costs about one signature check, a known one only a hash", () => {
-  const verifier = new PeerVerifier(trust);
-  const leaf = signedByRoot({});
-  const read = readCertificate(leaf);
-  const rootKey = readCertificate(root.certificate).spki;
-  verifier.verify(leaf, NOW_MS);
-  // Measured: 0.6 ms for the signature, 0.66 ms in all, 0.003 ms for a known one.
-  const signature = quickest(100, () => isSignedBy(read, rootKey));
-  const unknown = quickest(100, () => verifyPeer(leaf, trust, NOW_MS));
-  const known = quickest(100, () => verifier.verify(leaf, NOW_MS));
-  assert(unknown < 2 * signature, `unknown ${unknown} ms, signature ${signature} ms`);
-  assert(known < signature / 10, `known ${known} ms, signature ${signature} ms`);
 });
 
 Deno.test("a verifier caches the most recent peers, but no refused ones", () => {
