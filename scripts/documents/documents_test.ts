@@ -65,7 +65,7 @@ Deno.test(`the manual has at most ${MAX_WORDS} words`, () => {
 Deno.test("the performance page names no release or commit, and compares with none", () => {
   const version = /(?<![\d.])0\.\d+\.\d+|\b(?:version|release|agent) v?\d+\.\d+/;
   const commit = /\b(?=[a-f]*\d)[\da-f]{7,40}\b|--against/;
-  const comparison = /\b(?:earlier|older|previous|last) (?:release|version|program)/;
+  const comparison = /\b(?:earlier|older|previous|last) (?:release|version|program|build)|†/;
   const lines = read("docs/reference/performance.md").split("\n");
   assert.deepEqual(
     lines.filter((line) => [version, commit, comparison].some((pattern) => pattern.test(line))),
