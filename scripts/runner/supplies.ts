@@ -18,6 +18,7 @@ export const RELEASES = [
   "529dc90d",
   "bc230115",
   "9322af8d",
+  "75097bd5",
 ] as const;
 
 /** Single commands, each with its Debian package. */

@@ -104,7 +104,7 @@ export const Level = {
    */
   fleets: 12,
   /**
-   * Release 0.7.0. Each change of a format until that release belongs to this level.
+   * Release 0.7.0:
    *
    * - A switchover records the MTU from before it, and hosts accept that size until all of them send the new one.
    * - A network can have devices, and a rule can name them. Their host gets the tunnel, and answers questions about it.
@@ -123,6 +123,10 @@ export const Level = {
    * - A host reports its UTC offset, its withdrawals and its last fallback.
    */
   unattended: 13,
+  /**
+   * Release 0.8.0. Each change of a format until that release belongs to this level.
+   */
+  tenants: 14,
 } as const;
 
 /** The highest level that this program understands. */
