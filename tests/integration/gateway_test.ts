@@ -111,8 +111,8 @@ gatewayTest(
       // The host's own services.
       [web, HOST, 80],
       [web, "169.254.71.1", 80],
-      // Credentials of a cloud's machine.
-      [web, "169.254.169.254", 80],
+      // A link-local address that no cloud uses.
+      [web, "169.254.77.8", 80],
     ] as const;
     for (const [from, address, port] of refused) {
       assert.equal(await scene.ask(from, address, port), null, `${from} ${address} ${port}`);

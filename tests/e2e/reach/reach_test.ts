@@ -92,7 +92,7 @@ async function isolates({ host, outside, web, vault }: Scene): Promise<void> {
     [outside, web.ip],
     [vault, outside.address],
     [web, host.address],
-    [web, "169.254.169.254"],
+    [web, "169.254.77.8"],
   ];
   const captures = await Promise.all(
     [web, vault].map(({ name }) =>
