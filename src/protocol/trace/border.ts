@@ -10,7 +10,7 @@ import {
   UNKNOWN_ADDRESS,
   WORKLOAD_DOMAIN,
 } from "../mod.ts";
-import { addressIn, type End, findEnds } from "./ends.ts";
+import { addressIn, type End, findEnds, isRoutedElsewhere } from "./ends.ts";
 import { bad, endedBy, ok, onManager, unknown, warn } from "./finding.ts";
 import { type ProbeEnd, serviceOf, withAddress } from "./plan.ts";
 import { findRule, refusalOf, type RuledConnection } from "./rules.ts";
@@ -19,13 +19,14 @@ import type { TraceWorld } from "./world.ts";
 /** Null: the source is no client outside, or the target's networks do not judge ingress. Pure. */
 export function traceIngress(request: TraceRequest, world: TraceWorld): Trace | null {
   const [address, sources] = [addressIn(request.from), findEnds(request.from, world)];
-  if (address === null || "cause" in sources || sources.length > 0) return null;
+  if (address === null || "cause" in sources) return null;
   const clients = world.networks.map((network): End => ({
     kind: "outside",
     label: `${address}`,
     network,
   }));
   const targets = innerEnds(findEnds(request.to, world, clients));
+  if (!sources.every((source) => isRoutedElsewhere(source, targets))) return null;
   const [ban] = targets.flatMap((to) => banOf(arrivesFrom(address, to), to) ?? []);
   if (ban !== undefined) return ban;
   const traces = targets.filter(({ network }) => (network.ingress ?? "allow") !== "allow").map(

@@ -53,3 +53,11 @@ Deno.test("all other traces are left to a probe", () => {
   }
   assert.equal(traced("203.0.113.7 web 80", "allow") + traced("web example.com 80", "allow"), "");
 });
+
+Deno.test("a client behind another network's route is judged as a client outside", () => {
+  const routes = [{ prefix: "203.0.113.0/28", endpointId: null }];
+  const bank = { id: "bank-id", name: "bank", subnet: "10.64.1.0/24", endpoints: [], routes };
+  const world = worldOf({ networks: [bank, { ...SHOP, ingress: "deny" }] });
+  const trace = traceIngress({ from: "203.0.113.7", to: "web", port: 80 }, world);
+  assert.match(trace?.summary ?? "", /shop denies ingress/);
+});

@@ -89,7 +89,13 @@ function ownDrop(
       "A client on the same host needs a rule from outside:any.";
     return { cause: "rule", step, summary, remedy: onManager("agent rule ls NETWORK") };
   }
-  if (plan.to.kind === "outside" && leg.packet === "probe") return noWayOut(plan, step);
+  if (plan.to.kind === "outside" && leg.packet === "probe") {
+    const { routedBy, label } = plan.to;
+    if (routedBy === undefined || station.place !== "host") return noWayOut(plan, step);
+    const summary = `${routedBy} routes ${label}. ${hostname} blocks a routed prefix for ` +
+      `containers that it cannot tell apart from those on ${routedBy}.`;
+    return { cause: "egress", step, summary, remedy: onManager(`agent route ls ${routedBy}`) };
+  }
   const reason = station.place === "network"
     ? "A rule allows this traffic, so the host's rules may be out of date."
     : "Either this path is not allowed, or the host is out of sync with the cluster.";

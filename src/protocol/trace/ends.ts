@@ -27,6 +27,8 @@ export interface End {
   readonly endpoint?: TraceEndpoint | undefined;
   /** Of a pod or a routed machine. */
   readonly route?: ProjectedRoute;
+  /** Of an outside address: the name of a network that routes it, and that the source is not on. */
+  readonly routedBy?: string | undefined;
   /** Absent: it was named, and has one of each family of its network. */
   readonly address?: IpAddress;
   readonly virtual?: VirtualEnd;
@@ -88,6 +90,11 @@ export function findEnds(
   const nodeId = world.nodeIdOf(bare);
   if (nodeId === undefined) return unknownName(bare, networks, world);
   return unattached(nodeId, (network ?? other[0]?.network)?.name, world);
+}
+
+/** Whether an end is behind the route of a network that none of its peers is on. For those peers, it is an outside address. */
+export function isRoutedElsewhere(end: End, peers: readonly End[]): boolean {
+  return end.kind === "routed" && peers.every(({ network }) => network !== end.network);
 }
 
 /** What a name such as `mail_api` or `tasks.mail_api` stands for on one network. */

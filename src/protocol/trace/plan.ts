@@ -6,10 +6,11 @@ import {
   formatTraceCommand,
   ipv6AddressOf,
   isIpv4Only,
+  isSameContainer,
   knowEachOther,
   mapAddress,
 } from "../mod.ts";
-import { addressIn, asReplica, type End, findEnds, unattached } from "./ends.ts";
+import { addressIn, asReplica, type End, findEnds, isRoutedElsewhere, unattached } from "./ends.ts";
 import { bad, endedBy, ok, onHost, onManager, type TraceFinding, unknown } from "./finding.ts";
 import { TRACE_LIMITS } from "./limits.ts";
 import type { TraceEndpoint, TraceNetwork, TraceWorld } from "./world.ts";
@@ -184,9 +185,7 @@ function findPair(request: TraceRequest, world: TraceWorld): Pair | TraceFinding
       `${request.from} is not a workload, pod or host, so it cannot be the source of a probe`,
     );
   }
-  const found = findEnds(request.to, world, sources);
-  if ("cause" in found) return found;
-  const targets = found.length > 0 ? found : outsideEnds(request.to, sources);
+  const targets = findTargets(request.to, sources, world);
   if ("cause" in targets) return targets;
   const shared = [...new Set(sources.map(({ network }) => network))]
     .filter((network) => targets.some((one) => one.network === network));
@@ -228,7 +227,32 @@ function findPair(request: TraceRequest, world: TraceWorld): Pair | TraceFinding
   };
 }
 
-function outsideEnds(text: string, sources: readonly End[]): readonly End[] | TraceFinding {
+function findTargets(
+  text: string,
+  sources: readonly End[],
+  world: TraceWorld,
+): readonly End[] | TraceFinding {
+  const found = findEnds(text, world, sources);
+  if ("cause" in found) return found;
+  const [target] = found;
+  if (target === undefined) return outsideEnds(text, sources);
+  const hasEgress = sources.some(({ kind, network }) => kind !== "host" && !network.internal);
+  if (!hasEgress || !isRoutedElsewhere(target, sources)) return found;
+  // A container uses the routes of all its networks, whichever of its endpoints the request names.
+  const { name, endpoints } = target.network;
+  const twin = endpoints.find((one) =>
+    sources.some(({ endpoint }) => endpoint && isSameContainer(one, endpoint))
+  );
+  return twin === undefined ? outsideEnds(text, sources, name) : wrongName(
+    `The source is also on ${name}, which routes ${target.label}. Trace from its address there, ${twin.ip}`,
+  );
+}
+
+function outsideEnds(
+  text: string,
+  sources: readonly End[],
+  routedBy?: string,
+): readonly End[] | TraceFinding {
   const address = present(addressIn(text), "The address");
   if (NO_TARGETS.some((prefix) => Cidr.parse(prefix).contains(address))) {
     return wrongName(
@@ -245,8 +269,8 @@ function outsideEnds(text: string, sources: readonly End[]): readonly End[] | Tr
   const open = inside.filter(({ network }) => !network.internal);
   const ends = open.length > 0 ? open : inside;
   const isOneHost = new Set(ends.map(({ endpoint }) => endpoint?.nodeId)).size === 1;
-  return ends.slice(0, isOneHost ? 1 : undefined)
-    .map(({ network }) => ({ kind: "outside", label: `${address}`, network, address }));
+  return [...new Set(ends.map(({ network }) => network))].slice(0, isOneHost ? 1 : undefined)
+    .map((network) => ({ kind: "outside", label: `${address}`, network, address, routedBy }));
 }
 
 /** The request names something that cannot be traced. */
@@ -321,7 +345,9 @@ function describe(end: ProbeEnd, world: TraceWorld): string {
     case "virtual":
       return `${label} is ${address} on ${network.name}`;
     case "outside":
-      return `${address} is outside`;
+      return end.routedBy === undefined
+        ? `${address} is outside`
+        : `${address} is outside; the route to it applies only to ${end.routedBy}`;
   }
 }
 

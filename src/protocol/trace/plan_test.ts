@@ -96,3 +96,26 @@ Deno.test("the rules' line names the rule that fits in ends, port and hosts", ()
   assert.equal(said({ port: 5432 }, { nodeIds: ["host1"] }), "agent rule ls shop");
   assert.equal(said({ to: "198.51.100.1" }), "the rules do not apply to egress");
 });
+
+Deno.test("a route applies only to its own network, and is outside for the workloads of others", () => {
+  const open = { networks: [SHOP, { ...BANK, internal: false }] };
+  assert.equal(planned("job 192.168.7.9", open), "10.64.1.4 → outside 192.168.7.9");
+  assert.equal(planned("db.bank 192.168.8.1", open), "10.64.1.3 → outside 192.168.8.1");
+  assert.equal(planned("web 192.168.7.9", open), "10.64.0.2 → routed 192.168.7.9");
+  const { steps } = planTrace({ from: "job", to: "192.168.7.9" }, worldOf(open));
+  assert.match(steps[1].text, /is outside; the route to it applies only to shop$/);
+  // Without egress, joining the route's network is the only way.
+  assert.match(planned("job 192.168.7.9"), /^network: .*Start job on shop, too/);
+});
+
+Deno.test("a container on two networks takes a route of either, and is not traced as egress", () => {
+  const app = (ip: string) => [endpoint("app", ip, "host1", { aliases: ["0123456789ab"] })];
+  const networks = [
+    { ...SHOP, endpoints: [...SHOP.endpoints, ...app("10.64.0.7")] },
+    { ...BANK, internal: false, endpoints: app("10.64.1.7") },
+  ];
+  assert.match(
+    planned("app.bank 192.168.7.9", { networks }),
+    /^name: .*also on shop.*10\.64\.0\.7/,
+  );
+});
