@@ -7,6 +7,8 @@ import type { Upstream } from "./upstream.ts";
 const UNDER_WAY = 1024;
 /** The same for one workload, so that one whose questions are never answered leaves room for the others. */
 const UNDER_WAY_OF_ONE = 512;
+/** Number of queries that each workload may have under way even if others have reached the host's limit. */
+const GUARANTEED = 8;
 /** Maximum number of queries that wait for their turn. */
 const QUEUED = 8192;
 /** The same for one workload. */
@@ -72,7 +74,7 @@ export class Forwarder {
   async #inTurn(client: string, ask: () => Promise<Bytes | null>): Promise<Bytes | null> {
     const share = this.#shares.get(client) ?? { underWay: 0, queue: [] };
     const sinceMs = this.#clock.monotonicMs();
-    const hasRoom = this.#underWay < UNDER_WAY && share.underWay < UNDER_WAY_OF_ONE;
+    const hasRoom = this.#hasRoom(share);
     if (!hasRoom && (this.#queued >= QUEUED || share.queue.length >= QUEUED_OF_ONE)) return null;
     this.#shares.set(client, share);
     if (hasRoom) this.#admit(share);
@@ -89,21 +91,26 @@ export class Forwarder {
     }
   }
 
+  #hasRoom({ underWay }: Share): boolean {
+    return underWay < (this.#underWay < UNDER_WAY ? UNDER_WAY_OF_ONE : GUARANTEED);
+  }
+
   #admit(share: Share): void {
     this.#underWay++;
     share.underWay++;
   }
 
+  /** One finished query can make room for two: one within the host's limit, and one within its workload's guarantee. */
   #admitNext(): void {
     for (const [client, share] of this.#shares) {
-      const begin = share.underWay < UNDER_WAY_OF_ONE ? share.queue.shift() : undefined;
+      const begin = this.#hasRoom(share) ? share.queue.shift() : undefined;
       if (begin === undefined) continue;
       this.#queued--;
       this.#admit(share);
       // The workloads take turns.
       this.#shares.delete(client);
       this.#shares.set(client, share);
-      return begin();
+      begin();
     }
   }
 }

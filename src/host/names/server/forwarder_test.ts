@@ -199,3 +199,39 @@ Deno.test("a flood of copies is refused when the workload's queue is full", asyn
   assert.equal(refused, 100);
   await pass(10_000);
 });
+
+for (const pending of [1200, 2 * (512 + 4096)]) {
+  Deno.test(`a quiet workload never waits for ${pending} unanswered queries of its neighbours`, async () => {
+    const { asked, forward, pass } = start("a");
+    for (let number = 0; number < pending; number++) void forward(`crawler${number % 2}`);
+    const before = asked.length;
+    const answers = Array.from({ length: 8 }, () => forward("shop"));
+    assert.equal(asked.length, before + 8);
+    for (const { reply } of asked.slice(before)) reply();
+    assert.deepEqual(await Promise.all(answers), Array(8).fill(FOUND));
+    await pass(10_000);
+  });
+}
+
+Deno.test("beside a full host, a workload's burst proceeds eight at a time", async () => {
+  const { asked, forward, pass } = start("a");
+  const crawl = (count: number) => {
+    for (let number = 0; number < count; number++) void forward(`crawler${number % 3}`);
+  };
+  crawl(1016);
+  const burst = Array.from({ length: 8 }, () => forward("shop"));
+  crawl(100);
+  burst.push(
+    ...Array.from({ length: 24 }, (_, number) => forward("shop", `shop${number}.example`)),
+  );
+  const later = () => asked.filter(({ query }) => new TextDecoder().decode(query).includes("shop"));
+  for (const { reply } of asked.slice(1016)) reply();
+  for (const count of [8, 16, 24]) {
+    await settled();
+    assert.equal(later().length, count);
+    for (const { reply } of later()) reply();
+  }
+  assert.deepEqual(await Promise.all(burst), Array(32).fill(FOUND));
+  assert.ok(asked.length <= 1024 + 32, "the neighbours stay within the host's limit");
+  await pass(10_000);
+});
