@@ -100,6 +100,8 @@ export interface FaultArguments {
   "multicast-rate": "network" | "rate";
   /** The workload that is the subject gets `name` of `network`, and not the different one of the network `hidden`. */
   "name-clash": "name" | "network" | "hidden";
+  /** For the workload that is the subject, `name` resolves on `network` to workloads of `hidden`, and also to `stranger`. */
+  "name-mixed": "name" | "network" | "hidden" | "stranger";
   /** The subject is a service on `network`, and a plain alias of the same replicas on `other`. The workload `client` is only on that. */
   "service-bypassed": "network" | "other" | "client";
   /** The alias that is the subject leads to the groups of several jobs of Nomad. `groups`: the aliases that tell them apart. */

@@ -67,7 +67,18 @@ export const WORKLOAD_FAULTS = {
       tone: "warn",
       title: `The workload ${subject} sees the name ${name} on two networks`,
       text: `On ${host}, ${name} resolves on ${network}, which hides the same name on ` +
-        `${hidden}. Rename one of the two, or disconnect the workload from one network.`,
+        `${hidden}. Use ${name}.${hidden} to reach the hidden one, rename one of the two, or ` +
+        "disconnect the workload from one network.",
+    }),
+  },
+  "name-mixed": {
+    notice: ({ host, subject, name, network, hidden, stranger }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `The workload ${subject} may reach ${stranger} when it connects to ${name}`,
+      text: `On ${host}, ${name} resolves on ${network} instead of ${hidden}, so the answer ` +
+        `includes other workloads with that name. Point ${subject} at ${name}.${hidden}. ` +
+        `To clear this notice, use a name that is unique on ${network}.`,
     }),
   },
   "service-bypassed": {

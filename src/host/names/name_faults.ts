@@ -16,9 +16,11 @@ export function nameFaults(
     ...podman.problems().map(({ container, reason }): KnownFault => (
       { code: "bridge-names", subject: container, arguments: { reason } }
     )),
-    ...server.clashes().slice(0, MAX_CLASHES).map(({ workload, ...clash }): KnownFault => (
-      { code: "name-clash", subject: workload, arguments: clash }
-    )),
+    ...server.clashes().slice(0, MAX_CLASHES).map(({ workload, stranger, ...clash }): KnownFault =>
+      stranger === undefined
+        ? { code: "name-clash", subject: workload, arguments: clash }
+        : { code: "name-mixed", subject: workload, arguments: { ...clash, stranger } }
+    ),
     ...server.bypasses().slice(0, MAX_CLASHES),
     ...groupClashes(projection).slice(0, MAX_CLASHES),
   ];

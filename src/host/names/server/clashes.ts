@@ -19,9 +19,13 @@ export interface Clash {
   readonly name: string;
   /** The network whose workload the client gets. */
   readonly network: string;
-  /** The network whose workload it does not get. */
+  /** The network whose answer it does not get. */
   readonly hidden: string;
+  /** Present if the answer mixes workloads of `hidden` with others: the name or address of one of those others. */
+  readonly stranger?: string;
 }
+
+type HiddenName = Pick<Clash, "name" | "stranger">;
 
 type Holder = Pick<NamedEndpoint, "name" | "aliases" | "nodeId">;
 
@@ -30,20 +34,23 @@ type Holders = Table<TableGroup<NamedEndpoint>>;
 /** The names that one network hides of a different one. Many workloads are on the same two, and each report asks again. */
 export class HiddenNames {
   /** By the winning and the hidden network. */
-  readonly #views = new Map<Id, Map<Id, TableView<TableGroup<NamedEndpoint>, string, Holders>>>();
+  readonly #views = new Map<
+    Id,
+    Map<Id, TableView<TableGroup<NamedEndpoint>, HiddenName, Holders>>
+  >();
 
-  of(earlier: NamedNetwork, later: NamedNetwork): readonly string[] {
-    const view = this.#views.getOrInsertComputed(earlier.id, () => new Map())
-      .getOrInsertComputed(later.id, () =>
+  of(winner: NamedNetwork, hidden: NamedNetwork): readonly HiddenName[] {
+    const view = this.#views.getOrInsertComputed(winner.id, () => new Map())
+      .getOrInsertComputed(hidden.id, () =>
         new TableView({
           show: ({ id, items }, winners) =>
-            items.some((one) => hides(winners, id, one)) ? [id] : [],
+            compareHolders(winners, id, (one) => items.some((other) => isSameWorkload(one, other))),
           staleIn(groups, before, now) {
             const { removed, added } = changesBetween(before, now);
             return [...removed, ...added].flatMap(({ id }) => itemOf(groups, id) ?? []);
           },
         }));
-    return walk(view.of(later.holders, earlier.holders));
+    return walk(view.of(hidden.holders, winner.holders));
   }
 
   /** Forgets all other networks. */
@@ -54,41 +61,79 @@ export class HiddenNames {
   }
 }
 
-/** The names by which a client does not reach a workload, because an earlier network has them, too. */
+/** The names that a client has on one network, but that resolve to different workloads on another. */
 export function findClashes(
   client: NameClient,
   neighbours: readonly RuntimeContainer[],
   hiddenNames: HiddenNames,
 ): Clash[] {
-  const { title: workload, networks, nodeId } = client;
-  const clashes = new Map<string, Clash>();
-  const winnerOf = (name: string) =>
-    networks.find((one) => one.hasInSpoke(name)) ??
+  const { title: workload, networks, nodeId, endpointIds } = client;
+  const clashes: Clash[] = [];
+  const winnerOf = (name: string): NamedNetwork | undefined => {
+    const first = networks.find((one) => one.hasInSpoke(name)) ??
       networks.find((one) => one.holdersOf(name).length > 0);
-  const add = (name: string, { name: network }: NamedNetwork, hidden: string) =>
-    clashes.set(`${name} ${hidden}`, { workload, name, network, hidden });
-  for (const [place, later] of networks.entries()) {
-    for (const earlier of networks.slice(0, place)) {
-      for (const name of hiddenNames.of(earlier, later)) {
-        if (winnerOf(name) === earlier) add(name, earlier, later.name);
+    return first?.balancerOf(name, networks) ?? first;
+  };
+  const add = (found: HiddenName, winner: NamedNetwork, hidden: string): void => {
+    // Projects behind one proxy often all have a `web`. That is harmless until another workload needs the name.
+    const isOwnName = found.stranger !== undefined &&
+      winner.holdersOf(found.name).some(({ id }) => endpointIds.includes(id));
+    if (!isOwnName) clashes.push({ workload, ...found, network: winner.name, hidden });
+  };
+  for (const hidden of networks) {
+    for (const winner of networks.filter((one) => one !== hidden)) {
+      for (const found of hiddenNames.of(winner, hidden)) {
+        if (winnerOf(found.name) === winner) add(found, winner, hidden.name);
       }
     }
   }
-  for (const { network, ip, names } of neighbours) {
-    // Docker also lists the cluster's networks.
-    if (ip !== "" && networks.some((one) => one.contains(ip))) continue;
-    const holder = { name: names[0] ?? null, aliases: names, nodeId };
-    for (const name of names) {
+  // Docker also lists the cluster's networks.
+  const bridged = neighbours.filter(({ ip }) =>
+    ip === "" || !networks.some((one) => one.contains(ip))
+  );
+  for (const [bridge, containers] of Map.groupBy(bridged, ({ network }) => network)) {
+    for (const name of new Set(containers.flatMap(({ names }) => names))) {
       const winner = winnerOf(name);
-      if (winner !== undefined && hides(winner.holders, name, holder)) add(name, winner, network);
+      if (winner === undefined) continue;
+      const holders = containers.filter(({ names }) => names.includes(name))
+        .map(({ names }): Holder => ({ name: names[0] ?? null, aliases: names, nodeId }));
+      const isOnBridge = (one: Holder): boolean =>
+        holders.some((other) => isSameWorkload(one, other));
+      // A bridge ends at its host, so a project's replicas on other hosts are no strangers.
+      const isReplica = (one: Holder): boolean =>
+        one.nodeId !== nodeId &&
+        holders.some((other) => serviceNameOf(one) === serviceNameOf(other));
+      for (const found of compareHolders(winner.holders, name, isOnBridge, isReplica)) {
+        add(found, winner, bridge);
+      }
     }
   }
-  return [...clashes.values()];
+  return clashes;
 }
 
-/** Whether the network has the name, but not for this workload. One workload on both networks is no clash. */
-function hides(network: Holders, name: string, holder: Holder): boolean {
-  return itemOf(network, name)?.items.every((other) => !isSameWorkload(holder, other)) ?? false;
+/**
+ * Empty if each workload in the winning network's answer has the name on the hidden network, too.
+ *
+ * @param isTolerated whether a workload may appear beside those that are on both networks
+ */
+function compareHolders(
+  winners: Holders,
+  name: string,
+  isOnBoth: (holder: Holder) => boolean,
+  isTolerated: (holder: Holder) => boolean = () => false,
+): HiddenName[] {
+  const all = itemOf(winners, name)?.items ?? [];
+  const inSpoke = all.filter(({ spoke }) => spoke !== undefined);
+  const answered = inSpoke.length > 0 ? inSpoke : all;
+  const others = answered.filter((one) => !isOnBoth(one));
+  if (others.length > 0 && others.length === answered.length) return [{ name }];
+  const stranger = others.find((one) => !isTolerated(one));
+  return stranger === undefined ? [] : [{ name, stranger: stranger.name ?? stranger.ip }];
+}
+
+/** `shop-api` for the Compose container `shop-api-2`. */
+function serviceNameOf({ name }: Holder): string | undefined {
+  return name?.replace(/[-_]\d+$/, "");
 }
 
 function isSameWorkload(one: Holder, other: Holder): boolean {
