@@ -80,6 +80,10 @@ function* nodeNotices(node: NodeView, { nowMs, cluster, host }: Observation): It
     // The observer's own status is newer than its last report.
     if (node.id !== host?.nodeId) yield* nodeFaultNotices(node);
     yield* packetNotices(node);
+  } else if (node.removalBlockedBy !== undefined) {
+    yield say.ephemeralKept(hostname, node.removalBlockedBy);
+  } else if (node.removeAfterMs !== undefined) {
+    yield say.silentEphemeral(hostname, plainDuration(node.removeAfterMs));
   } else {
     const silentMs = lastSeenAt === null ? null : nowMs - Date.parse(lastSeenAt);
     const reconnectMs = RECONNECT_MS + (node.reportIntervalMs ?? 0);

@@ -79,6 +79,16 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
     "bad: host3 is unreachable",
     "warn: The cluster cannot afford to lose a manager",
   ],
+  "ephemeral hosts that are off": [
+    {
+      nodes: [
+        node(2, { alive: false, removeAfterMs: 600_000, removalBlockedBy: "routes" }),
+        node(3, { alive: false, removeAfterMs: 600_000 }),
+      ],
+    },
+    "bad: The ephemeral host host2 is unreachable, but cannot be removed automatically",
+    "warn: The ephemeral host host3 is unreachable",
+  ],
   "an error that host and leader both know": [
     { host: host({ lastError: "EPERM" }), nodes: [node(1, { lastError: "EPERM" })] },
     "bad: host1 reports an error",

@@ -119,6 +119,27 @@ export const silentHost = (host: string, duration: string | null): Notice => ({
   command: `ssh ${host} agent status`,
 });
 
+export const silentEphemeral = (host: string, timeout: string): Notice => ({
+  subject: "hosts",
+  tone: "warn",
+  title: `The ephemeral host ${host} is unreachable`,
+  text: `It will be removed once it has been unreachable for ${timeout}. ` +
+    "This is normal after a scaling group has shrunk.",
+  command: `agent node inspect ${host}`,
+});
+
+export const ephemeralKept = (host: string, blockedBy: string): Notice => ({
+  subject: "hosts",
+  tone: "bad",
+  title: `The ephemeral host ${host} is unreachable, but cannot be removed automatically`,
+  text: blockedBy === "routes"
+    ? "It has routes or devices, and packets for a removed route would leave unencrypted. " +
+      "Move them to another host, then remove this one."
+    : "Removals are paused because the managers may have been cut off. They resume when the other " +
+      "hosts are back. If this host is gone for good, remove it.",
+  command: `agent node rm ${host}`,
+});
+
 export const silentSpokes = (hosts: number, sites: readonly string[]): Notice => ({
   subject: "hosts",
   tone: "bad",

@@ -97,6 +97,8 @@ export interface TokenGrants {
   readonly needsApproval?: boolean;
   /** The worker whose name, site, labels, routes and rules its one host gets. That join removes the worker. Absent: none. */
   readonly replacesNode?: Id;
+  /** Makes the hosts ephemeral: the leader removes one that has been silent for this long. Absent: they are permanent. */
+  readonly removeAfterMs?: number;
 }
 
 /** A join token, without its secret. */
@@ -201,6 +203,8 @@ export interface Node extends NodePlace {
   readonly underlayRevision: number;
   /** The token with which it joined; null: it has founded or restored the cluster. */
   readonly tokenId: Id | null;
+  /** Set on an ephemeral node. It is copied from the token, which may be deleted first. A promotion clears it. */
+  readonly removeAfterMs?: number;
   /** Its host name when it joined. */
   readonly joinedAs: string;
   /** Its host's own name, if its join has given it a different one. A report of this name does not rename it. */

@@ -152,6 +152,8 @@ export interface CommandBodies
   readonly "node.join": {
     readonly secretHash: string;
     readonly node: NewNode;
+    /** Silent ephemeral nodes of the same token that have its name or an address. The join evicts them. */
+    readonly displaces?: readonly Id[];
     /** A token with approval admits nobody without it. */
     readonly approval?: {
       /** Whether the node's site must be a new one. Otherwise it must be a spoke that exists. */
@@ -187,7 +189,12 @@ export interface CommandBodies
     readonly keepRoot?: boolean;
   };
   /** Its endpoints and routes are deleted, too, and no rule names it any more. For a manager, a root rotation is due unless `keepRoot` is true. */
-  readonly "node.remove": NodeConditions & { readonly id: Id; readonly keepRoot?: boolean };
+  readonly "node.remove": NodeConditions & {
+    readonly id: Id;
+    readonly keepRoot?: boolean;
+    /** True if the leader removes a silent ephemeral node. */
+    readonly isEviction?: boolean;
+  };
   /** Absent `subnet`: the next free one of the pool. Absent `mtuBytes`: what the underlay carries. */
   readonly "network.create": NetworkOptions & {
     readonly id: Id;

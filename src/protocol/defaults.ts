@@ -15,7 +15,12 @@ export const DURATIONS_MS = {
   rotationInterval: [5 * SECOND_MS, 30 * DAY_MS],
   /** For which an epoch outlives the start of the next. */
   epochLimit: [10 * SECOND_MS, 30 * DAY_MS],
+  /** For which an ephemeral node may be silent. */
+  removeAfter: [60 * SECOND_MS, 7 * DAY_MS],
 } as const;
+
+/** How long an ephemeral node may be silent, unless its token says otherwise. */
+export const DEFAULT_REMOVE_AFTER_MS: number = 600 * SECOND_MS;
 
 /** How long a join token and an operator are valid, unless the request says otherwise. */
 export const DEFAULT_LIFETIMES_MS: { readonly token: number; readonly operator: number } = {

@@ -63,6 +63,7 @@ import { CheckSchedule } from "./check/check_schedule.ts";
 import { NetworkChecks } from "./check/network_checks.ts";
 import { reportedPaths } from "./check/reported_paths.ts";
 import { traceByHosts } from "./check/traces.ts";
+import { EphemeralNodes } from "./ephemeral/ephemeral_nodes.ts";
 import { MemberAdmission } from "./join/admission.ts";
 import { Certifier } from "./join/certifier.ts";
 import { Issuer } from "./join/issuer.ts";
@@ -128,6 +129,7 @@ export class Leader implements LeaderControl {
   readonly #networkLists: NetworkLists;
   readonly #presence: Presence;
   readonly #contacts: LastContacts;
+  readonly #ephemeral: EphemeralNodes;
   readonly #traffic: TrafficWatch;
   readonly #timekeeper: Timekeeper;
   readonly #readiness: Readiness;
@@ -276,11 +278,21 @@ export class Leader implements LeaderControl {
         },
       }),
     );
+    this.#ephemeral = this.#add(
+      new EphemeralNodes(log, {
+        ...options,
+        presence: this.#presence,
+        selfId: options.store.status().id,
+        isConnected,
+        deferRotations: (work) => this.#keys.deferRotations(work),
+      }),
+    );
     const issuer = this.#add(new Issuer(clock, random));
     this.#admission = this.#add(
       new MemberAdmission(log, issuer, witnesses, {
         ...options,
         trials: this.#trials,
+        ephemeral: this.#ephemeral,
         isDead: (node) => this.#presence.isDead(node),
       }),
     );
@@ -318,8 +330,10 @@ export class Leader implements LeaderControl {
       state: this.#log.state,
       liveness: (nodeId) => {
         const known = liveness(nodeId);
+        const removalBlockedBy = this.#ephemeral.obstacleTo(nodeId);
         return {
           ...known,
+          ...(removalBlockedBy && { removalBlockedBy }),
           lastSeenAtMs: known.lastSeenAtMs ?? this.#log.state.lastContactMsOf(nodeId) ?? null,
           hostFaults: [
             ...faultIf("copied", this.#copies.faultOf(nodeId)),
@@ -559,6 +573,7 @@ export class Leader implements LeaderControl {
     const spreadMs = spreadMsOf(this.#paces.of(nodeId), this.#log.state.nodes.size);
     void this.#timekeeper.look();
     this.#contacts.heard(nodeId);
+    this.#ephemeral.heard(nodeId);
     this.#readiness.heard(nodeId, report);
     this.#streams.heard(nodeId, report.received, this.#presence.slackMsOf(nodeId));
     await this.#reports.take(node, report);
@@ -593,6 +608,7 @@ export class Leader implements LeaderControl {
     for (const applied of results) {
       const { changed } = applied;
       this.#keys.onApplied(applied);
+      this.#ephemeral.onApplied(applied);
       this.#schedule.begin();
       if (changed.managers === "changed" || changed.allNodes) this.#streams.refreshAll();
       else void this.#streams.refresh(changed.nodes, changed.patientNodes);

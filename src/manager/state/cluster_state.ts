@@ -45,6 +45,7 @@ import { type NameClaim, nameHolders } from "./networks/endpoint_names.ts";
 import { type UnservedPorts, unservedPortsOf } from "./networks/unserved_ports.ts";
 import { AnsweredRequests } from "./requests.ts";
 import { contestedAddresses, countNotKept, isNotKept } from "./networks/kept_places.ts";
+import { isRouter } from "./nodes/eviction.ts";
 import { spokeOfEnd } from "./projection/network_parts.ts";
 import { revisionOf } from "./projection/project_keys.ts";
 import type { RolloutFacts } from "./rollout/rollout_table.ts";
@@ -251,6 +252,11 @@ export class ClusterState {
   /** The routes of which a node is a router. */
   routesOfNode(nodeId: Id): readonly NetworkRoute[] {
     return this.#tables.routes.ofNode(nodeId);
+  }
+
+  /** Whether a node has a route, or may still run a device tunnel. */
+  isRouter(nodeId: Id): boolean {
+    return isRouter(this.#tables, nodeId);
   }
 
   /** When a leader has last heard a node, if it has noted that the node is silent. */

@@ -144,6 +144,7 @@ export class StateConversation {
             ...(options.spoke !== undefined && { site: options.spoke, isSpoke: true }),
             ...(options.site !== undefined && { site: options.site }),
             ...(options.enrols !== undefined && { isSpoke: true }),
+            ...(options.ephemeral && { removeAfterMs: Number(options.ephemeral) * 1000 }),
             ...(options.approval !== undefined && { needsApproval: true }),
             ...(options.replaces !== undefined && { replacesNode: this.id(options.replaces) }),
           },
@@ -155,7 +156,16 @@ export class StateConversation {
         const secretHash = hashOf(options.token ?? "token");
         const approval = options.approved && { newSite: options.approved === "new", machine: {} };
         const node = this.#node(name, options, role);
-        return { kind: "node.join", body: { secretHash, node, ...(approval && { approval }) } };
+        const displaces = options.displaces?.split(",").map((one) => this.id(one));
+        return {
+          kind: "node.join",
+          body: {
+            secretHash,
+            node,
+            ...(displaces && { displaces }),
+            ...(approval && { approval }),
+          },
+        };
       }
       case "certify":
         return { kind: "node.certify", body: { id, certificate: certificate(options.key ?? "") } };
@@ -190,6 +200,8 @@ export class StateConversation {
       }
       case "transit":
         return this.#transit(name, words.slice(1));
+      case "evict":
+        return { kind: "node.remove", body: { id, isEviction: true } };
       case "remove":
         return { kind: "node.remove", body: { id, ...ifRevision } };
       case "network":

@@ -236,6 +236,8 @@ const STORED_SITE = [{ level: Level.fleets, what: "This change of a site", isIn:
 export const DEVICE_ACCESS: Feature = { level: Level.unattended, what: "Access for devices" };
 const DEVICE_COMMAND = [{ ...DEVICE_ACCESS, isIn: () => true }];
 
+const EPHEMERAL: Feature = { level: Level.tenants, what: "An ephemeral host" };
+
 const ROLLOUT = [{ level: Level.fleets, what: "A rollout", isIn: () => true }];
 const EARLIER_ROLLOUT: Feature = { level: Level.unattended, what: "An earlier rollout" };
 const TRANSIT = [{ level: Level.sites, what: "A transit key", isIn: () => true }];
@@ -269,6 +271,7 @@ const COMMAND_FEATURES: {
   ],
   "cluster.raise": [{ level: Level.faults, what: "A higher level", isIn: () => true }],
   "token.create": [
+    { ...EPHEMERAL, isIn: ({ removeAfterMs }) => removeAfterMs !== undefined },
     {
       level: Level.services,
       what: "A token with labels or a site",
@@ -311,6 +314,7 @@ const COMMAND_FEATURES: {
   "site.delete": STORED_SITE,
   "contacts.set": [{ level: Level.fleets, what: "A last contact", isIn: () => true }],
   "node.join": [
+    { ...EPHEMERAL, isIn: ({ displaces }) => displaces !== undefined },
     { level: Level.fleets, what: "An approval", isIn: ({ approval }) => approval !== undefined },
     {
       level: Level.faults,
@@ -336,7 +340,10 @@ const COMMAND_FEATURES: {
     { ...PATCH, isIn: ({ labelsPatch }) => labelsPatch !== undefined },
     NODE_CONDITION,
   ],
-  "node.remove": [NODE_CONDITION],
+  "node.remove": [
+    NODE_CONDITION,
+    { ...EPHEMERAL, isIn: ({ isEviction }) => isEviction !== undefined },
+  ],
   "transit.open": TRANSIT,
   "transit.close": TRANSIT,
   "transit.rotate": TRANSIT,

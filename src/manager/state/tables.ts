@@ -35,6 +35,7 @@ import { EventList } from "./events/event_list.ts";
 import { changedHolders } from "./keys/holders.ts";
 import { KeyTables } from "./keys/key_tables.ts";
 import { type Restriction, RESTRICTIONS } from "./restrictions.ts";
+import { AbandonedAddresses } from "./networks/abandoned_addresses.ts";
 import { EndpointSet } from "./networks/endpoint_set.ts";
 import { formatIpv4 } from "./networks/ipam.ts";
 import { NameIndex } from "./networks/name_index.ts";
@@ -110,7 +111,7 @@ export interface NetworkIndex {
   readonly kept: EndpointSet;
   /** Nodes with a kept place, and how many each has. */
   readonly keptOnNodes: Map<Id, number>;
-  /** Every address below it is taken, or is a former or revoked one: where the search begins. */
+  /** Every address below it is taken, or is a former, abandoned or revoked one: where the search begins. */
   lowestFree: number;
   /** Number of its endpoints that are in spokes. */
   spokeEndpoints: number;
@@ -167,6 +168,7 @@ export class Tables {
   readonly events: EventList = new EventList();
   readonly former: FormerAddresses = new FormerAddresses((one) => this.#freeAddress(one));
   readonly revoked: RevokedPlaces = new RevokedPlaces((one) => this.#freeAddress(one));
+  readonly abandoned: AbandonedAddresses = new AbandonedAddresses((one) => this.#freeAddress(one));
   readonly keys: KeyTables = new KeyTables();
   readonly vnis: RoundRobin = new RoundRobin(4096, 2 ** 24 - 1, REMEMBERED_VNIS);
 
@@ -415,6 +417,7 @@ export class Tables {
     const index = this.networkIndex(network.id);
     assert(index.endpoints.size === 0, "a network goes after its endpoints");
     this.revoked.forget(this.revoked.ofNetwork(network.id));
+    this.abandoned.forgetNetwork(network.id);
     for (const former of this.former.of(network.id).values()) this.former.forget(former);
     for (const route of this.routes.ofNetwork(network.id)) this.deleteRoute(route);
     this.rules.set(network.id, []);
@@ -518,6 +521,7 @@ export class Tables {
     const ip = ipv4Number(endpoint.ip);
     this.former.forget(this.former.of(networkId).get(ip));
     if (name !== null) this.former.forgetName({ networkId, name, nodeId, spoke });
+    this.abandoned.forget({ networkId, ip });
     network.byIp.set(ip, endpoint);
     network.byMac.set(endpoint.mac, endpoint);
     network.names.add(endpoint);

@@ -196,6 +196,14 @@ const tokenGrants = {
     "If true, each host waits for an operator's approval, and only an approval counts as " +
     "a use. Such a token is for spokes, may be public, and survives a manual CA rotation.",
   ],
+  isEphemeral: [
+    z.boolean().optional(),
+    "If true, the cluster removes this token's nodes when they stay unreachable, and new ones can reuse their names and addresses.",
+  ],
+  removeAfterMs: [
+    duration("removeAfter").optional(),
+    "How long an ephemeral node may be unreachable before it is removed (default: 10 minutes). Requires `isEphemeral`.",
+  ],
 } as const;
 
 export const tokenRequest = named(

@@ -235,6 +235,15 @@ export const nodeView = named(
     publicAddresses: [z.array(z.string()).optional(), PUBLIC],
     relay: [z.boolean().optional(), RELAY],
     isSpoke: [z.boolean().optional(), "True if the node's site is a spoke. Omitted otherwise."],
+    removeAfterMs: [
+      wholeNumber.optional(),
+      "How long this ephemeral node may be unreachable before it is removed. Omitted for permanent nodes.",
+    ],
+    removalBlockedBy: [
+      z.string().optional(),
+      "Why this ephemeral node is not removed automatically: `routes` if it has routes or devices, " +
+      "or `outage` while the managers may be cut off.",
+    ],
     unservedPorts: [
       z.array(shape({
         ports: [z.array(z.string()), "For instance `8443/tcp`."],

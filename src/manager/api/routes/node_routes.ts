@@ -305,6 +305,8 @@ function viewOf(node: Node, view: View): NodeView {
     role,
     labels,
     claimedLabels: node.claimedLabels,
+    ...(node.removeAfterMs !== undefined &&
+      { removeAfterMs: node.removeAfterMs, removalBlockedBy: view.liveness(id).removalBlockedBy }),
     hostname: facts.hostname,
     controlAddress: facts.controlAddress,
     vtepAddress: facts.vtepAddress,

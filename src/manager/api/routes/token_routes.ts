@@ -5,7 +5,7 @@ import {
   problemOfRejection,
   type Route,
 } from "../../../protocol/http/mod.ts";
-import { dateMs, DEFAULT_LIFETIMES_MS } from "../../../protocol/mod.ts";
+import { dateMs, DEFAULT_LIFETIMES_MS, DEFAULT_REMOVE_AFTER_MS } from "../../../protocol/mod.ts";
 import { tokenCreated, tokenRequest, tokenView } from "../../../protocol/schema/cluster.ts";
 import type { TokenView } from "../../../protocol/schema/mod.ts";
 import {
@@ -47,7 +47,15 @@ const createToken = clusterRoute({
   handle: async (call) => {
     const { control, principal } = call.context;
     const { role, lifetimeMs, uses, labels = {}, site, isSpoke, replacesNode } = call.body;
-    const { needsApproval } = call.body;
+    const { needsApproval, isEphemeral, removeAfterMs } = call.body;
+    if (removeAfterMs !== undefined && !isEphemeral) {
+      const message =
+        "Only ephemeral hosts are removed automatically. Add --ephemeral (`isEphemeral` in the API)";
+      throw problemOfRejection(
+        { code: "invalid-value", message, field: "/removeAfterMs" },
+        sameFields,
+      );
+    }
     if (role === "manager") assertNoOperator(principal, "create a manager token");
     // Operators may label any node, but may not move one: a site decides what is sent in the clear.
     if (site !== undefined) assertNoOperator(principal, "create a token for a site");
@@ -67,6 +75,7 @@ const createToken = clusterRoute({
         ...(site !== undefined && { site }),
         ...(isSpoke && { isSpoke }),
         ...(needsApproval && { needsApproval }),
+        ...(isEphemeral && { removeAfterMs: removeAfterMs ?? DEFAULT_REMOVE_AFTER_MS }),
         ...(replaced !== undefined && { replacesNode: replaced.id }),
         ...(principal.kind === "operator" && { operatorId: principal.id }),
       },
@@ -173,6 +182,8 @@ function viewOf(token: Token, now: Moment): TokenView {
     site,
     isSpoke,
     needsApproval: token.needsApproval,
+    ...(token.removeAfterMs !== undefined &&
+      { isEphemeral: true, removeAfterMs: token.removeAfterMs }),
     replacesNode,
     createdAt: formatTime(createdAtMs),
     expiresAt: formatTime(createdAtMs + lifetimeMs),

@@ -28,6 +28,8 @@ import type {
 } from "../../../model/mod.ts";
 import { fingerprintOf, Level, siteOf } from "../../../protocol/mod.ts";
 import { type CommandValues, placeOf, refusalOfToken } from "../../state/mod.ts";
+import { expectedSite } from "../ephemeral/conflicts.ts";
+import type { EphemeralNodes } from "../ephemeral/ephemeral_nodes.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import type { DialTrials } from "../managers/dial_trials.ts";
 import { managerAddresses } from "../nodes/lookup.ts";
@@ -60,6 +62,7 @@ export class MemberAdmission {
   readonly #placement: Placement;
   readonly #waiting: WaitingList;
   readonly #trials: DialTrials;
+  readonly #ephemeral: EphemeralNodes;
   readonly #isDead: (node: Node) => boolean;
   readonly #clock: Clock;
   readonly #random: Random;
@@ -74,6 +77,7 @@ export class MemberAdmission {
       readonly random: Random;
       readonly logger: Logger;
       readonly trials: DialTrials;
+      readonly ephemeral: EphemeralNodes;
       readonly isDead: (node: Node) => boolean;
     },
   ) {
@@ -82,6 +86,7 @@ export class MemberAdmission {
     this.#placement = new Placement({ state: () => log.state, witnesses, clock: ports.clock });
     this.#waiting = new WaitingList(ports.clock);
     this.#trials = ports.trials;
+    this.#ephemeral = ports.ephemeral;
     this.#isDead = ports.isDead;
     this.#clock = ports.clock;
     this.#random = ports.random;
@@ -131,15 +136,23 @@ export class MemberAdmission {
     if (known !== undefined) return await admit(siteOf(known));
     if (token.replacesNode !== undefined) this.#requireDead(replaced);
     const tryFirst = (site: string) => this.#trials.join(request, site, () => admit(site));
+    // Checked before the probe too, because a waiting host retries every second.
+    const displaced = this.#ephemeral.displacedBy(
+      token,
+      request,
+      expectedSite(request, joiner.peerHost, self),
+    );
+    // The host's predecessor may be the only member of its site, and cannot answer for it.
+    const predecessor = displaced.find((node) => siteOf(node) === request.site);
     // The site of a token is no typo of the host, so the first host founds it.
     return await this.#placement.place(
       given === undefined
-        ? request
+        ? { ...request, ...(predecessor && { newSite: false }) }
         : { ...request, site: given, newSite: !state.siteMembers.has(given) },
       joiner,
       self,
       role === "manager" ? tryFirst : admit,
-      replaced,
+      replaced ?? predecessor,
     );
   }
 
@@ -258,9 +271,18 @@ export class MemberAdmission {
     const place = placeOf({ site, publicAddresses });
     // It may have come back during the probe.
     if (replaced !== undefined) this.#requireDead(replaced);
+    const displaces = this.#ephemeral.displacedBy(
+      this.#findToken(secretHash),
+      { facts, ...place },
+      site,
+    ).map((node) => node.id);
     const joined = await this.#log.commit({ kind: "anonymous" }, {
       kind: "node.join",
-      body: { secretHash, node: { id, role, ...labelled, ...place, facts, certificate } },
+      body: {
+        secretHash,
+        node: { id, role, ...labelled, ...place, facts, certificate },
+        ...(displaces.length > 0 && { displaces }),
+      },
     });
     this.#logger.info("A node has joined", {
       node: joined.id,
@@ -269,6 +291,7 @@ export class MemberAdmission {
       site,
       peer: peerAddress,
       ...(replaced !== undefined && { replaces: replaced.id }),
+      ...(displaces.length > 0 && { replaces: displaces.join() }),
     });
     return this.#reply(joined, site);
   }

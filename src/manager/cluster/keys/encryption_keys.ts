@@ -155,6 +155,11 @@ export class EncryptionKeys {
     return this.#log.write({ ...origin, command: { kind: "network.put", body } });
   }
 
+  /** Runs `work`, and begins no epoch until it has ended. */
+  deferRotations(work: () => Promise<void>): Promise<void> {
+    return this.#rotation.exclusively(work);
+  }
+
   /**
    * Begins a network's next epoch, after a short wait when several have just begun. A request that was
    * answered before gets the same answer, even if the network has changed since.

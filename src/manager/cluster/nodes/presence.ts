@@ -32,7 +32,7 @@ interface Sighting {
 }
 
 /** How long a live host may take to report for the first time. After an election, those of a large cluster return over a minute. */
-const FIRST_REPORT_MS = 120_000;
+export const FIRST_REPORT_MS = 120_000;
 
 const NEVER_SEEN: Liveness = {
   alive: false,

@@ -180,7 +180,9 @@ export class TestPlane implements AsyncDisposable {
 
   /** The secret of a new token. */
   async token(
-    token: Partial<Pick<CommandBodies["token.create"], "role" | "lifetimeMs" | "uses">> = {},
+    token: Partial<
+      Pick<CommandBodies["token.create"], "role" | "lifetimeMs" | "uses" | "removeAfterMs">
+    > = {},
   ): Promise<{ readonly id: Id; readonly text: string; readonly secret: Uint8Array }> {
     const id = this.plane.newId();
     const { text } = await this.plane.leader().createToken({

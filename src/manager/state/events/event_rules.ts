@@ -25,6 +25,8 @@ import { showDrain, showService } from "./show_services.ts";
 export interface Shown extends EventObject {
   /** The most important first. Null and undefined: it has no value. */
   readonly fields: Readonly<Record<string, string | number | boolean | null | undefined>>;
+  /** True if the event is routine, whatever its rule says. */
+  readonly isRoutine?: boolean;
 }
 
 /** How a command becomes an event. */
@@ -62,7 +64,7 @@ export const EVENT_RULES: {
   "node.certify": null,
   "node.describe": { action: "changed", show: showNode, routine: "always" },
   "node.update": { action: "changed", show: showNode },
-  "node.remove": { action: "removed", show: showNode },
+  "node.remove": { action: "removed", show: showNode, routine: "by-leader" },
   "site.create": { action: "created", show: showSite },
   "site.update": { action: "changed", show: showSite },
   "site.rename": {
@@ -201,6 +203,7 @@ function showToken(tables: Tables, { id }: Identified): Shown | undefined {
     site,
     isSpoke,
     needsApproval: token.needsApproval,
+    removeAfterMs: token.removeAfterMs,
     replacesNode,
     ...sorted("labels.", labels),
   };
@@ -220,6 +223,7 @@ function showNode(tables: Tables, { id }: Identified): Shown | undefined {
   const { hostname, controlAddress, vtepAddress, underlayMtuBytes, agentVersion } = node.facts;
   const fields = {
     role: node.role,
+    removeAfterMs: node.removeAfterMs,
     site: node.site,
     isSpoke: node.isSpoke,
     publicAddresses: node.publicAddresses?.join(", "),
@@ -248,12 +252,14 @@ function showSite(tables: Tables, { site }: { readonly site: string }): Shown | 
 
 function showJoin(
   tables: Tables,
-  { secretHash, node, approval }: CommandBodies["node.join"],
+  { secretHash, node, approval, displaces }: CommandBodies["node.join"],
 ): Shown | undefined {
   const shown = showNode(tables, node);
-  const replacesNode = tables.tokenBySecret.get(secretHash)?.replacesNode;
+  const token = tables.tokenBySecret.get(secretHash);
+  const replacesNode = token?.replacesNode ?? displaces?.join();
+  const isRoutine = token?.removeAfterMs !== undefined;
   const fingerprint = approval && fingerprintOf(node.certificate.spkiHash);
-  return shown && { ...shown, fields: { replacesNode, fingerprint, ...shown.fields } };
+  return shown && { ...shown, isRoutine, fields: { replacesNode, fingerprint, ...shown.fields } };
 }
 
 function showNetwork(tables: Tables, { id }: Identified): Shown | undefined {

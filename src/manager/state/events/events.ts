@@ -47,7 +47,7 @@ export function beginEvent<Kind extends CommandKind>(
       object: { kind: shown.kind, id: shown.id, name: shown.name },
       changes,
       omittedChanges: all.length - changes.length,
-      routine: rule.routine === "always" ||
+      routine: rule.routine === "always" || shown.isRoutine === true ||
         (rule.routine === "by-leader" && principal === "leader"),
     });
   };

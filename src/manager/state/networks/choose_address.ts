@@ -112,8 +112,8 @@ function firstFree(places: readonly Endpoint[], { ips }: Draft): number | undefi
 }
 
 /**
- * The lowest free address that no name waits for. Without one: the oldest former address, then a revoked one, then a kept place.
- * A host of a spoke that has used up its quota begins with its kept places.
+ * The lowest free address that no name waits for. Without one: the oldest former address, then an abandoned one, a revoked one,
+ * and a kept place. A host of a spoke that has used up its quota begins with its kept places.
  */
 function automaticAddress(tables: Tables, one: Planned, all: readonly Planned[]): number {
   const { node, draft, field } = one;
@@ -133,6 +133,7 @@ function automaticAddress(tables: Tables, one: Planned, all: readonly Planned[])
     return own;
   }
   const former = tables.former.of(network.id);
+  const abandoned = tables.abandoned.of(network.id);
   const isTaken = (ip: number): boolean =>
     ips.has(ip) || tables.isVirtualIp(network.id, ip) || !isWithin(spans, ip);
   const lowest = spans.values().map((span) =>
@@ -141,14 +142,15 @@ function automaticAddress(tables: Tables, one: Planned, all: readonly Planned[])
       draft.lowestFree,
       (candidate) =>
         index.byIp.has(candidate) || isTaken(candidate) || former.has(candidate) ||
-        revoked.has(candidate),
+        abandoned.has(candidate) || revoked.has(candidate),
     )
   ).find((ip) => ip !== null) ?? null;
   // Addresses below a range may be free, and the range can change.
   const skipsNone = network.ipRange === undefined ||
     (spans.length === 1 && draft.lowestFree >= automaticAddresses(network).first);
   if (lowest !== null && skipsNone) draft.lowestFree = lowest + 1;
-  const ip = lowest ?? former.keys().find((ip) => !isTaken(ip) && !revoked.has(ip)) ??
+  const isReusable = (ip: number): boolean => !isTaken(ip) && !revoked.has(ip);
+  const ip = lowest ?? former.keys().find(isReusable) ?? abandoned.values().find(isReusable) ??
     revokedFor(tables, one).values().find((ip) => !isTaken(ip) && !index.byIp.has(ip)) ??
     ofKeptPlace();
   if (ip === undefined) {

@@ -49,10 +49,14 @@ export class RoundRobin {
   release(value: number): void {
     this.#used.delete(value);
     this.#freed.add(value);
-    if (this.#freed.size <= this.#remembered) return;
+    this.trimFreed(this.#remembered);
+  }
+
+  /** Holds back only the `count` most recently freed numbers. */
+  trimFreed(count: number): void {
     for (const oldest of this.#freed) {
+      if (this.#freed.size <= count) return;
       this.#freed.delete(oldest);
-      break;
     }
   }
 

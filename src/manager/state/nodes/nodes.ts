@@ -25,6 +25,7 @@ import { planConversion } from "../spokes/conversion.ts";
 import { asJoined, requireFitForSpoke } from "../spokes/joining.ts";
 import type { Tables } from "../tables.ts";
 import { requireConditions } from "./conditions.ts";
+import { evict, findDisplaced, requireEvictable } from "./eviction.ts";
 import { addressesInSubnets } from "./host_routes.ts";
 import { claimHostname, requireFreeHostname } from "./hostnames.ts";
 import { asReplacement, findReplaceable, passedRoutes, passOnGrants } from "./replacement.ts";
@@ -57,12 +58,14 @@ export const joinNode: Decide<"node.join"> = (tables, body) => {
   if (token.replacesNode !== undefined) {
     return replaceMember(tables, token, node, findReplaceable(tables, token.replacesNode, ""));
   }
-  const addMember = newMember(tables, node, token.id);
+  const displaced = findDisplaced(tables, token, body.displaces);
+  const addMember = newMember(tables, node, token.id, displaced);
   requireUsableSite(tables, node, "/node/site");
   requireOutsideRoutes(tables, node, "/node/facts");
   return {
     commit: (revision) => {
       tables.putToken({ ...token, usesLeft: token.usesLeft - 1, revision });
+      const peers = displaced.flatMap((old) => [...evictMember(tables, old, revision).others]);
       addMember(revision);
       const { hostname: ownHostname } = joining.facts;
       const isRenamed = ownHostname !== node.facts.hostname;
@@ -76,8 +79,13 @@ export const joinNode: Decide<"node.join"> = (tables, body) => {
       return {
         value: { id: node.id, certificate: node.certificate.certificate },
         touched: {
-          nodes: new Set([node.id, ...nodesWithIngress(tables)]),
-          subnets: isInSubnet(tables, node),
+          nodes: new Set([
+            node.id,
+            ...nodesWithIngress(tables),
+            ...peers.filter((id) => tables.nodes.has(id)),
+          ]),
+          removedNodes: displaced.map(({ id }) => id),
+          subnets: [node, ...displaced].some((one) => isInSubnet(tables, one)),
           ...(node.role === "manager" ? { managers: true } : {}),
         },
       };
@@ -157,6 +165,7 @@ export function newMember(
     const index = present(tables.keys.indexes.peek(), "A free index");
     tables.keys.indexes.take(index);
     freeName(revision);
+    const removeAfterMs = tables.tokens.get(tokenId ?? "")?.removeAfterMs;
     tables.putNode({
       id: node.id,
       index,
@@ -169,6 +178,7 @@ export function newMember(
       bootKey: null,
       underlayRevision: revision,
       tokenId,
+      ...(removeAfterMs !== undefined && { removeAfterMs }),
       joinedAs: node.facts.hostname,
       joinedAtMs: tables.timeMs,
       revision,
@@ -279,6 +289,7 @@ export const updateNode: Decide<"node.update"> = (tables, asked) => {
     ? null
     : planConversion(tables, [{ ...kept, ...labelled, ...place, role }], isSpoke === true);
   if (isReroled && role === "manager") requireManagerLevel(tables, node.facts);
+  if (role === "manager") delete kept.removeAfterMs;
   const before = { labels: node.labels, ...claimsOf(claimedBefore), ...placeOf(node) };
   if (!isReroled && canonicalJson({ ...labelled, ...place }) === canonicalJson(before)) {
     return { value: node };
@@ -312,12 +323,14 @@ export const updateNode: Decide<"node.update"> = (tables, asked) => {
 export const removeNode: Decide<"node.remove"> = (tables, body) => {
   const node = findNode(tables, body.id);
   requireConditions(node, body);
+  if (body.isEviction) requireEvictable(tables, node);
   requireOtherManager(tables, node);
   return {
     commit: (revision) => {
       noteDeparture(tables, node, body);
       const subnets = isInSubnet(tables, node) || tables.routes.ofNode(node.id).length > 0;
-      const { others, endpoints } = dropMember(tables, node, revision);
+      const drop = body.isEviction ? evictMember : dropMember;
+      const { others, endpoints } = drop(tables, node, revision);
       return {
         value: { id: node.id, endpoints },
         touched: {
@@ -364,6 +377,10 @@ export function dropMember(
   tables.keys.release({ kind: "index", number: node.index }, revision, waitedFor);
   removeFromLists(tables, node.id, revision);
   return { others, endpoints: endpoints.filter(isNotKept).length };
+}
+
+function evictMember(tables: Tables, node: Node, revision: number): ReturnType<typeof dropMember> {
+  return evict(tables, node, () => dropMember(tables, node, revision));
 }
 
 /** The node of that id. */

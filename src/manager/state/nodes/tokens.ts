@@ -8,6 +8,7 @@ import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import { isSpokeSite, keepSite } from "../sites/site_table.ts";
 import { isForSpoke } from "../spokes/joining.ts";
 import type { Tables } from "../tables.ts";
+import { requireEphemeralTerms } from "./eviction.ts";
 import { findReplaceable } from "./replacement.ts";
 
 /** How long an expired token is kept, so that a host that tries it learns that it has expired. */
@@ -18,7 +19,8 @@ export const createToken: Decide<"token.create"> = (tables, body) => {
   if (tables.tokenBySecret.has(body.secretHash)) {
     rejectValue("/secretHash", "A token with this secret already exists");
   }
-  const { operatorId, replacesNode } = body;
+  const { operatorId, replacesNode, removeAfterMs } = body;
+  if (removeAfterMs !== undefined) requireEphemeralTerms(body);
   if (replacesNode !== undefined) requireReplacement(tables, replacesNode, body);
   const isSpoke = isForSpoke(tables, body);
   const limitMs = operatorId === undefined
@@ -42,6 +44,7 @@ export const createToken: Decide<"token.create"> = (tables, body) => {
         ...(isSpoke && { isSpoke }),
         ...(body.needsApproval === true && { needsApproval: true }),
         ...(replacesNode !== undefined && { replacesNode }),
+        ...(removeAfterMs !== undefined && { removeAfterMs }),
         usesLeft: body.uses,
         revision,
         ...(body.rootNumber !== undefined && { rootNumber: body.rootNumber }),

@@ -250,16 +250,20 @@ function highestFree(tables: Tables, network: Network): string {
   const { byIp } = tables.networkIndex(id);
   const spans = automaticSpans(network);
   const former = tables.former.of(id);
+  const abandoned = tables.abandoned.of(id);
   // Offline, a host may still use the address of a revoked place.
   const revoked = new Set(tables.revoked.ofNetwork(id).map(({ ip }) => ip));
   const isFree = (ip: number): boolean =>
     isWithin(spans, ip) && !byIp.has(ip) && !tables.isVirtualIp(id, ip);
   for (const span of spans.toReversed()) {
     for (let ip = span.last; ip >= span.first; ip--) {
-      if (isFree(ip) && !former.has(ip) && !revoked.has(ip)) return formatIpv4(ip);
+      if (isFree(ip) && !former.has(ip) && !abandoned.has(ip) && !revoked.has(ip)) {
+        return formatIpv4(ip);
+      }
     }
   }
-  for (const ip of [...former.keys().filter((one) => !revoked.has(one)), ...revoked]) {
+  const reusable = [...former.keys(), ...abandoned].filter((one) => !revoked.has(one));
+  for (const ip of [...reusable, ...revoked]) {
     if (isFree(ip)) return formatIpv4(ip);
   }
   const place = placesInTurn(tables.networkIndex(id)).find(({ ip }) =>

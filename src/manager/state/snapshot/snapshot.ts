@@ -13,6 +13,7 @@ import { notUnderstood, StateDecodeError } from "../decode_error.ts";
 import { savedDevice, savedGateway } from "../devices/checks.ts";
 import { requireLevel } from "../entry.ts";
 import { event } from "../events/event_list.ts";
+import { abandonedAddress } from "../networks/abandoned_addresses.ts";
 import { revokedPlace } from "../networks/revoked_places.ts";
 import { lastContact } from "../nodes/contacts.ts";
 import { formerAddress } from "../nodes/former_addresses.ts";
@@ -63,6 +64,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
   const routes = tables.routes.all();
   const rules = tables.rules.all();
   const revoked = tables.revoked.all();
+  const abandoned = tables.abandoned.all();
   const services = tables.services.all();
   const deviceGateways = [...tables.devices.values()].map(({ gateway }) => gateway);
   const devices = [...tables.devices.values()].flatMap((table) => table.all());
@@ -92,6 +94,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     ...(drained.length > 0 && { drained }),
     ...(verdicts.length > 0 && { verdicts }),
     ...(revoked.length > 0 && { revoked }),
+    ...(abandoned.length > 0 && { abandoned }),
     ...(sites.length > 0 && { sites }),
     ...(contacts.length > 0 && { contacts }),
     ...newestRun,
@@ -201,6 +204,7 @@ const LATER_LISTS = [
   "drained",
   "verdicts",
   "revoked",
+  "abandoned",
   "sites",
   "contacts",
   "turns",
@@ -226,6 +230,7 @@ const LISTS = {
   drained: list(id, ({ tables }, one) => tables.services.drained.add(one)),
   verdicts: list(verdict, ({ tables }, one) => tables.services.verdicts.set(one.id, one)),
   revoked: list(revokedPlace, ({ tables }, one) => tables.revoked.add(one)),
+  abandoned: list(abandonedAddress, ({ tables }, one) => tables.abandoned.add(one)),
   sites: list(savedSite, ({ tables }, one) => tables.storedSites.set(one.name, one)),
   contacts: list(lastContact, ({ tables }, one) => tables.lastContacts.set(one.id, one)),
   turns: list(savedTurn, ({ tables }, one) => tables.rollouts.restoredTurns.push(one)),

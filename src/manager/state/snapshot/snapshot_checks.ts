@@ -82,6 +82,7 @@ export const node: Check<Node> = object({
   relay: flag,
   isSpoke: flag,
   ownHostname: text(1, 253),
+  removeAfterMs: time,
   machine: machineClaims,
 });
 
@@ -152,6 +153,7 @@ export const token: Check<Token> = object({
   site,
   isSpoke: flag,
   needsApproval: flag,
+  removeAfterMs: time,
   pinnedRoot: revision,
   replacesNode: id,
 });

@@ -211,6 +211,7 @@ async function readIfAllowed(agent: AgentClient, node: string): Promise<NodeView
 }
 
 function formatNodes(nodes: readonly NodeView[], columns?: number): string {
+  const hasSpokes = nodes.some(({ isSpoke }) => isSpoke);
   const table = formatTable(
     [
       "ID",
@@ -223,7 +224,8 @@ function formatNodes(nodes: readonly NodeView[], columns?: number): string {
       "GATEWAY",
       "SITE",
       "LABELS",
-      ...(nodes.some(({ isSpoke }) => isSpoke) ? ["SPOKE"] : []),
+      ...(hasSpokes ? ["SPOKE"] : []),
+      ...(nodes.some(({ removeAfterMs }) => removeAfterMs) ? ["EPHEMERAL"] : []),
     ],
     nodes.map((one) => [
       one.id,
@@ -236,7 +238,8 @@ function formatNodes(nodes: readonly NodeView[], columns?: number): string {
       one.gateway === "ok" ? "ok" : "no",
       siteOf(one),
       formatNodeLabels(one),
-      ...(one.isSpoke ? ["yes"] : []),
+      ...(hasSpokes ? [one.isSpoke ? "yes" : ""] : []),
+      ...(one.removeAfterMs ? ["yes"] : []),
     ]),
   );
   const faults = nodes.flatMap(({ hostname, lastError }) =>
@@ -262,6 +265,9 @@ function formatNode(node: NodeView, columns?: number): string {
     ["Node", node.hostname],
     ["Id", node.id],
     ["Role", node.role],
+    ...(node.removeAfterMs === undefined ? [] : [
+      ["Ephemeral", `removed if unreachable for ${plainDuration(node.removeAfterMs)}`] as const,
+    ]),
     [
       "Alive",
       node.alive ? "yes" : `no, last seen ${node.lastSeenAt ?? "before the leader was elected"}`,

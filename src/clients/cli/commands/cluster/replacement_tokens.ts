@@ -50,6 +50,8 @@ export async function replaceTokens(
       isSpoke,
       needsApproval,
       replacesNode,
+      isEphemeral: token.isEphemeral,
+      removeAfterMs: token.removeAfterMs,
     } satisfies Record<
       keyof TokenRequest,
       unknown

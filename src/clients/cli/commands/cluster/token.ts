@@ -1,5 +1,9 @@
-import { messageOf, pastedSecret } from "../../../../base/mod.ts";
-import { DEFAULT_LIFETIMES_MS, hubWarning } from "../../../../protocol/mod.ts";
+import { messageOf, pastedSecret, plainDuration } from "../../../../base/mod.ts";
+import {
+  DEFAULT_LIFETIMES_MS,
+  DEFAULT_REMOVE_AFTER_MS,
+  hubWarning,
+} from "../../../../protocol/mod.ts";
 import type { TokenView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
@@ -24,6 +28,7 @@ const create = command("create", {
     "agent token create --site shop7 --spoke --label role=shop",
     "agent token create --spoke --uses 300 --approve",
     "agent token create --replace box7",
+    "agent token create --ephemeral --uses 10000 --lifetime 365d --label role=api",
   ],
   parameters: {
     ...client,
@@ -69,8 +74,23 @@ const create = command("create", {
       "Replace this dead worker. The joining host inherits its name, site, labels, routes and " +
         "rules, and the old worker is removed.",
     ),
+    isEphemeral: flag(
+      "--ephemeral",
+      "Remove hosts automatically when they stay unreachable, and let new hosts reuse their " +
+        "names and addresses. Use this for scaling groups.",
+    ),
+    removeAfterMs: option(
+      "--remove-after",
+      duration,
+      `How long an ephemeral host may be unreachable before it is removed (default: ${
+        formatDurationMs(DEFAULT_REMOVE_AFTER_MS)
+      }).`,
+    ),
   },
-  run: async (ports, { runDir, format, labels, isSpoke, needsApproval, ...request }) => {
+  run: async (
+    ports,
+    { runDir, format, labels, isSpoke, needsApproval, isEphemeral, ...request },
+  ) => {
     const agent = await clusterClient(ports, runDir);
     const address = await agent.managerAddress();
     // An older leader refuses the field.
@@ -78,6 +98,7 @@ const create = command("create", {
       ...request,
       ...(isSpoke && { isSpoke }),
       ...(needsApproval && { needsApproval }),
+      ...(isEphemeral && { isEphemeral }),
       ...(Object.keys(labels).length > 0 && { labels }),
     });
     const command = joinCommand(address, created.token);
@@ -88,6 +109,10 @@ const create = command("create", {
         ports,
         `The joining host replaces ${request.replacesNode}, provided that node is unreachable at the time.`,
       );
+    }
+    if (created.removeAfterMs !== undefined) {
+      const timeout = plainDuration(created.removeAfterMs);
+      note(ports, `Its hosts are removed once they have been unreachable for ${timeout}.`);
     }
     await noteSite(ports, agent, created);
     return EXIT_CODES.ok;
@@ -105,6 +130,7 @@ const ls = command("ls", {
     const hasSpares = tokens.some(({ replacesNode }) => replacesNode !== undefined);
     const hasSpokes = tokens.some(({ isSpoke }) => isSpoke);
     const hasApprovals = tokens.some(({ needsApproval }) => needsApproval);
+    const hasEphemeral = tokens.some(({ isEphemeral }) => isEphemeral);
     const nodes = hasSpares && format === "text" ? await agent.nodes() : [];
     const names = new Map(nodes.map(({ id, hostname }) => [id, hostname]));
     print(ports, format, { items: tokens, next: null }, () =>
@@ -118,6 +144,7 @@ const ls = command("ls", {
           ...(hasSpares ? ["REPLACES"] : []),
           ...(hasSpokes ? ["SPOKE"] : []),
           ...(hasApprovals ? ["APPROVAL"] : []),
+          ...(hasEphemeral ? ["EPHEMERAL"] : []),
         ],
         tokens.map((
           {
@@ -131,6 +158,7 @@ const ls = command("ls", {
             replacesNode = "-",
             isSpoke,
             needsApproval,
+            isEphemeral,
           },
         ) => [
           id,
@@ -141,6 +169,7 @@ const ls = command("ls", {
           ...(hasSpares ? [names.get(replacesNode) ?? replacesNode] : []),
           ...(hasSpokes ? [isSpoke ? "yes" : "no"] : []),
           ...(hasApprovals ? [needsApproval ? "yes" : "no"] : []),
+          ...(hasEphemeral ? [isEphemeral ? "yes" : "no"] : []),
         ]),
       ));
     return EXIT_CODES.ok;
