@@ -4,6 +4,16 @@ import { WORKLOAD_DOMAIN } from "../addresses.ts";
 import { DEVICES } from "./terms.ts";
 
 const KEY_PLACEHOLDER = "# PrivateKey = (the device's own)";
+/** The other lines that {@linkcode formatDeviceFile} writes. No value has a control character, a quote or a comment. */
+const EXPECTED_LINES: readonly RegExp[] = [
+  /^(\[Interface\]|\[Peer\]|)$/,
+  /^Address = [0-9.]+\/32$/,
+  /^DNS = [0-9.]+, [a-z][a-z.]*$/,
+  /^(MTU|PersistentKeepalive) = [0-9]+$/,
+  /^PublicKey = [A-Za-z0-9+/]{43}=$/,
+  /^Endpoint = ([\w.-]+|\[[0-9A-Fa-f:.]+\]):[0-9]+$/,
+  /^AllowedIPs = [0-9.]+\/[0-9]+(, [0-9.]+\/[0-9]+)*$/,
+];
 /** Maximum number of devices that a message names. */
 const MAX_NAMED = 20;
 
@@ -33,6 +43,16 @@ export function formatDeviceFile(
     "PersistentKeepalive = 25",
     "",
   ].join("\n");
+}
+
+/**
+ * The first line of a file that {@linkcode formatDeviceFile} could not have written, if any. `wg-quick` runs hooks such as
+ * `PostUp` as root, so a file from a manager must pass this check before a user sees it.
+ */
+export function findUnexpectedLine(file: string): string | undefined {
+  return file.split("\n").find((line) =>
+    line !== KEY_PLACEHOLDER && !EXPECTED_LINES.some((pattern) => pattern.test(line))
+  );
 }
 
 /** Completes the result of {@linkcode formatDeviceFile}. */

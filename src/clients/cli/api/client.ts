@@ -80,6 +80,7 @@ import type {
 } from "../../../protocol/schema/mod.ts";
 import { RefusedError } from "../errors.ts";
 import { ApiCaller, PAGE_LIMIT } from "./api_caller.ts";
+import { withSafeFile } from "./device_file.ts";
 
 /** The API of the agent on this host, over its unix socket; or that of the leader, for an operator. */
 export class AgentClient extends ApiCaller {
@@ -618,17 +619,17 @@ export class AgentClient extends ApiCaller {
   /** One device, with its status and its file. */
   async device(network: string, name: string): Promise<DeviceView> {
     const target = `${devicesPath(network)}?status=true&name=${encodeURIComponent(name)}`;
-    return (await this.get<{ readonly items: [DeviceView] }>(target)).items[0];
+    return withSafeFile((await this.get<{ readonly items: [DeviceView] }>(target)).items[0]);
   }
 
   /** `POST /v1/networks/{network}/devices` */
-  addDevice(network: string, body: DeviceRequest): Promise<DeviceView> {
-    return this.send("POST", devicesPath(network), body);
+  async addDevice(network: string, body: DeviceRequest): Promise<DeviceView> {
+    return withSafeFile(await this.send("POST", devicesPath(network), body));
   }
 
   /** `POST /v1/networks/{network}/devices/renew` */
-  renewDevice(network: string, body: DeviceRenewal): Promise<DeviceView> {
-    return this.send("POST", `${devicesPath(network)}/renew`, body);
+  async renewDevice(network: string, body: DeviceRenewal): Promise<DeviceView> {
+    return withSafeFile(await this.send("POST", `${devicesPath(network)}/renew`, body));
   }
 
   /** `DELETE /v1/networks/{network}/devices` */

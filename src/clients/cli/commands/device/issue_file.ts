@@ -1,5 +1,5 @@
 /** Hands a device its configuration. The private key is generated here, and goes only into the file or the QR code. */
-import { encodeUtf8, messageOf } from "../../../../base/mod.ts";
+import { encodeUtf8, messageOf, quote } from "../../../../base/mod.ts";
 import type { WireGuardKeys } from "../../../../model/mod.ts";
 import { deviceEndpointOf, formatDeviceFile, withPrivateKey } from "../../../../protocol/mod.ts";
 import type { DeviceAccessView, DeviceView } from "../../../../protocol/schema/mod.ts";
@@ -42,8 +42,7 @@ export async function issueFile(
 ): Promise<void> {
   const { qr, format, publicKey } = options;
   const { stdout } = ports.process;
-  const path = options.output ??
-    (qr ? null : `${access.networkName.slice(0, MAX_NAME_LENGTH)}.conf`);
+  const path = options.output ?? (qr ? null : defaultPath(access));
   requireCompatible(options);
   if (qr) await formatQrCode(longestFile(access), stdout.columns);
   const file = path === "-" ? null : path;
@@ -59,6 +58,15 @@ export async function issueFile(
   else if (file === null) print(ports, format, { ...device, config }, () => config);
   else print(ports, format, { ...device, file }, () => formatDevice(device));
   for (const line of adviceFor(device, file, options)) note(ports, line);
+}
+
+/** The name comes from the manager, which must not choose the directory. */
+function defaultPath({ networkName }: DeviceAccessView): string {
+  if (/^\w[\w-]*$/.test(networkName)) return `${networkName.slice(0, MAX_NAME_LENGTH)}.conf`;
+  throw new CommandError(
+    EXIT_CODES.failed,
+    `The manager sent an invalid network name: ${quote(networkName)}. It may be compromised`,
+  );
 }
 
 function requireCompatible({ qr, publicKey, output, format }: FileOptions): void {
@@ -130,7 +138,9 @@ function* adviceFor(
       }${file}`
       : `Wrote ${file}. Rename it before use: WireGuard needs NAME.conf, with at most ${MAX_NAME_LENGTH} characters in NAME.`;
   }
-  if (publicKey !== undefined) yield "Fill in PrivateKey on the device first.";
+  if (publicKey !== undefined) {
+    yield "Before you use the file, remove the # from its PrivateKey line, and fill in the device's key.";
+  }
   yield "Use it on one device only: two devices with the same key disconnect each other.";
   if (device.dns) {
     yield "The device sends all DNS queries through the tunnel. If its access ends or the device host's agent " +
