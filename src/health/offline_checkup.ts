@@ -40,7 +40,7 @@ const RISKS: Readonly<Record<string, Words>> = {
     subject: "workloads",
     tone: "warn",
     title: `An unnamed workload is running at ${listed(addresses)}`,
-    text: "Only named workloads keep their endpoints after the leader sees them stop. " +
+    text: "Its address is released when it stops, so it could not restart without a leader. " +
       "Start this workload with --name.",
   }),
   "new-addresses": (containers) => ({
@@ -55,8 +55,8 @@ const RISKS: Readonly<Record<string, Words>> = {
     subject: "workloads",
     tone: "warn",
     title: `No new workload would start on ${listed(networks)}`,
-    text: "This host has no free spare endpoint on those networks. Workloads that have a kept " +
-      "endpoint do not need one.",
+    text: "This host has no free spare endpoint on those networks. Without a leader, it can only " +
+      "restart workloads that have run here before.",
     command: `agent network update ${networks[0]} --spare 4`,
   }),
   "local-ingress": (ports) => ({

@@ -81,7 +81,7 @@ Deno.test("a node's pod network, from enable to leave", (t) =>
         ip link add cni0 up type bridge
         ip link add old0 master cni0 type veth peer name old1`);
       const enable = ["kubernetes", "enable", "pods"];
-      await refuses(two, /earlier pod network, with pods on cni0 \(1\)/, ...enable, "--force");
+      await refuses(two, /earlier pod network .*\(pods on cni0: 1\)/, ...enable, "--force");
       assert.equal(await remains(two), "cni0\n");
       await two.sh("ip link delete old0 && ip link delete cni0");
       await refuses(two, /10\.244\.1\.0\/32 via flannel\.1.*Move from flannel/s, ...enable);

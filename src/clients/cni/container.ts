@@ -154,7 +154,7 @@ export function parsePort(
   if (protocol !== "tcp" && protocol !== "udp") {
     throw new PluginError(
       "unsupported-field",
-      `Port ${ports.hostPort} has the protocol ${protocol}: only tcp and udp can be published`,
+      `Cannot publish port ${ports.hostPort}/${protocol}: only tcp and udp are supported`,
     );
   }
   return { protocol, hostAddress: publishedAt(address) ?? undefined, ...ports };

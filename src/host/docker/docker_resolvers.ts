@@ -84,9 +84,10 @@ export class DockerResolvers implements ContainerResolvers {
           continue;
         }
         container.problem =
-          "A container cannot resolve names on other hosts. This requires Linux 5.13, and " +
-          `port ${INTERCEPTION_PORT} must be free in the container. Otherwise, set --dns to the ` +
-          `first address of its network. Details: ${messageOf(error)}`;
+          "A container cannot resolve names on other hosts, because the agent cannot intercept its " +
+          `DNS queries. That needs Linux 5.13 or newer, and a free port ${INTERCEPTION_PORT} in the ` +
+          "container. As a workaround, set --dns to the first address of its network. " +
+          `Details: ${messageOf(error)}`;
       }
     }
   }

@@ -219,7 +219,7 @@ export class KubernetesNode {
     const podCount = readPodBridge(this.#options.host)?.podMtus.length ?? 0;
     if (podCount > 0) {
       const message =
-        `This node has an earlier pod network, with pods on ${POD_BRIDGE} (${podCount}). ` +
+        `An earlier pod network is still in use on this node (pods on ${POD_BRIDGE}: ${podCount}). ` +
         'Drain the node, and remove that network: see "Move from flannel" in docs/attach/kubernetes.md';
       throw new HostError("in-use", message);
     }

@@ -60,7 +60,7 @@ export async function judge(
     { kind: "interrupted", reason: `The trial broke off: ${messageOf(error)}` }
   ));
   if (end === "passed") {
-    logger.info("The new program has passed, and is installed", { version: trial.version });
+    logger.info("The new program passed its trial and was installed", { version: trial.version });
     watchFirstStart(options, trial.version);
   } else {
     logger.warn("This host goes back to its program", {

@@ -59,9 +59,9 @@ Deno.test("settings that contradict each other are refused", () => {
     > init host1
     <host1> | rev 1 | changed settings authority managers <host1>
     > set addressPool=172.16.0.0/20 subnetPrefixLength=19
-    invalid-value /settings/subnetPrefixLength: Subnets of length 19 are larger than the pool 172.16.0.0/20
+    invalid-value /settings/subnetPrefixLength: Subnets of length 19 are larger than the pool 172.16.0.0/20. Use a length of at least 20, or a larger pool
     > set subnetPrefixLength=10
-    invalid-value /settings/subnetPrefixLength: Subnets of length 10 are larger than the pool 10.64.0.0/11
+    invalid-value /settings/subnetPrefixLength: Subnets of length 10 are larger than the pool 10.64.0.0/11. Use a length of at least 11, or a larger pool
     > set subnetPrefixLength=11
     settings 2 | rev 2 | changed settings
     > set plainVxlanPort=7443

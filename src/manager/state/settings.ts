@@ -54,7 +54,8 @@ export function requireConsistent(all: Settings, at: string): void {
   if (all.subnetPrefixLength < poolLength) {
     rejectValue(
       `${at}/subnetPrefixLength`,
-      `Subnets of length ${all.subnetPrefixLength} are larger than the pool ${all.addressPool}`,
+      `Subnets of length ${all.subnetPrefixLength} are larger than the pool ${all.addressPool}. ` +
+        `Use a length of at least ${poolLength}, or a larger pool`,
     );
   }
   if (all.controlPort === all.plainVxlanPort) {

@@ -281,7 +281,7 @@ const CASES: readonly Case[] = [
     },
     json: { ...SHOP, endpoints: [WEB] },
     text:
-      /^Way out +yes\n.*\n\n! Published ports and egress are unavailable on host2: no nf_nat\.\n/ms,
+      /^Internal +no\n.*\n\n! Published ports and egress are unavailable on host2: no nf_nat\.\n/ms,
   },
   {
     line: "network inspect shop",
@@ -291,7 +291,7 @@ const CASES: readonly Case[] = [
       [`GET /v1/nodes${LIST}`]: page({ ...HOST2, gateway: "no nf_nat" }),
     },
     json: { ...SHOP, internal: true, endpoints: [WEB] },
-    text: /^Way out +no, it is internal\n(?!.*nf_nat)/ms,
+    text: /^Internal +yes\n(?!.*nf_nat)/ms,
   },
   {
     line: "network rm shop bank",

@@ -48,7 +48,7 @@ function mtuWarnings(view: View, network: Network): readonly string[] {
     withPods.length > 0 &&
     `Pods on ${
       hostnamesOf(withPods)
-    } keep their MTU until they restart. They learn the lower one by ICMP.`,
+    } keep their MTU until they restart. Until then, their large packets rely on path MTU discovery.`,
   ].filter((warning) => warning !== false);
 }
 

@@ -197,7 +197,7 @@ function requireIngress(
   if (port.hostAddress !== null && port.hostAddress !== ALL_OF_IPV6) {
     rejectValue(
       `${field}/hostAddress`,
-      "An ingress port is published on all addresses of every host",
+      "An ingress port cannot be bound to one address. Remove the address, or publish in host mode",
     );
   }
   requireNoClusterPort(tables, port, `${field}/hostPort`);

@@ -125,7 +125,7 @@ Deno.test("a port of every host on an encrypted network needs level 5 of the man
 Deno.test("a port of every host is published at all addresses", () => {
   new StateConversation().check(`${CLUSTER}
     > endpoint a/x@host1 ports=127.0.0.1:8080:80/ingress
-    invalid-value /endpoints/0/ports/0/hostAddress: An ingress port is published on all addresses of every host
+    invalid-value /endpoints/0/ports/0/hostAddress: An ingress port cannot be bound to one address. Remove the address, or publish in host mode
   `);
 });
 

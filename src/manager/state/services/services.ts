@@ -167,7 +167,10 @@ function requireSoundPorts({ ports }: Asked): void {
     }
     const other = findServicePort(ports.toSpliced(at, 1), one);
     if (other === undefined) return;
-    rejectValue(`/ports/${at}`, `${text} and ${formatServicePort(other)} have the same port`);
+    rejectValue(
+      `/ports/${at}`,
+      `${text} and ${formatServicePort(other)} have the same port. List each port only once`,
+    );
   });
 }
 

@@ -31,7 +31,7 @@ export function formatNetwork(network: NetworkView, names: Names, columns?: numb
       : [["Pod range", kubernetes.podRange], ["Service range", kubernetes.serviceRange]] as const),
     ["VNI", String(vni)],
     ["MTU", formatMtu(network)],
-    ["Way out", internal ? "no, it is internal" : "yes"],
+    ["Internal", internal ? "yes" : "no"],
     ...(multicast === undefined ? [] : [
       [
         "Multicast",
