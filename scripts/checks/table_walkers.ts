@@ -61,6 +61,7 @@ export const walkers: Readonly<Record<string, readonly [walks: number, why: stri
     2,
     "the endpoints of one host, and the words of a refusal",
   ],
+  "src/manager/state/nodes/eviction.ts": [1, OF_ONE_HOST],
   "src/manager/state/nodes/nodes.ts": [1, OF_ONE_HOST],
   "src/manager/state/nodes/worker_quota.ts": [1, OF_ONE_HOST],
   "src/manager/state/projection/project.ts": [1, OF_ONE_HOST],

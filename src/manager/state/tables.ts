@@ -35,7 +35,7 @@ import { EventList } from "./events/event_list.ts";
 import { changedHolders } from "./keys/holders.ts";
 import { KeyTables } from "./keys/key_tables.ts";
 import { type Restriction, RESTRICTIONS } from "./restrictions.ts";
-import { AbandonedAddresses } from "./networks/abandoned_addresses.ts";
+import { AbandonedAddresses } from "./nodes/abandoned_addresses.ts";
 import { EndpointSet } from "./networks/endpoint_set.ts";
 import { formatIpv4 } from "./networks/ipam.ts";
 import { NameIndex } from "./networks/name_index.ts";

@@ -13,7 +13,7 @@ import { notUnderstood, StateDecodeError } from "../decode_error.ts";
 import { savedDevice, savedGateway } from "../devices/checks.ts";
 import { requireLevel } from "../entry.ts";
 import { event } from "../events/event_list.ts";
-import { abandonedAddress } from "../networks/abandoned_addresses.ts";
+import { abandonedAddress } from "../nodes/abandoned_addresses.ts";
 import { revokedPlace } from "../networks/revoked_places.ts";
 import { lastContact } from "../nodes/contacts.ts";
 import { formerAddress } from "../nodes/former_addresses.ts";
