@@ -173,11 +173,16 @@ export class KeyLedger {
 
   /** Remembers the keys of a host through its boot. `reboot` returns the new machine, on which no agent runs yet. */
   async outlast(host: KeyPlace, reboot: () => Promise<KeyPlace>): Promise<void> {
+    this.retire(host);
+    await this.watch(await reboot());
+  }
+
+  /** Remembers the keys of a host that is about to stop. A later host of its name must not install one of them. */
+  retire(host: KeyPlace): void {
     this.sample();
     this.#earlier.set(host.name, this.#outputOf(host.name));
     this.#monitors.delete(this.#hosts.get(host.name)?.process ?? assert.fail());
     this.forget(host);
-    await this.watch(await reboot());
   }
 
   /** Says that both addresses are of one host. During its move, the two ends of an SA may each have a different one. */
