@@ -49,6 +49,10 @@ for (const document of documents) {
       assert(contains(read(path), name.replaceAll(/\s+/g, " ")), `${path} has the test "${name}"`);
     }
   });
+  Deno.test(`${document}: every table has a header row`, () => {
+    const tables = read(document).replaceAll(/```[^]*?```/g, "").match(/(^\|.*\n)+/gm) ?? [];
+    assert.deepEqual(tables.filter((table) => !/^.*\n\|[-:| ]+\n/.test(table)), []);
+  });
   Deno.test(`${document}: it has no retired word`, () => {
     const prose = read(document).replaceAll(NAMED_TEST, "").replaceAll(/\/v1[\w/]+/g, "");
     const text = ABOUT_PROJECTIONS.test(document) ? prose.replaceAll("projection", "") : prose;
