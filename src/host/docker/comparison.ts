@@ -7,7 +7,7 @@ import {
   type ListedContainer,
   ownerOf,
 } from "./engine.ts";
-import type { FirstNetworks } from "./first_networks.ts";
+import type { FirstNetworks } from "./compose/first_networks.ts";
 import { CONTAINER_PREFIX, dockerAttachments, type DockerHost, DRIVER } from "./host.ts";
 import { isSameProject } from "./identity.ts";
 import { isCalled } from "./starting.ts";

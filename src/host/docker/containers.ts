@@ -2,7 +2,7 @@ import { Cidr, type Clock, type Id, IpAddress, messageOf } from "../../base/mod.
 import type { AttachmentInterface, EndpointNames } from "../../model/mod.ts";
 import type { ContainerView } from "./container_view.ts";
 import { type DockerNetwork, engine, hasRestartPolicy } from "./engine.ts";
-import type { FirstNetworks } from "./first_networks.ts";
+import type { FirstNetworks } from "./compose/first_networks.ts";
 import { CONTAINER_PREFIX, dockerAttachments, type DockerHost, hasCode } from "./host.ts";
 import { endpointNames } from "./identity.ts";
 import { type NamedContainer, namedContainer, nameWarnings } from "./name_warnings.ts";

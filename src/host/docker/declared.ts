@@ -1,7 +1,7 @@
 /** Compares what Docker declares of a container with what is there. It looks at results, whatever has caused them. Pure. */
 import { oneLine, truncate } from "../../base/mod.ts";
 import { type DockerContainer, type DockerNetwork, hasRestartPolicy, ownerOf } from "./engine.ts";
-import type { NetworkAliases } from "./first_networks.ts";
+import type { NetworkAliases } from "./compose/first_networks.ts";
 import { DRIVER } from "./host.ts";
 import { composeServiceOf } from "./identity.ts";
 

@@ -20,10 +20,11 @@ import {
   type Overlay,
 } from "../mod.ts";
 import type { ContainerView } from "./container_view.ts";
-import { FIRST_NETWORKS_FILE } from "./first_networks.ts";
+import { FIRST_NETWORKS_FILE } from "./compose/first_networks.ts";
 import type { ContainerResolvers, DockerHost, NewNetwork } from "./host.ts";
 import { DockerPlugin, type DockerPluginOptions, removeFromDocker } from "./plugin.ts";
 import { RESTARTING_FILE, type RestartingContainer } from "./restarting.ts";
+import { SUBNET_MATCHES_FILE } from "./compose/subnet_matches.ts";
 
 /**
  * Exists while Docker is enabled. It has the names of the chosen networks, one on each line. A later format begins
@@ -151,6 +152,8 @@ export async function disableDocker(files: NodeFiles): Promise<readonly string[]
   ]);
   files.remove(RESTARTING_FILE);
   files.remove(FIRST_NETWORKS_FILE);
+  // A refused network that Docker still has must stay refused.
+  if (problems.length === 0) files.remove(SUBNET_MATCHES_FILE);
   files.remove(FILE);
   return problems;
 }

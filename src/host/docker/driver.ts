@@ -23,7 +23,7 @@ import {
   parseMac,
   present,
 } from "../../base/mod.ts";
-import type { Attachment, AttachmentInterface } from "../../model/mod.ts";
+import type { Attachment, AttachmentInterface, JoinableNetwork } from "../../model/mod.ts";
 import { IPV4_GROUPS, subnetsBeside, subnetsOf } from "../../protocol/mod.ts";
 import { type AddressTurns } from "./address_turns.ts";
 import { CONTAINER_PREFIX, type DockerHost, hasCode } from "./host.ts";
@@ -45,6 +45,7 @@ const releaseCall = z.object({ PoolID: z.string() });
 const deletionCall = z.object({ NetworkID: z.string() });
 const endpointCall = z.object({ EndpointID: z.string().min(1) });
 const creationCall = endpointCall.extend({
+  NetworkID: z.string(),
   Interface: z.object({
     Address: z.string(),
     AddressIPv6: z.string().optional(),
@@ -63,10 +64,14 @@ export interface DriverListener {
   onJoined(dockerId: string): void;
   /** A container could not start, but a later try may succeed. */
   onStranded(): void;
+  /** dockerd creates a network of its own, which leads to this one of the cluster. */
+  onCreated(dockerId: string, network: JoinableNetwork): void;
   /** dockerd deletes this network of its own. It waits until this resolves, and no longer lists the network. */
   onDeleted(dockerId: string): Promise<void>;
   /** Throws if a container on this network would cut off those of a bridge. */
   requireHarmless(networkId: Id): void;
+  /** Rejects if this network of Docker leads to another cluster network than its Compose file means. */
+  requireAccepted(dockerId: string): Promise<void>;
   /** The container that waits for an address of this network, if it can be found. `told` is the name that dockerd sent. */
   findStarting(networkId: Id, told: string | undefined): Promise<KnownContainer | null>;
   /** The same, without a guess. */
@@ -105,7 +110,11 @@ export function driverMethods(
       pools.release(read(releaseCall, body).PoolID);
       return {};
     },
-    "NetworkDriver.CreateNetwork": (body) => pools.create(read(networkCall, body)),
+    "NetworkDriver.CreateNetwork": async (body) => {
+      const call = read(networkCall, body);
+      listener.onCreated(call.NetworkID, await pools.create(call));
+      return {};
+    },
     "NetworkDriver.DeleteNetwork": async (body) => {
       await listener.onDeleted(read(deletionCall, body).NetworkID);
       return {};
@@ -119,7 +128,8 @@ export function driverMethods(
         listener.onStranded();
         throw new Error(`${PASSING.noLeader}: ${messageOf(cause)}`, { cause });
       }),
-    "NetworkDriver.CreateEndpoint": (body) => createEndpoint(host, turns, read(creationCall, body)),
+    "NetworkDriver.CreateEndpoint": (body) =>
+      createEndpoint(host, listener, turns, read(creationCall, body)),
     "NetworkDriver.Join": async (body) => {
       const call = read(joinCall, body);
       const answer = await join(host, call);
@@ -195,6 +205,7 @@ async function giveIpv6(
 
 async function createEndpoint(
   host: DockerHost,
+  listener: DriverListener,
   turns: AddressTurns,
   call: z.infer<typeof creationCall>,
 ): Promise<JsonObject> {
@@ -205,6 +216,12 @@ async function createEndpoint(
     findClaimed(host, call) ?? findUnclaimed(host, Address.replace(/\/.*/, "")),
   );
   turns.end(own.networkId, own.id);
+  // This is the first call that says which Docker network the container is on.
+  await listener.requireAccepted(call.NetworkID).catch(async (error: unknown) => {
+    await host.detach(own.id);
+    if (messageOf(error).startsWith(PASSING.unchecked)) listener.onStranded();
+    throw error;
+  });
   if (AddressIPv6 !== "" && AddressIPv6 !== `${own.ip6}/64`) {
     await host.detach(own.id);
     throw new Error(

@@ -126,7 +126,8 @@ export function ownerOf({ HostConfig }: Pick<ListedContainer, "HostConfig">): st
 export const engine = {
   networks: async () => z.array(network).parse(await call("GET", "/networks")),
   network: async (id: string) => network.nullable().parse(await call("GET", `/networks/${id}`)),
-  createNetwork: (body: object) => call("POST", "/networks/create", body),
+  createNetwork: async (body: object) =>
+    z.object({ Id: z.string() }).parse(await call("POST", "/networks/create", body)),
   deleteNetwork: (id: string) => call("DELETE", `/networks/${id}`),
   connect: (id: string, Container: string, EndpointConfig: object) =>
     call("POST", `/networks/${id}/connect`, { Container, EndpointConfig }),

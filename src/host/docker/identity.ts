@@ -21,6 +21,8 @@ export interface KnownContainer {
   readonly isShared: boolean;
   /** The alias that gives it the rules of its Compose service. */
   readonly serviceAlias?: string | undefined;
+  /** Its Docker network is refused. Its endpoint gets no names, so no client resolves to it before the refusal. */
+  readonly isRefused?: true;
 }
 
 /** The alias that a container's labels promise. dockerd lists these before the start. */
@@ -65,7 +67,7 @@ export function endpointNames(
  */
 export function firstNames(container: KnownContainer | null): readonly EndpointNames[] {
   const { name } = containerNames(container?.name, []);
-  if (container === null || name === null) return [];
+  if (container === null || container.isRefused || name === null) return [];
   const shared = { name, aliases: [name] };
   if (!container.isShared) return [{ name, aliases: [] }, shared];
   if (container.serviceAlias === undefined) return [shared];

@@ -3,13 +3,14 @@
  * called `agent` (`driver.ts`). It is also a client of dockerd, for all that dockerd does not tell a driver:
  *
  * - `networks.ts` makes a Docker network for each network that this host may join;
+ * - `compose/subnet_matches.ts` refuses a Compose network whose subnet leads to a network of another name;
  * - `overlaps.ts` finds bridges with addresses of those networks;
  * - `container_view.ts` has what dockerd has said of its containers;
  * - `pruned.ts` connects stopped containers again when such a network was deleted and made anew;
  * - `starting.ts` finds the container that waits for an address, so that it gets the one that it had;
  * - `containers.ts` gives endpoints the names of their containers, and deletes those that dockerd has forgotten;
  * - `declared.ts` compares what Docker declares of each container with what is there, and `comparison.ts` says when;
- * - `first_networks.ts` remembers the networks and aliases with which Compose has made a container;
+ * - `compose/first_networks.ts` remembers the networks and aliases with which Compose has made a container;
  * - `stranded.ts` starts containers that their restart policy could not start while the cluster was away.
  *
  * Contract:

@@ -23,11 +23,13 @@ export interface NetworksPlan extends DockerStatus {
  * it would use a network that it finds, whatever its file says. Pure.
  *
  * @param chosen names of networks; none: all
+ * @param isRefused whether the driver refuses containers on the Docker network with this id
  */
 export function planNetworks(
   chosen: readonly string[],
   joinable: readonly JoinableNetwork[],
   found: readonly DockerNetwork[],
+  isRefused: (dockerId: string) => boolean,
 ): NetworksPlan {
   const wanted = joinable.filter(({ name }) => chosen.length === 0 || chosen.includes(name));
   const deletions = found.filter(({ Driver, Labels }) =>
@@ -57,16 +59,10 @@ export function planNetworks(
           `name: ${remedy}`,
       );
     }
-    const stray = found.find((one) =>
-      compose && one !== holder && one.Labels?.[COMPOSE_LABEL] !== undefined &&
-      !one.IPAM.Options?.network && leadsTo(one, network)
-    );
-    if (stray === undefined) continue;
-    problems.push(
-      `Docker's network ${stray.Name} has the same subnet as ${name}, so its containers ` +
-        "join that network. To give them their own, run `agent apply` with their Compose file " +
-        "and project",
-    );
+    for (const one of compose ? found : []) {
+      if (!leadsTo(one, network) || !isMismatch(one, network)) continue;
+      problems.push(describeMismatch(one.Name, network, { isRefused: isRefused(one.Id) }));
+    }
   }
   return { deletions, creations, networks, problems };
 }
@@ -90,6 +86,25 @@ export function leadsTo(
   const named = IPAM.Options?.network;
   if (named !== undefined) return [id, name].includes(clusterNameOf(named));
   return (IPAM.Config ?? []).some(({ Subnet = "" }) => isSamePrefix(Subnet, subnet));
+}
+
+/** Whether Compose meant another network than the one to which the subnet leads. */
+export function isMismatch(found: DockerNetwork, { name }: ClusterNetwork): boolean {
+  return isOfCompose(found) && !found.IPAM.Options?.network && clusterNameOf(found.Name) !== name;
+}
+
+/** For Docker's user and for `agent doctor`, with the fix. */
+export function describeMismatch(
+  dockerName: string,
+  { name, subnet }: Pick<JoinableNetwork, "name" | "subnet">,
+  { isRefused }: { readonly isRefused: boolean },
+): string {
+  return `Docker's network ${dockerName} has the subnet ${subnet}, which belongs to the cluster ` +
+    `network ${name}, so its containers ${isRefused ? "cannot start" : `join ${name}`}. ` +
+    "To give the project its own network, remove that subnet from the Compose file and run " +
+    "`agent apply FILE --write-override` on a manager. " +
+    `To share ${name}, set "name: ${name}" on the file's network. ` +
+    "Then run `docker compose down` and `up`";
 }
 
 /** Does as much of a plan as dockerd allows. */

@@ -42,7 +42,12 @@ const CASES: readonly (readonly [string, string[], DockerNetwork[], RegExp])[] =
 
 for (const [name, chosen, found, expected] of CASES) {
   Deno.test(`Docker's networks: ${name}`, () => {
-    const { deletions, creations, networks, problems } = planNetworks(chosen, [SHOP], found);
+    const { deletions, creations, networks, problems } = planNetworks(
+      chosen,
+      [SHOP],
+      found,
+      () => false,
+    );
     const lines = [
       ...deletions.map(({ Id }) => `delete ${Id}`),
       ...creations.map(({ id }) => `create ${id}`),
@@ -52,3 +57,17 @@ for (const [name, chosen, found, expected] of CASES) {
     assert.match(lines.join("; "), expected);
   });
 }
+
+Deno.test("Docker's networks: each Compose network with another network's subnet is reported", () => {
+  const found = ["shop", "old", "new"].map((Name) => ({
+    Id: Name,
+    Name,
+    Driver: "agent",
+    Labels: { "com.docker.compose.network": "default" },
+    IPAM: { Config: [{ Subnet: SHOP.subnet }] },
+  }));
+  const { problems } = planNetworks([], [{ ...SHOP, compose: true }], found, (id) => id === "new");
+  assert.equal(problems.length, 2);
+  assert.match(problems[0], /network old has .* its containers join shop\./);
+  assert.match(problems[1], /network new has .* its containers cannot start\./);
+});

@@ -15,8 +15,8 @@ import { Comparison } from "./comparison.ts";
 import type { ContainerView } from "./container_view.ts";
 import { Containers } from "./containers.ts";
 import { driverMethods } from "./driver.ts";
-import { dockerdRuns, engine } from "./engine.ts";
-import { FirstNetworks } from "./first_networks.ts";
+import { dockerdRuns, type DockerNetwork, engine } from "./engine.ts";
+import { FirstNetworks } from "./compose/first_networks.ts";
 import { type ContainerResolvers, dockerAttachments, type DockerHost, hasCode } from "./host.ts";
 import { applyNetworks, type ClusterNetwork, deleteAllNetworks, planNetworks } from "./networks.ts";
 import { findOverlaps, type Overlap } from "./overlaps.ts";
@@ -26,6 +26,7 @@ import { ComposeNetworks, reconnectStopped } from "./pruned.ts";
 import { type RestartingContainer, RestartingContainers } from "./restarting.ts";
 import { isCalled, StartingContainers } from "./starting.ts";
 import { startStranded } from "./stranded.ts";
+import { SubnetMatches } from "./compose/subnet_matches.ts";
 
 /** How often to compare Docker with the cluster. */
 const INTERVAL_MS = 3_000;
@@ -66,6 +67,7 @@ export class DockerPlugin {
   readonly #containers: Containers;
   readonly #restarting: RestartingContainers;
   readonly #pools: Pools;
+  readonly #matches: SubnetMatches;
   readonly #comparison: Comparison;
   readonly #composeNetworks = new ComposeNetworks();
   /** Tasks of their own, because each may wait: for the leader, or for containers that start. */
@@ -95,7 +97,11 @@ export class DockerPlugin {
     this.#pools = new Pools(options.host, options.clock);
     const restarting = this.#restarting = new RestartingContainers(options.files);
     const dockerd = { ...engine, runs: dockerdRuns };
-    const starting = new StartingContainers({ ...options, restarting, dockerd });
+    const matches = this.#matches = new SubnetMatches({
+      ...options,
+      listNetworks: engine.networks,
+    });
+    const starting = new StartingContainers({ ...options, restarting, matches, dockerd });
     this.#tasks = {
       networks: this.#repeat(() => this.#keepNetworks()),
       containers: this.#repeat(() => this.#keepContainers()),
@@ -115,8 +121,10 @@ export class DockerPlugin {
           this.#tasks.places.later(STRANDED_MS);
         },
         onJoined: (dockerId) => void this.#composeNetworks.learn(dockerId),
+        onCreated: (dockerId, network) => matches.add(dockerId, network),
         onDeleted: (dockerId) => this.#replace(dockerId),
         requireHarmless: (id) => this.#requireHarmless(id),
+        requireAccepted: (dockerId) => matches.requireAccepted(dockerId),
         findStarting: (id, told) => starting.find(this.#network(id), told),
         identifyStarting: (id, told) => starting.identify(this.#network(id), told),
       },
@@ -212,15 +220,23 @@ export class DockerPlugin {
 
   /** Makes a deleted network again before dockerd answers its client, whose next command may need it. */
   async #replace(dockerId: string): Promise<void> {
+    const ledTo = this.#matches.remove(dockerId) ? this.#pools.lastReleased : null;
     if (this.#unwanted.includes(dockerId)) return;
+    const inherit = (successorId: string): void => {
+      if (ledTo !== null) this.#matches.inherit(successorId, ledTo);
+    };
     const done = new AbortController();
-    void this.#composeNetworks.restore(dockerId, this.#options.logger).then(() =>
+    void this.#composeNetworks.restore(dockerId, this.#options.logger, inherit).then(() =>
       this.synchronize()
     ).then(() => {
       this.#comparison.want();
       done.abort();
     });
     await pause(this.#options.clock, SUCCESSOR_MS, done.signal);
+  }
+
+  async #listNetworks(): Promise<readonly DockerNetwork[]> {
+    return this.#composeNetworks.note(this.#matches.compare(await engine.networks()));
   }
 
   async #keepNetworks(): Promise<readonly string[]> {
@@ -230,9 +246,14 @@ export class DockerPlugin {
     const asking = this.#mustAsk ? host.joinableNetworks() : host.announcedNetworks();
     this.#mustAsk = false;
     this.#joinable = await asking;
-    const found = this.#composeNetworks.note(await engine.networks());
+    const found = await this.#listNetworks();
     this.#overlaps = await findOverlaps(this.#joinable, found);
-    const plan = planNetworks(this.chosen, this.#joinable, found);
+    const plan = planNetworks(
+      this.chosen,
+      this.#joinable,
+      found,
+      (id) => this.#matches.isRefused(id),
+    );
     if (this.#tasks.networks.isClosed) return [];
     this.#unwanted = plan.deletions.map(({ Id }) => Id);
     const { networks, problems } = await applyNetworks({
@@ -257,9 +278,9 @@ export class DockerPlugin {
   /** Makes pruned networks again. The projection lacks those without an endpoint here, so none is deleted. */
   async #restoreNetworks(known: readonly JoinableNetwork[]): Promise<readonly string[]> {
     const { host, logger } = this.#options;
-    const found = this.#composeNetworks.note(await engine.networks());
+    const found = await this.#listNetworks();
     this.#overlaps = await findOverlaps(known, found);
-    const plan = planNetworks(this.chosen, known, found);
+    const plan = planNetworks(this.chosen, known, found, (id) => this.#matches.isRefused(id));
     if (this.#tasks.networks.isClosed) return [];
     const creations = plan.creations.filter(({ name }) => !found.some(({ Name }) => Name === name));
     const { networks, problems } = await applyNetworks({

@@ -8,7 +8,7 @@
  *
  * Unless the user has given the subnet, dockerd repeats the first call for ever while the answer overlaps a route of the host.
  *
- * No call has the name of the Docker network.
+ * No call has the name of the Docker network, so `compose/subnet_matches.ts` checks it later.
  */
 import * as z from "zod";
 import {
@@ -51,6 +51,7 @@ export const poolCall = z.object({
 });
 /** The body of `CreateNetwork`. */
 export const networkCall = z.object({
+  NetworkID: z.string(),
   IPv4Data: z.array(poolData).nullable(),
   Options: z.object({
     "com.docker.network.generic": texts,
@@ -84,6 +85,9 @@ export class Pools {
 
   /** How often each subnet was offered since dockerd has taken or released a pool. */
   readonly #offers = new Map<string, number>();
+
+  /** The network of the last released pool. dockerd releases a network's pools just before it deletes the network. */
+  lastReleased: Id | null = null;
 
   constructor(host: DockerHost, clock: Clock) {
     this.#host = host;
@@ -139,6 +143,7 @@ export class Pools {
   /** `ReleasePool` */
   release(poolId: string): void {
     this.#offers.clear();
+    this.lastReleased = readPoolId(poolId).networkId;
     const answered = this.#of(poolId);
     if (answered?.origin === "planned") this.#answered.delete(answered.network.subnet);
   }
@@ -156,8 +161,8 @@ export class Pools {
     return { Address: `${asked}/${prefix.prefixLength}` };
   }
 
-  /** `CreateNetwork` */
-  async create({ IPv4Data, Options }: z.infer<typeof networkCall>): Promise<JsonObject> {
+  /** `CreateNetwork`. Resolves with the cluster network to which the new Docker network leads. */
+  async create({ IPv4Data, Options }: z.infer<typeof networkCall>): Promise<JoinableNetwork> {
     this.#offers.clear();
     const [pool, ...others] = IPv4Data ?? [];
     if (pool?.AddressSpace !== DRIVER || others.length > 0) {
@@ -173,13 +178,13 @@ export class Pools {
     const demands = demandsOf(Options);
     if (answered.origin !== "planned") {
       requireFulfilled(answered.network, demands);
-      return {};
+      return answered.network;
     }
     const { id, name, subnet, subnet6, ipRange } = answered.network;
     await this.#host.makeNetwork({ name, subnet, subnet6, ipRange, ...demands }, id);
     const network = { ...answered.network, ...demands };
     this.#answered.set(subnet, { network, origin: "made", atMs: this.#clock.monotonicMs() });
-    return {};
+    return network;
   }
 
   async #offer(pool: string, isIpv6: boolean): Promise<void> {

@@ -28,8 +28,16 @@ export class ComposeNetworks {
     if (!this.#seenIds.has(dockerId)) this.note(await engine.networks().catch(() => []));
   }
 
-  /** Makes a pruned network again if a service's container still has it. Any other deletion is meant. Never rejects. */
-  async restore(dockerId: string, logger: Logger): Promise<void> {
+  /**
+   * Makes a pruned network again if a service's container still has it. Any other deletion is meant. Never rejects.
+   *
+   * @param onRestored gets the new id, before any container is connected
+   */
+  async restore(
+    dockerId: string,
+    logger: Logger,
+    onRestored: (dockerId: string) => void,
+  ): Promise<void> {
     this.#seenIds.delete(dockerId);
     const network = this.#known.values().find(({ Id }) => Id === dockerId);
     if (network === undefined) return;
@@ -40,7 +48,7 @@ export class ComposeNetworks {
         composeServiceOf(Labels) !== undefined &&
         NetworkSettings?.Networks?.[network.Name]?.NetworkID === dockerId;
       if (!(await engine.all()).some(needsIt) || !await engine.isPruning()) return;
-      await engine.createNetwork({ ...settings, CheckDuplicate: true });
+      onRestored((await engine.createNetwork({ ...settings, CheckDuplicate: true })).Id);
       await reconnectStopped([network.Name], logger);
     } catch (error) {
       logger.warn("Cannot recreate a pruned Compose network", {

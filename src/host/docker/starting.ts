@@ -8,7 +8,7 @@
  * If several start at the same moment, nothing tells them apart. A guess could give one the address of a different one,
  * to which clients still connect. So they get new addresses, all but the last.
  */
-import { type Clock, type Logger, pause } from "../../base/mod.ts";
+import { type Clock, type Id, type Logger, pause } from "../../base/mod.ts";
 import { type DockerNetwork, type engine, type ListedContainer } from "./engine.ts";
 import { COMPOSE_LABEL, type KnownContainer, serviceAliasOf } from "./identity.ts";
 import { type ClusterNetwork, leadsTo } from "./networks.ts";
@@ -42,6 +42,8 @@ export type StartingEngine =
 /** What {@linkcode StartingContainers} works with. */
 export interface StartingOptions {
   readonly restarting: Pick<RestartingContainers, "on">;
+  /** The Docker networks on which the driver refuses containers, by the cluster network to which they lead. */
+  readonly matches: { refusedNames(networkId: Id): Promise<readonly string[]> };
   readonly clock: Clock;
   readonly logger: Logger;
   readonly dockerd: StartingEngine;
@@ -112,10 +114,12 @@ export class StartingContainers {
     const found = told === undefined
       ? await this.#findLocked(await this.#candidates(all, network))
       : all;
+    const refused = await this.#options.matches.refusedNames(network.id);
     return found.map((one) => ({
       name: nameOf(one),
       isShared: COMPOSE_LABEL in (one.Labels ?? {}),
       ...serviceAliasOf(one.Labels),
+      ...(refused.some((name) => one.NetworkSettings?.Networks?.[name]) && { isRefused: true }),
     }));
   }
 

@@ -3,6 +3,7 @@ import type { Clock } from "../../base/mod.ts";
 import { keepingLogger, type LogLine } from "../../base/testing/logger.ts";
 import { systemClock } from "../../lib/sys/mod.ts";
 import type { DockerNetwork, ListedContainer } from "./engine.ts";
+import { firstNames } from "./identity.ts";
 import { StartingContainers, type StartingEngine } from "./starting.ts";
 
 const SHOP = { id: "cluster's id", name: "shop" };
@@ -44,9 +45,20 @@ function dockerdWith(line: string): StartingEngine {
   };
 }
 
-function searchIn(dockerd: StartingEngine, lines: LogLine[] = []): StartingContainers {
+function searchIn(
+  dockerd: StartingEngine,
+  lines: LogLine[] = [],
+  refused: string[] = [],
+): StartingContainers {
+  const matches = { refusedNames: () => Promise.resolve(refused) };
   const restarting = { on: () => [{ name: "saved", isShared: false }] };
-  return new StartingContainers({ dockerd, restarting, clock, logger: keepingLogger(lines) });
+  return new StartingContainers({
+    dockerd,
+    restarting,
+    matches,
+    clock,
+    logger: keepingLogger(lines),
+  });
 }
 
 Deno.test("the container that wants an address is the locked one that is not on the network yet", async () => {
@@ -79,4 +91,10 @@ Deno.test("a dockerd that starts is asked once, and its only restarting containe
     assert.equal((await search.find(SHOP, undefined))?.name, "saved");
   }
   assert.equal(questions, 1);
+});
+
+Deno.test("a container on a refused Docker network asks for no name", async () => {
+  const search = searchIn(dockerdWith("db:created:blog web:created:shop"), [], ["blog"]);
+  assert.deepEqual(firstNames(await search.find(SHOP, "db")), []);
+  assert.equal(firstNames(await search.find(SHOP, "web"))[0].name, "web");
 });

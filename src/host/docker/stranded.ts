@@ -15,6 +15,8 @@ export const PASSING = {
   /** The attachment that has it may be left from a call that was cut off. */
   addressTaken: "The container's address is not free",
   unnamed: "No leader answers, and Docker does not say which of its containers starts",
+  unchecked:
+    "dockerd did not list the container's network in time, so the agent cannot check its name",
   interrupted: "The agent restarted during this call",
 } as const;
 
