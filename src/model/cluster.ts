@@ -351,6 +351,10 @@ export interface Network extends NetworkOptions {
   readonly kubernetes?: KubernetesRanges;
   /** The set of `agent apply` that has made it, and may prune it. Absent: none. */
   readonly set?: string;
+  /** If it has no `set`: the sets whose files have listed it, its owner first. Absent: none is known. */
+  readonly listedBy?: readonly string[];
+  /** True: only a file of its owner can change it. */
+  readonly exclusive?: boolean;
   /** Which prefix of the pod range is tried next, counted from 0. Absent: 0. */
   readonly nextPodPrefix?: number;
   /** State time. */

@@ -60,6 +60,8 @@ export type SettingName =
     | "keys"
     | "nextPodPrefix"
     | "set"
+    | "listedBy"
+    | "exclusive"
     | "createdAtMs"
     | "revision"
   >
@@ -103,8 +105,10 @@ export interface NetworkPut
   readonly encrypted?: boolean;
   /** Null: it is no pod network. Never changes. */
   readonly kubernetes?: KubernetesRanges | null;
-  /** A new network belongs to this set. One of a different set then belongs to none. */
+  /** A new network belongs to this set. One of a different set can then be pruned by neither. */
   readonly set?: string;
+  /** Whether the network refuses the specifications of other sets from now on. Needs `set`. */
+  readonly exclusive?: boolean;
 }
 
 /** What a specification does to its network. */

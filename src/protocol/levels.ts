@@ -125,6 +125,8 @@ export const Level = {
   unattended: 13,
   /**
    * Release 0.8.0. Each change of a format until that release belongs to this level.
+   *
+   * - A network remembers the sets that list it, and can be exclusive to one.
    */
   tenants: 14,
 } as const;

@@ -59,6 +59,12 @@ export function parseSpecFile(
     checked(json, (pointer) => documents.lineOf(at, pointer), respell)
   );
   const file = joined(parts);
+  if (file.exclusive !== undefined && file.set === undefined) {
+    throw new SpecFileError(
+      file.lineOf("/exclusive"),
+      '"exclusive" applies to a set. Add a line such as `set: shops`',
+    );
+  }
   const firstAt = new Map<string, number>();
   for (const [at, { name }] of file.sites?.entries() ?? []) {
     const otherAt = firstAt.getOrInsert(name, at);
@@ -100,11 +106,12 @@ function joined(parts: readonly ParsedSpecFile[]): ParsedSpecFile {
   // An export that has failed leaves such a file.
   if (first === undefined) throw new SpecFileError(null, "The file is empty");
   if (parts.length === 1) return first;
-  const other = parts.find(({ set }) => set !== first.set);
-  if (other !== undefined) {
+  for (const field of ["set", "exclusive"] as const) {
+    const other = parts.find((part) => part[field] !== first[field]);
+    if (other === undefined) continue;
     throw new SpecFileError(
-      other.lineOf("/set"),
-      'All documents in a file must have the same "set", or all must omit it',
+      other.lineOf(`/${field}`),
+      `All documents in a file must have the same "${field}", or all must omit it`,
     );
   }
   const places = parts.flatMap((part) => part.networks.map((_, at) => ({ part, at })));

@@ -383,6 +383,11 @@ const COMMAND_FEATURES: {
     { ...PUBLIC_RULE, isIn: ({ rules = [] }) => rules.some(namesPublic) },
     { ...SINGLE_LABEL, isIn: ({ rules = [] }) => rules.some(namesSingleLabel) },
     { ...SERVICE_OPTION, isIn: ({ services = [] }) => services.some(hasLaterOptions) },
+    {
+      level: Level.tenants,
+      what: "An exclusive set",
+      isIn: ({ exclusive }) => exclusive !== undefined,
+    },
   ],
   "route.add": [TAG, { ...STANDBY_ROUTER, isIn: ({ standby }) => standby !== undefined }, {
     ...ROUTES,

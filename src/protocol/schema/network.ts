@@ -366,6 +366,10 @@ export const networkView = named(
       name.optional(),
       "Name of the `agent apply` set that created the network, if any. Only that set can prune it.",
     ],
+    exclusiveSet: [
+      name.optional(),
+      "Name of the exclusive set that owns the network, if any. Other files cannot change it.",
+    ],
     switchover: [
       shape({
         step: [

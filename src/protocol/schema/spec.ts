@@ -65,7 +65,10 @@ export const networkSpec = named("NetworkSpec", shape(fields));
 export type NetworkSpec = z.output<typeof networkSpec>;
 
 const SET = "Name of the set that owns newly created networks and can prune them. " +
-  "If a network already belongs to another set, it is left without an owner.";
+  "If a network already belongs to another set, the result has a warning, and neither set can prune it.";
+const EXCLUSIVE =
+  "If true, the set's networks refuse changes from files of other sets or without a set. " +
+  "Requires `set`. If omitted, each network keeps its current value.";
 const yesOrNo = z.enum(["true", "false"]).optional();
 
 export const specQuery = shape({
@@ -73,9 +76,10 @@ export const specQuery = shape({
   force: [
     yesOrNo,
     "If true, continue even if hosts lose access to addresses in the network's subnet, " +
-    "ranges or routes.",
+    "ranges or routes. Also lets an exclusive set take over a network from a set that is not exclusive.",
   ],
   set: [name.optional(), SET],
+  exclusive: [yesOrNo, EXCLUSIVE],
   newId: [
     id.optional(),
     "Random ID for a new network, which Docker needs in advance. " +
@@ -101,8 +105,8 @@ export const specChange = named(
         field: [z.string(), "A JSON pointer into the request."],
         message: [z.string(), "A human-readable message."],
       })).optional(),
-      "Traffic that encryption may interrupt and, in a dry run, parts of the request that " +
-      "would currently have no effect. Omitted if empty.",
+      "Other sets that list the network, traffic that encryption may interrupt and, in a dry run, " +
+      "parts of the request that would currently have no effect. Omitted if empty.",
     ],
     subnet: [
       addressText.optional(),
@@ -131,6 +135,7 @@ const MAX_FILE_SITES = 10_000;
 export const specFile = shape({
   $schema: [z.string().optional(), "Schema reference for editors. The agent ignores it."],
   set: [name.optional(), SET],
+  exclusive: [z.boolean().optional(), EXCLUSIVE],
   sites: [
     listOf(siteRequest, 0, MAX_FILE_SITES).optional(),
     "Spokes and confirmed hubs. Omitted sites are unchanged.",

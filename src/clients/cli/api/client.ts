@@ -286,7 +286,12 @@ export class AgentClient extends ApiCaller {
   /** `PUT /v1/networks/{network}/spec` */
   putNetworkSpec(
     body: NetworkSpec,
-    options: { readonly set: string | undefined; readonly force: boolean; readonly dryRun?: true },
+    options: {
+      readonly set: string | undefined;
+      readonly exclusive?: `${boolean}` | undefined;
+      readonly force: boolean;
+      readonly dryRun?: true;
+    },
     condition: Condition = {},
   ): Promise<SpecChange> {
     const query = Object.entries(options).filter(([, value]) => value).map((pair) =>

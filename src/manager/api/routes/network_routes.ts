@@ -24,7 +24,7 @@ import {
 } from "../../../protocol/schema/parts.ts";
 import { closingQuery } from "../../../protocol/schema/prefix_uses.ts";
 import { takingBack } from "../../../protocol/schema/write_back.ts";
-import { isAllowed, mergeNetworkUpdate, valueOf } from "../../state/mod.ts";
+import { isAllowed, mergeNetworkUpdate, setsOf, valueOf } from "../../state/mod.ts";
 import {
   type ClusterContext,
   clusterRoute,
@@ -401,6 +401,7 @@ function viewOf(
     ...(kubernetes !== undefined && { kubernetes }),
     ...optionsOf(network),
     set: network.set,
+    ...(network.exclusive && { exclusiveSet: setsOf(network)[0] }),
     createdAt: formatTime(createdAtMs),
     revision,
   };

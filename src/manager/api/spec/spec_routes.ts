@@ -21,6 +21,7 @@ import {
   knowsRoute,
   requireUnused,
 } from "../routes/closing.ts";
+import { mayBeShared, refuseTakeover, sharingWarning } from "./set_warnings.ts";
 import { putOf, specOf } from "./spec_form.ts";
 import { switchoverWarnings } from "../switchover/risks.ts";
 import { warningsOf } from "./spec_warnings.ts";
@@ -85,7 +86,7 @@ const putSpec = clusterRoute({
   handle: async (call) => {
     const {
       context: { control, principal },
-      query: { set, dryRun, newId },
+      query: { set, exclusive, dryRun, force, newId },
       body: { name },
       param,
     } = call;
@@ -110,23 +111,32 @@ const putSpec = clusterRoute({
       ...putOf(call.body, found),
       newId: newId ?? control.newId(),
       ...(set !== undefined && { set }),
+      // Below its format level, "false" only repeats the default.
+      ...(exclusive !== undefined && (exclusive === "true" || network?.exclusive) &&
+        { exclusive: exclusive === "true" }),
       ...existenceAsked(call.request, tag),
       ...found.tagAsked(),
     };
+    if (network && force !== "true") refuseTakeover(network, put);
     const closing = closingBy(state, put);
     const growth = { prefixes: closingOfGrowth(state, network, put.addedSubnets) };
-    const tried = dryRun === "true" || closing.prefixes.length + growth.prefixes.length > 0
+    const tried = dryRun === "true" || closing.prefixes.length + growth.prefixes.length > 0 ||
+        (network && mayBeShared(network, put))
       ? state.tryPut(put)
       : null;
     for (const one of tried?.ok ? [closing, growth] : []) await requireUnused(call, one);
     const isDryRun = dryRun === "true" && tried !== null;
     const risks = network && put.encrypted ? switchoverWarnings(found.view, network) : [];
+    const sharing = network && tried?.ok
+      ? sharingWarning(state, network, put, valueOf("network.put", tried.value).changes)
+      : null;
     const outcome = isDryRun ? tried : await control.leader().putNetwork(originOf(call), put);
     const { changes, kept, ...result } = valueOf(
       "network.put",
       doneOf(outcome, { found, fieldOf }),
     );
     const warnings = [
+      ...sharing === null ? [] : [{ field: "/name", message: sharing }],
       ...risks.map((message) => ({ field: "/encrypted", message })),
       ...isDryRun && tried.network ? warningsOf(state, tried.network, put) : [],
     ];

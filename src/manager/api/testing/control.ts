@@ -133,14 +133,14 @@ export class TestControl implements Control, LeaderControl {
   }
 
   /** Upgrades all hosts, and raises the cluster's format level. */
-  upgradeAll(): void {
+  upgradeAll(level: number = OWN_LEVEL): void {
     for (const { id, facts } of [...this.state.nodes.values()]) {
       this.#apply({
         kind: "node.describe",
-        body: { id, facts: { ...facts, featureLevel: OWN_LEVEL } },
+        body: { id, facts: { ...facts, featureLevel: level } },
       });
     }
-    this.raiseTo(OWN_LEVEL);
+    this.raiseTo(level);
   }
 
   newId(): Id {

@@ -21,6 +21,7 @@ import { savedRollout } from "../rollout/checks.ts";
 import { kubernetesRanges } from "../routes/checks.ts";
 import { settings } from "../settings.ts";
 import type { Cluster } from "../tables.ts";
+import { MAX_LISTING_SETS } from "../spec/ownership.ts";
 import {
   aliases,
   allowedNodes,
@@ -107,6 +108,8 @@ export const network: Check<Network> = object({
 }, {
   kubernetes: kubernetesRanges,
   set: name,
+  listedBy: array(name, 1, MAX_LISTING_SETS),
+  exclusive: flag,
   switchover: object({
     step: oneOf(...SWITCHOVER_STEPS),
     revision,

@@ -69,11 +69,19 @@ const fields = {
   services: distinct("name", array(service, 0, MAX_SERVICES)),
 } satisfies { readonly [Name in SettingName | keyof SpecLists]: Check<NetworkPut[Name]> };
 
-const anyPut = object({ name: endpointName, newId: id }, { ...fields, secret: key32, set: name });
+const anyPut = object({ name: endpointName, newId: id }, {
+  ...fields,
+  secret: key32,
+  set: name,
+  exclusive: flag,
+});
 
 /** The body of `network.put`. */
 export const networkPut: Check<NetworkPut> = (value, at) => {
   const body = anyPut(value, at);
+  if (body.exclusive !== undefined && body.set === undefined) {
+    rejectValue("/exclusive", '"exclusive" requires "set"');
+  }
   if (encodeUtf8(JSON.stringify(body)).length <= MAX_BYTES) return body;
   reject(
     "quota-exceeded",

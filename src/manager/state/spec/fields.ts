@@ -45,6 +45,7 @@ export function fieldsOf(
     banned: network.banned?.join(),
     addedSubnets: network.addedSubnets?.join(),
     set: network.set,
+    exclusive: network.exclusive,
   };
   return Object.fromEntries([
     ...Object.entries(single).filter(([, value]) => (value ?? null) !== null)

@@ -34,6 +34,13 @@ import { changeRules, planRules } from "../rules/rules.ts";
 import { deleteService, planService, yieldToServices } from "../services/services.ts";
 import type { Tables } from "../tables.ts";
 import { DEFAULT_TEXTS, fieldsOf, type SpecFields } from "./fields.ts";
+import {
+  type Ownership,
+  ownershipAfter,
+  ownershipOf,
+  requireNotExclusive,
+  withOwnership,
+} from "./ownership.ts";
 import { tagOf } from "./tags.ts";
 
 /** Maximum number of changes in an outcome, which may be kept for a day. */
@@ -73,11 +80,12 @@ export function planPut(
       `The network ${body.name} was created, changed or deleted since it was read`,
     );
   }
+  if (before && body.set !== undefined) requireNotExclusive(before, body.set);
   const fieldsBefore = before ? fieldsOf(tables, before) : null;
   const own = before ? decideUpdate(tables, before, body) : decideCreation(tables, body);
-  const isReleased = body.set !== undefined && (before?.set ?? body.set) !== body.set;
-  const network = isReleased ? withoutSet(own.network) : own.network;
-  return tables.rehearse(network, () => {
+  const ownership = ownershipAfter(tables.level, before, body);
+  const network = withOwnership(own.network, ownership);
+  const plan = tables.rehearse(network, () => {
     const networkId = network.id;
     const change = {
       networkId,
@@ -86,7 +94,9 @@ export function planPut(
       removesOthers: body.rules !== undefined,
     };
     const steps: Step[] = [own, within("/rules", () => changeRules(tables, change))];
-    if (isReleased) steps.push(release(tables, networkId));
+    if (!isSameJson(ownership, ownershipOf(own.network))) {
+      steps.push(changeOwnership(tables, networkId, ownership));
+    }
     for (const decide of [decideRoutes, decideServices]) {
       for (const step of decide(tables, networkId, body)) {
         if ("commit" in step) step.commit(tables.revision);
@@ -96,6 +106,9 @@ export function planPut(
     const fields = fieldsOf(tables, network, planRules(tables, change).rules);
     return { steps, network, result: resultOf(body, fieldsBefore, fields) };
   });
+  // An export of all networks has no set, and must still fit its cluster.
+  if (before && plan.result.action !== "unchanged") requireNotExclusive(before, body.set);
+  return plan;
 }
 
 function decideCreation(tables: Tables, body: NetworkPut): ReturnType<typeof createNetwork> {
@@ -205,19 +218,14 @@ function* decideServices(tables: Tables, networkId: Id, { services }: NetworkPut
   }
 }
 
-/** A network that a second set has in its file must not be pruned by the first. */
-function release(tables: Tables, networkId: Id): Step {
+function changeOwnership(tables: Tables, networkId: Id, ownership: Ownership): Step {
   return {
     commit: (revision) => {
       const network = tables.networks.get(networkId);
-      if (network !== undefined) tables.putNetwork({ ...withoutSet(network), revision });
+      if (network) tables.putNetwork({ ...withOwnership(network, ownership), revision });
       return { value: {}, touched: {} };
     },
   };
-}
-
-function withoutSet({ set: _, ...network }: Network): Network {
-  return network;
 }
 
 /** Lets the refusal of a single command point into the specification. */

@@ -145,6 +145,7 @@ export const GENERATORS = {
     name: pick(network, "c"),
     newId: idOf(fresh),
     ...pick({}, { encrypted: true, secret: hashOf(fresh) }, { rules: [], routes: [] }),
+    ...pick({}, {}, { set: "s1" }, { set: "s2" }, { set: "s1", exclusive: pick(true, false) }),
     services: pick([], [{ name: "x1", ports: [{ protocol: "tcp", port: 80 }] }]),
   }],
   "network.delete": ({ network }) => [`delete ${network}`],

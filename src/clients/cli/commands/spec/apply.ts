@@ -33,6 +33,8 @@ const PROGRESS_STEP = 100;
 /** What is to happen to one network. */
 interface Step {
   readonly difference: NetworkDifference;
+  /** Those of its warnings that say who else uses the network. */
+  readonly sharing: readonly string[];
   run(): Promise<unknown>;
 }
 
@@ -43,6 +45,8 @@ interface Job {
   readonly path: string;
   readonly file: ParsedSpecFile;
   readonly force: boolean;
+  /** Warnings about Compose networks that another project may have, by their names. */
+  readonly namesakes: ReadonlyMap<string, string>;
 }
 
 /** `agent apply` */
@@ -74,7 +78,8 @@ export const apply = command("apply", {
     ),
     force: flag(
       "--force",
-      "Continue even if hosts lose access to addresses that they use in a new subnet or route.",
+      "Continue even if hosts lose access to addresses that they use in a new subnet or route, " +
+        "or if an exclusive set takes over another set's network.",
     ),
     hasServices: flag(
       "--services",
@@ -123,12 +128,15 @@ export const apply = command("apply", {
       path,
       file: { ...file, networks: await compose?.specs() ?? file.networks },
       force,
+      namesakes: compose?.namesakes ?? new Map(),
     };
     const sites = await compareSites(job.agent, file.sites ?? []);
     const deletions = prune ? await planDeletions(job) : [];
     const steps = [...await planPuts(job), ...deletions];
     const due = steps.filter(({ difference }) => difference.action !== "unchanged");
     const isDryRun = dryRun || check;
+    const sharing = new Set(steps.flatMap((step) => step.sharing));
+    for (const warning of sharing) note(ports, `Warning: ${warning}`);
     for (const { difference: { name, changes } } of due) {
       if (
         !changes.some(({ field, from, to }) =>
@@ -185,7 +193,10 @@ export const apply = command("apply", {
     for (const { name, kept } of items.filter(({ kept }) => kept.length > 0 && compose === null)) {
       note(ports, `${name} keeps these settings, which the file omits: ${kept.join(", ")}.`);
     }
-    warnOfRules(ports, items.flatMap(({ warnings }) => warnings));
+    warnOfRules(
+      ports,
+      items.flatMap(({ warnings }) => warnings).filter((one) => !sharing.has(one)),
+    );
     const encrypted = check ? job.file.networks.filter((one) => one.encrypted) : [];
     const pending = await noteSwitchovers(ports, agent, new Set(encrypted.map(({ name }) => name)));
     return check && changes + pending + (advice?.edits.length ?? 0) > 0
@@ -219,8 +230,13 @@ async function readFile(
   }
 }
 
-async function planPuts({ ports, agent, path, file, force }: Job): Promise<Step[]> {
-  const { set, networks } = file;
+async function planPuts({ ports, agent, path, file, force, namesakes }: Job): Promise<Step[]> {
+  const { set, exclusive, networks } = file;
+  const options = {
+    set,
+    force,
+    exclusive: exclusive === undefined ? undefined : `${exclusive}` as const,
+  };
   // A network that takes any subnet must not take that of a later one.
   const rank = ({ subnet }: NetworkSpec) => subnet === undefined ? 1 : 0;
   const steps: Step[] = [];
@@ -242,22 +258,24 @@ async function planPuts({ ports, agent, path, file, force }: Job): Promise<Step[
       );
     };
     const { action, changes, kept, warnings = [], tag = 0 } = await agent.putNetworkSpec(spec, {
-      set,
-      force,
+      ...options,
       dryRun: true,
     }).catch(withLine);
+    const namesake = namesakes.get(spec.name);
+    const all = [...namesake ? [{ field: "/name", message: namesake }] : [], ...warnings];
+    const placed = ({ field, message }: (typeof all)[number]): string =>
+      `${placeOf(path, file.lineOf(`/networks/${at}${field}`))}: ${message}`;
     steps.push({
+      sharing: all.filter(({ field }) => field === "/name").map(placed),
       difference: {
         name: spec.name,
         action,
         changes,
         kept,
         // `warnOfSwitchover` prints those about encryption, before the change.
-        warnings: warnings.filter(({ field }) => field !== "/encrypted").map(({ field, message }) =>
-          `${placeOf(path, file.lineOf(`/networks/${at}${field}`))}: ${message}`
-        ),
+        warnings: all.filter(({ field }) => field !== "/encrypted").map(placed),
       },
-      run: () => agent.putNetworkSpec(spec, { set, force }, { ifRevision: tag }).catch(withLine),
+      run: () => agent.putNetworkSpec(spec, options, { ifRevision: tag }).catch(withLine),
     });
     noteProgress(ports, "Checked", steps.length, networks.length);
   }
@@ -290,6 +308,7 @@ async function planDeletions({ agent, path, file: { set, networks } }: Job): Pro
     }
     steps.push({
       difference: { name, action: "deleted", changes: [], kept: [], warnings: [] },
+      sharing: [],
       run: () => agent.deleteNetwork(id, { ifRevision: revision }),
     });
   }

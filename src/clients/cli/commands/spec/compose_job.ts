@@ -21,6 +21,7 @@ import { CommandError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import type { Ports } from "../../ports.ts";
 import type { ComposeInput } from "./compose.ts";
+import { findNamesakes } from "./compose_namesakes.ts";
 
 /** What a user has to know after a Compose file was applied. */
 export interface ComposeAdvice {
@@ -46,6 +47,8 @@ export class ComposeJob {
   readonly #flags: ComposeFlags;
   /** Notes on the ports that a person has published. */
   readonly #kept: string[] = [];
+  /** Warnings about the file's networks that another project may have, by their names. Known after {@linkcode ComposeJob.specs}. */
+  namesakes: ReadonlyMap<string, string> = new Map();
 
   /** @throws {CommandError} if the override file must not be written */
   constructor(agent: AgentClient, file: ComposeInput, flags: ComposeFlags) {
@@ -63,6 +66,7 @@ export class ComposeJob {
     const { networks, compose } = this.#file;
     const all = await this.#agent.networks();
     this.#requireProtectedExternals(all);
+    this.namesakes = findNamesakes(this.#file, all);
     if (!this.#flags.hasServices) return [...networks];
     return await Promise.all(compose.networks.map(async ({ key, spec }) => {
       const { services: before = [] } = all.some(({ name }) => name === spec.name)

@@ -4,7 +4,7 @@ import type { FieldChange, SpecResult } from "../../../../model/mod.ts";
 export interface NetworkDifference extends Pick<SpecResult, "changes" | "kept"> {
   readonly name: string;
   readonly action: SpecResult["action"] | "deleted";
-  /** What of the file would have no effect, with its line. */
+  /** Who else uses the network, and what of the file would have no effect. Each has its line. */
   readonly warnings: readonly string[];
 }
 

@@ -40,11 +40,10 @@ export const exportNetworks = command("export", {
       return EXIT_CODES.ok;
     }
     const agent = await clusterClient(ports, runDir);
-    const chosen = named.length > 0
-      ? named
-      : (await agent.networks()).filter((one) => set === undefined || one.set === set).map((
-        { id },
-      ) => id);
+    const listed = named.length > 0
+      ? []
+      : (await agent.networks()).filter((one) => set === undefined || one.set === set);
+    const chosen = [...named, ...listed.map(({ id }) => id)];
     if (set !== undefined && chosen.length === 0) {
       throw new CommandError(EXIT_CODES.failed, `The set ${set} has no networks`);
     }
@@ -59,6 +58,7 @@ export const exportNetworks = command("export", {
         .map(({ name, isSpoke }) => ({ name, isSpoke }));
     const file = {
       set,
+      ...(set !== undefined && listed.every((one) => one.exclusiveSet) && { exclusive: true }),
       ...(sites.length > 0 && { sites }),
       networks: [...specs.values()].sort((one, other) => one.name < other.name ? -1 : 1),
     };
