@@ -166,6 +166,7 @@ Deno.test("bad input names its cause, and changes nothing", async () => {
       [`device add pos bob --output b.conf --public-key ${KEY}`, /belongs to alice/],
       ["device renew pos alice --qr", /--new-key/],
       [`device renew pos alice --new-key --public-key ${KEY} --output -`, /cannot be combined/],
+      ["device renew pos alice --keep-expiry --expires 1d", /cannot be combined/],
       ["device rm pos alise", /no device "alise"/],
       ["device disable pos", /still has devices/],
       ["network rm pos", /agent device disable pos/],
@@ -208,7 +209,7 @@ Deno.test("an unconfirmed disable can be repeated, and its host counts after dev
   assert.equal(await scene.must("device disable pos"), "pos\n");
 });
 
-Deno.test("a move expires the devices that the old host has blocked, until they are renewed", async () => {
+Deno.test("a move stores the blocks of the old host, until the devices are renewed", async () => {
   await using scene = await pos(ENABLE, "device add pos alice", "device add pos bob --output -");
   const blockedId = devicesOf(scene).named("alice").id;
   scene.control.askDeviceHost = ({ facts }, { deviceIds }) => ({
@@ -217,12 +218,17 @@ Deno.test("a move expires the devices that the old host has blocked, until they 
     )),
   });
   const admitted = () =>
-    devicesOf(scene).all().filter((one) => one.expiresAtMs > one.renewedAtMs)
+    devicesOf(scene).all().filter(({ ended }) => ended === undefined)
       .map(({ name }) => name).sort();
   const { stderr } = await scene.run("device enable pos --node host3");
   assert.deepEqual(admitted(), ["bob"]);
   assert.match(stderr, /alice was blocked/);
   assert.doesNotMatch(stderr, /did not report/);
+  const stateOf = async (query) =>
+    (await scene.ask("GET", `/v1/networks/pos/devices?name=alice${query}`)).json.items[0].state;
+  assert.equal(await stateOf(""), "expired");
+  assert.equal(JSON.parse(await scene.must("device inspect pos alice --json")).state, "blocked");
+  assert.match((await scene.run("device enable pos --port 443")).stderr, /stale files: bob\./);
   await scene.must("device renew pos alice");
   assert.deepEqual(admitted(), ["alice", "bob"]);
 });
@@ -267,6 +273,40 @@ Deno.test("each command that makes a file stale names the device", async () => {
     assert.match(await scene.must("device ls"), /current\n$/);
   }
   assert.ok(devicesOf(scene).gateway.profiles.length <= 2);
+});
+
+Deno.test("following the advice about a stale file does not extend access", async () => {
+  await using scene = await pos(ENABLE, "device add pos alice --expires 30d");
+  const alice = async () => JSON.parse(await scene.must("device inspect pos alice --json"));
+  const { expiresAt } = await alice();
+  scene.control.nowMs += 25 * 86_400_000;
+  const { stderr } = await scene.run("route add pos 10.200.7.0/24 --node host3");
+  const advice = /agent (device renew .*)/.exec(stderr)[1].replace("NAME", "alice");
+  await scene.must(`${advice} --output -`);
+  assert.partialDeepStrictEqual(await alice(), { expiresAt, state: "active" });
+  assert.deepEqual((await alice()).stale, []);
+  scene.control.nowMs += 5 * 86_400_000;
+  assert.match((await scene.run(`${advice} --output -`)).stderr, /alice has expired. To extend/);
+  await scene.must("device renew pos alice");
+  assert.equal(Date.parse((await alice()).expiresAt), scene.control.nowMs + 30 * 86_400_000);
+  assert.ok(!("keepExpiry" in scene.control.written.at(-1).command.body));
+});
+
+Deno.test("enable warns once about a port that keeps two tunnels from sharing a host", async () => {
+  await using scene = await pos("network create lab", ENABLE);
+  const warns = async (line) => /pos also use UDP port 51820/.test((await scene.run(line)).stderr);
+  assert.ok(await warns("device enable lab --node host3 --public lab.example.com"));
+  assert.ok(!await warns("device enable lab --cover 10.200.0.0/16"));
+  assert.ok(!await warns("device enable lab --port 51821"));
+});
+
+Deno.test("a route that keeps source addresses names the device range, whichever comes first", async () => {
+  const route = "route add pos 10.200.7.0/24 --node host3 --keep-source";
+  for (const [first, second] of [[ENABLE, route], [route, ENABLE]]) {
+    await using scene = await pos();
+    assert.doesNotMatch((await scene.run(first)).stderr, /return route/);
+    assert.match((await scene.run(second)).stderr, /return route for 10.63.0.0\/20/);
+  }
 });
 
 Deno.test("an export applies without a change, and fits a cluster without devices", async () => {

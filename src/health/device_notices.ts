@@ -13,7 +13,10 @@ const EXPIRY_WARNING_SHARE = 0.1;
 export function* deviceNotices(observation: Observation): Iterable<Notice> {
   for (const { access, items } of observation.devices ?? []) {
     yield* deviceHostNotices(access, observation);
-    yield* expiryNotices(access, items, observation.nowMs);
+    yield* blockNotices(access, items, observation);
+    // These notices advise a renewal, which would lift a block.
+    const unblocked = items.filter(({ ended }) => ended?.reason !== "blocked");
+    yield* expiryNotices(access, unblocked, observation.nowMs);
     yield* staleFileNotices(access, items);
   }
 }
@@ -63,6 +66,29 @@ function* deviceHostNotices(
   };
 }
 
+/** The stored blocks that the device host does not report itself, for instance because it has replaced another. */
+function* blockNotices(
+  { networkName, nodeId }: DeviceAccessView,
+  devices: readonly DeviceView[],
+  { nodes = [] }: Observation,
+): Iterable<Notice> {
+  const faults = nodes.find(({ id, alive }) => id === nodeId && alive)?.hostFaults ?? [];
+  const blocked = devices.filter(({ name, ended }) =>
+    ended?.reason === "blocked" &&
+    !faults.some(({ code, subject, arguments: { network } }) =>
+      code === "device-blocked" && subject === name && network === networkName
+    )
+  );
+  if (blocked.length === 0) return;
+  yield {
+    subject: "devices",
+    tone: "warn",
+    title: `Access to ${networkName} is blocked for ${namesOf(blocked)}`,
+    text: "Remove each device, or renew it with --keep-expiry to restore its access.",
+    command: `agent device rm ${networkName} ${blocked.length === 1 ? namesOf(blocked) : "DEVICE"}`,
+  };
+}
+
 function* expiryNotices(
   { networkName }: DeviceAccessView,
   devices: readonly DeviceView[],
@@ -80,7 +106,9 @@ function* expiryNotices(
     tone: "warn",
     title: `Access to ${networkName} ${what} for ${namesOf(some)}`,
     text: some === groups.restored ? text : `${text} A renewed device keeps its file.`,
-    command: renewCommand(networkName, some),
+    command: `${renewCommand(networkName, some)}${
+      some === groups.restored ? " --keep-expiry" : ""
+    }`,
   });
   const { restored, expired, expiring } = groups;
   if (restored) {
@@ -114,7 +142,7 @@ function* staleFileNotices(
         ? "The device host's key, address or port has changed. Issue and import a new file."
         : "The network has prefixes that the file lacks, so packets for them leave the device " +
           "outside the tunnel, unencrypted. Issue and import a new file.",
-      command: `${renewCommand(networkName, some)} --new-key`,
+      command: `${renewCommand(networkName, some)} --new-key --keep-expiry`,
     };
   }
 }

@@ -6,11 +6,11 @@ import { routeNotices } from "./route_notices.ts";
 import { ACCESS, device, inDays } from "./testing/devices.ts";
 import { NOW_MS } from "./testing/observation.ts";
 
-function said(items, { alive = true, state = "open", nodeId = "gate" } = {}) {
+function said(items, { alive = true, state = "open", nodeId = "gate", hostFaults = [] } = {}) {
   const seen = {
     nowMs: NOW_MS,
     devices: [{ access: { ...ACCESS, nodeId }, items }],
-    nodes: [{ id: "gate", hostname: "gate", alive }],
+    nodes: [{ id: "gate", hostname: "gate", alive, hostFaults }],
     networks: [{ id: "net1", name: "pos" }],
     routes: [{ networkId: "net1", prefix: ACCESS.range, via: DEVICES.endpointName, nodeId, state }],
   };
@@ -30,15 +30,23 @@ Deno.test("devices that a restore has expired share one notice", () => {
   const restored = { expiresAt: new Date(0).toISOString(), state: "expired", stale: ["key"] };
   assert.match(
     said([device("bob", restored), device("alice", restored)]),
-    /^warn: .*suspended for alice and bob\. A restore.*--new-key.* renew pos DEVICE$/,
+    /^warn: .*suspended for alice and bob\. A restore.*--new-key.* renew pos DEVICE --keep-expiry$/,
   );
 });
 
 Deno.test("a stale file is reported with its consequence", () => {
   assert.match(
     said([device("alice", { stale: ["prefixes"] }), device("bob", { stale: ["key", "prefixes"] })]),
-    /^.*on alice.*unencrypted.* alice --new-key\n.*on bob.*has changed.* bob --new-key$/,
+    /^.*on alice.*unencrypted.* alice --new-key --keep-expiry\n.*on bob.*has changed.* bob --new-key --keep-expiry$/,
   );
+});
+
+Deno.test("a stored block is reported unless its host does so, and gets no advice that would lift it", () => {
+  const ended = { reason: "blocked" };
+  const bob = device("bob", { state: "expired", ended, expiresAt: inDays(1), stale: ["key"] });
+  assert.match(said([bob]), /^warn: Access to pos is blocked for bob.*device rm pos bob$/);
+  const fault = { code: "device-blocked", subject: "bob", arguments: { network: "pos" } };
+  assert.equal(said([bob], { hostFaults: [fault] }), "");
 });
 
 Deno.test("a failed device host gets one notice, and none of the advice for routes", () => {

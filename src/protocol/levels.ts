@@ -127,6 +127,7 @@ export const Level = {
    * Release 0.8.0. Each change of a format until that release belongs to this level.
    *
    * - A network remembers the sets that list it, and can be exclusive to one.
+   * - A device has a deadline in steady time, and the cluster stores the end of its access. A renewal can keep its expiry.
    */
   tenants: 14,
 } as const;

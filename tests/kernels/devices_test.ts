@@ -212,6 +212,17 @@ Deno.test("devices: the kernel's WireGuard, marks and timeouts", (t) =>
       assert.ok(!await devices.mayPass(NETWORK, bob));
     });
 
+    await t.step("a peer's last reading outlasts the peer", async () => {
+      await apply([ALICE]);
+      await connectLaptop(lab);
+      await works();
+      const before = await status();
+      await apply([{ ...ALICE, expiresAtMs: 0 }]);
+      assert.ok(!await (await agent().devices.load()).mayPass(NETWORK, ALICE));
+      const after = await status();
+      assert.ok(after.handshakeAgeMs !== null && after.receivedBytes >= before.receivedBytes);
+    });
+
     await t.step("a deleted namespace returns", async () => {
       await apply([ALICE]);
       await run(`ip netns delete ${tunnel}`);

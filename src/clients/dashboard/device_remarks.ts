@@ -26,8 +26,9 @@ export function* deviceRemarks(
   }
 }
 
-function remarkOf({ name, group, ip, state, stale, expiresAt }: DeviceView): Remark {
+function remarkOf({ name, group, ip, state, stale, expiresAt, ended }: DeviceView): Remark {
   const subject = `Device ${name} (${group}) at ${ip}`;
+  if (ended?.reason === "blocked") return { tone: "warn", text: `${subject}: blocked` };
   if (state !== "active") return { tone: "warn", text: `${subject}: ${state}` };
   if (stale.length > 0) return { tone: "warn", text: `${subject}: its file is out of date` };
   return { tone: "neutral", text: `${subject}: expires on ${expiresAt.replace(/T.*/, "")}` };

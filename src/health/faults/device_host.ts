@@ -16,7 +16,7 @@ export const DEVICE_HOST_FAULTS = {
       tone: "warn",
       title: `Device ${subject} of network ${network} is blocked on ${host}`,
       text:
-        "The block is stored only on that host, and would be lost with it. Remove the device, or renew it to restore its access.",
+        "Remove the device, or renew it with --keep-expiry to restore its access. Until a leader has stored the block, it would be lost with that host.",
       command: `agent device rm ${network} ${subject}`,
     }),
   },

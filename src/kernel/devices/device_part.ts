@@ -12,6 +12,7 @@ import {
   sandboxName,
 } from "../round/mod.ts";
 import { watchPorts } from "./host_share.ts";
+import { lastUseOf } from "./last_use.ts";
 import { DeviceLedger, type LedgerFile } from "./ledger.ts";
 import { LiveTunnel, type LiveTunnelOptions } from "./live_tunnel.ts";
 import { findKernelLack, findPortConflict } from "./preflight.ts";
@@ -87,8 +88,14 @@ export class DevicePart implements KernelPart {
     for (const wanted of this.#wanted) {
       if (round.isOverAll || !this.#failures.has(wanted.networkId)) await this.#keep(wanted, round);
     }
+    if (this.#wanted.length === 0) return;
+    if (round.isOverAll) {
+      this.ledger.pruneLastUses((id) =>
+        this.#wanted.some(({ devices }) => itemOf(devices, id) !== undefined)
+      );
+    }
     // A full disk has a fault of its own, and the next round tries again.
-    if (this.#wanted.length > 0) this.ledger.save();
+    this.ledger.save();
   }
 
   faults(): readonly KnownFault[] {
@@ -148,7 +155,8 @@ export class DevicePart implements KernelPart {
     const nowMs = this.#options.clock.nowMs();
     return devices.map((device) => {
       const { lastHandshakeMs = null, receivedBytes = 0, sentBytes = 0 } =
-        peers.get(device.publicKey) ?? {};
+        lastUseOf(peers.get(device.publicKey)) ?? this.ledger.lastUseOf(device) ??
+          peers.get(device.publicKey) ?? {};
       const handshakeAgeMs = lastHandshakeMs === null ? null : Math.max(0, nowMs - lastHandshakeMs);
       return {
         id: device.id,

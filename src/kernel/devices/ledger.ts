@@ -1,5 +1,6 @@
 import { type Clock, type Id, messageOf } from "../../base/mod.ts";
 import type { ProjectedDevice } from "../../model/mod.ts";
+import { type LastUse, readLastUses } from "./last_use.ts";
 
 /** Maximum error of the time on disk. An expiry is written at once. */
 const SAVE_EVERY_MS = 3_600_000;
@@ -13,6 +14,8 @@ export interface LedgerContent {
   readonly blocks: Readonly<Record<Id, number>>;
   /** Devices that were blocked while the leader's time was unknown. Their times in `blocks` are only lower bounds. */
   readonly undated?: readonly Id[];
+  /** For each device that was cut off here, the last reading of its peer. */
+  readonly lastUses?: Readonly<Record<Id, LastUse>>;
 }
 
 /** A file that survives a reboot. Both methods may throw. */
@@ -33,6 +36,7 @@ export class DeviceLedger {
   #blocks = new Map<Id, number>();
   /** Blocks that await the leader's time, each with a monotonic time at which it already existed. */
   readonly #undated = new Map<Id, number>();
+  #lastUses = new Map<Id, LastUse>();
   #leaderOffsetMs: number | null = null;
   /** The time minus the monotonic clock. */
   #offsetMs = -Infinity;
@@ -91,6 +95,23 @@ export class DeviceLedger {
     this.#dateBlocks();
   }
 
+  /** What the kernel knew when it last cut this device off, unless the device has a new key. */
+  lastUseOf({ id, publicKey }: ProjectedDevice): LastUse | undefined {
+    const use = this.#lastUses.get(id);
+    return use?.publicKey === publicKey ? use : undefined;
+  }
+
+  /** Call it before a device's peer is deleted. */
+  keepLastUse(id: Id, use: LastUse): void {
+    this.#lastUses.set(id, use);
+    this.#isDirty = true;
+  }
+
+  /** Forgets the last use of removed devices. */
+  pruneLastUses(exists: (id: Id) => boolean): void {
+    for (const id of this.#lastUses.keys()) if (!exists(id)) this.#lastUses.delete(id);
+  }
+
   /** Retries a file that could not be read. */
   readAgain(): void {
     if (this.#damage !== null) this.#read();
@@ -103,7 +124,8 @@ export class DeviceLedger {
     if (!this.#isDirty && Math.abs(timeMs - this.#savedMs) <= lagMs) return null;
     try {
       const blocks = Object.fromEntries(this.#blocks);
-      this.#file.write({ v: 1, timeMs, blocks, undated: [...this.#undated.keys()] });
+      const lastUses = Object.fromEntries(this.#lastUses);
+      this.#file.write({ v: 1, timeMs, blocks, undated: [...this.#undated.keys()], lastUses });
     } catch (error) {
       return messageOf(error);
     }
@@ -136,7 +158,7 @@ export class DeviceLedger {
     }
   }
 
-  #adopt({ v, timeMs, blocks, undated = [] }: LedgerContent): void {
+  #adopt({ v, timeMs, blocks, undated = [], lastUses }: LedgerContent): void {
     if (
       v !== 1 || !Array.isArray(undated) ||
       ![timeMs, ...Object.values(blocks)].every(Number.isSafeInteger)
@@ -144,6 +166,7 @@ export class DeviceLedger {
       throw new Error("unknown format");
     }
     this.#blocks = new Map([...Object.entries(blocks), ...this.#blocks]);
+    this.#lastUses = new Map([...readLastUses(lastUses), ...this.#lastUses]);
     for (const id of undated) this.#undated.set(id, this.#clock.monotonicMs());
     this.#dateBlocks();
     this.#savedMs = timeMs;

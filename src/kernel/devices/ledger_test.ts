@@ -114,3 +114,18 @@ Deno.test("a renewal made before a block does not lift it, whatever the host's c
     }
   }
 });
+
+Deno.test("the last use of a device outlasts a boot, but not its key, its removal or damage", () => {
+  const { file, boot, ledger, alice: { ...alice } } = start();
+  alice.publicKey = "key";
+  const use = { publicKey: "key", lastHandshakeMs: 7, receivedBytes: 8, sentBytes: 9 };
+  ledger.save();
+  ledger.keepLastUse(alice.id, use);
+  ledger.save();
+  assert.deepEqual(boot().lastUseOf(alice), use);
+  assert.equal(boot().lastUseOf({ ...alice, publicKey: "next" }), undefined);
+  ledger.pruneLastUses(() => false);
+  assert.equal(ledger.lastUseOf(alice), undefined);
+  file.text = file.text.replace('"sentBytes":9', '"sentBytes":"x"');
+  assert.deepEqual([boot().lastUseOf(alice), boot().admitted([alice])], [undefined, [alice]]);
+});

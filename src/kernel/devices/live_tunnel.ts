@@ -52,6 +52,7 @@ import {
   networkOfAlias,
 } from "../round/mod.ts";
 import { DEVICE_TABLE, deviceTable, FILTERED, VALID } from "./filter.ts";
+import { lastUseOf } from "./last_use.ts";
 import type { DeviceLedger } from "./ledger.ts";
 import { createTunnelLink, LINK_INDEX, planRouting, SETTINGS } from "./plan_link.ts";
 import { installedAs, type InstalledDevices, planElements, planPeers } from "./plan_peers.ts";
@@ -59,6 +60,9 @@ import { explainLinkError, findPortConflict } from "./preflight.ts";
 
 /** Maximum difference between an element's timeout and its device's expiry. More means that the clock has jumped. */
 const TOLERANCE_MS = 5_000;
+
+/** Devices, by whether they have access now. */
+type Admission = Readonly<Record<"admitted" | "refused", readonly ProjectedDevice[]>>;
 
 /** What a {@linkcode LiveTunnel} works with. */
 export interface LiveTunnelOptions {
@@ -149,7 +153,7 @@ export class LiveTunnel {
     const state = await this.#readState(this.#generic);
     return [
       ...this.#planListener(wanted, state),
-      ...this.#planDevices(this.#admittedOf(wanted.devices), await this.#readDevices(state)),
+      ...this.#planDevices(this.#admissionOfAll(wanted).admitted, await this.#readDevices(state)),
       ...this.#planRouting(wanted),
     ].flatMap(formatStep);
   }
@@ -209,19 +213,40 @@ export class LiveTunnel {
     const found = await this.#readDevices(state);
     this.#admitted.clear();
     this.#nextExpiryMs = Infinity;
-    await this.#admit(this.#admittedOf(wanted.devices), found, log);
+    const { admitted, refused } = this.#admissionOfAll(wanted);
+    this.#keepLastUses(refused, state.peers);
+    await this.#admit(admitted, found, log);
     await this.#apply(this.#planRouting(wanted), log);
     this.#kept.complete();
   }
 
-  #setChanged(
+  async #setChanged(
     before: Table<ProjectedDevice>,
     after: Table<ProjectedDevice>,
     log: StepLog,
   ): Promise<void> {
     const { removed, added } = changesBetween(before, after);
     const found = installedAs(removed.filter(({ id }) => this.#admitted.delete(id)));
-    return this.#admit(this.#options.ledger.admitted(added), found, log);
+    const { admitted, refused } = this.#admissionOf(added);
+    if (refused.some(({ publicKey }) => found.peers.has(publicKey))) {
+      this.#keepLastUses(refused, (await this.#readState(this.#generic)).peers);
+    }
+    await this.#admit(admitted, found, log);
+  }
+
+  #admissionOf(
+    devices: readonly ProjectedDevice[],
+  ): Admission {
+    const admitted = new Set(this.#options.ledger.admitted(devices));
+    return { admitted: [...admitted], refused: devices.filter((one) => !admitted.has(one)) };
+  }
+
+  #keepLastUses(devices: readonly ProjectedDevice[], peers: readonly WireGuardPeer[]): void {
+    const byKey = new Map(peers.map((peer) => [peer.publicKey, peer]));
+    for (const { id, publicKey } of devices) {
+      const use = lastUseOf(byKey.get(publicKey));
+      if (use !== undefined) this.#options.ledger.keepLastUse(id, use);
+    }
   }
 
   async #admit(
@@ -239,8 +264,8 @@ export class LiveTunnel {
     }
   }
 
-  #admittedOf(devices: Table<ProjectedDevice>): readonly ProjectedDevice[] {
-    return this.#options.ledger.admitted(walk(devices));
+  #admissionOfAll({ devices }: DesiredDeviceTunnel): Admission {
+    return this.#admissionOf(walk(devices));
   }
 
   /** The filter, and then the link. */

@@ -63,6 +63,7 @@ import { CheckSchedule } from "./check/check_schedule.ts";
 import { NetworkChecks } from "./check/network_checks.ts";
 import { reportedPaths } from "./check/reported_paths.ts";
 import { traceByHosts } from "./check/traces.ts";
+import { DeviceEndings } from "./devices/device_endings.ts";
 import { EphemeralNodes } from "./ephemeral/ephemeral_nodes.ts";
 import { MemberAdmission } from "./join/admission.ts";
 import { Certifier } from "./join/certifier.ts";
@@ -130,6 +131,7 @@ export class Leader implements LeaderControl {
   readonly #presence: Presence;
   readonly #contacts: LastContacts;
   readonly #ephemeral: EphemeralNodes;
+  readonly #deviceEndings: DeviceEndings;
   readonly #traffic: TrafficWatch;
   readonly #timekeeper: Timekeeper;
   readonly #readiness: Readiness;
@@ -285,6 +287,13 @@ export class Leader implements LeaderControl {
         selfId: options.store.status().id,
         isConnected,
         deferRotations: (work) => this.#keys.deferRotations(work),
+      }),
+    );
+    this.#deviceEndings = this.#add(
+      new DeviceEndings(log, {
+        ...options,
+        isUpToDate: (nodeId) => isConnected(nodeId) && !this.#streams.isWaiting(nodeId),
+        ask: (...asked) => this.askDeviceHost(...asked),
       }),
     );
     const issuer = this.#add(new Issuer(clock, random));
@@ -576,6 +585,7 @@ export class Leader implements LeaderControl {
     this.#ephemeral.heard(nodeId);
     this.#readiness.heard(nodeId, report);
     this.#streams.heard(nodeId, report.received, this.#presence.slackMsOf(nodeId));
+    void this.#deviceEndings.heard(node, report.hostFaults);
     await this.#reports.take(node, report);
     if (node.role === "manager") void this.#levelRaise.heard(nodeId, report.facts.featureLevel);
     await this.#keys.take(nodeId, report);
@@ -609,6 +619,7 @@ export class Leader implements LeaderControl {
       const { changed } = applied;
       this.#keys.onApplied(applied);
       this.#ephemeral.onApplied(applied);
+      this.#deviceEndings.onApplied(applied);
       this.#schedule.begin();
       if (changed.managers === "changed" || changed.allNodes) this.#streams.refreshAll();
       else void this.#streams.refresh(changed.nodes, changed.patientNodes);

@@ -14,6 +14,7 @@
  * | `nodes` | sends projections, and takes reports |
  * | `keys` | begins and retires the epochs of encrypted networks |
  * | `check` | finds out whether hosts reach each other, and why not |
+ * | `devices` | stores the expiries and blocks of devices |
  * | `managers` | chooses the managers that vote |
  * | `recovery` | makes backups; begins the cluster anew from one, or from a single manager's disk |
  *

@@ -14,7 +14,7 @@ import { createOperator, deleteOperator, logInOperator } from "./authority/opera
 import { checkBody, isCommandKind } from "./bodies.ts";
 import { createCluster, updateCluster } from "./cluster.ts";
 import type { Decide } from "./decision.ts";
-import { addDevice, removeDevice, renewDevice } from "./devices/devices.ts";
+import { addDevice, endDevice, removeDevice, renewDevice } from "./devices/devices.ts";
 import { disableDevices, enableDevices } from "./devices/gateways.ts";
 import { checkEnvelope, levelOfEntry, type UncheckedEntry } from "./entry.ts";
 import { beginEvent } from "./events/events.ts";
@@ -110,6 +110,7 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "devices.disable": disableDevices,
   "device.add": addDevice,
   "device.renew": renewDevice,
+  "device.end": endDevice,
   "device.remove": removeDevice,
   "endpoint.drain": drainEndpoint,
   "verdicts.set": setVerdicts,

@@ -33,6 +33,7 @@ import {
   type WithOptions,
 } from "../../protocol/mod.ts";
 import type { Decide } from "./decision.ts";
+import { migrateDevices } from "./devices/lifetimes.ts";
 import { namesDevices } from "./devices/selectors.ts";
 import { reject, Rejected } from "./rejected.ts";
 import { migrateSites } from "./sites/site_table.ts";
@@ -306,7 +307,12 @@ const COMMAND_FEATURES: {
   "devices.enable": DEVICE_COMMAND,
   "devices.disable": DEVICE_COMMAND,
   "device.add": DEVICE_COMMAND,
-  "device.renew": DEVICE_COMMAND,
+  "device.renew": [...DEVICE_COMMAND, {
+    level: Level.tenants,
+    what: "Keeping a device's expiry",
+    isIn: ({ keepExpiry }) => keepExpiry !== undefined,
+  }],
+  "device.end": [{ level: Level.tenants, what: "The end of a device's access", isIn: () => true }],
   "device.remove": DEVICE_COMMAND,
   "site.create": STORED_SITE,
   "site.update": [{ ...SPOKE, isIn: () => true }],
@@ -503,6 +509,7 @@ export const raiseLevel: Decide<"cluster.raise"> = (tables, { level }) => {
   return {
     commit: (revision) => {
       if (tables.level < Level.fleets && level >= Level.fleets) migrateSites(tables, revision);
+      if (tables.level < Level.tenants && level >= Level.tenants) migrateDevices(tables);
       tables.level = level;
       return { value: { level }, touched: { nodes: tables.nodes.keys() } };
     },

@@ -76,4 +76,5 @@ export { isIpLiteral } from "./devices/checks.ts";
 export type { NetworkDevices } from "./devices/device_table.ts";
 export { noSuchDevice } from "./devices/devices.ts";
 export { devicesNotEnabled } from "./devices/gateways.ts";
+export { isPastDeadline } from "./devices/lifetimes.ts";
 export { currentProfile, type StalePart, stalePartsOf } from "./devices/profiles.ts";

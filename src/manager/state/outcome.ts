@@ -135,6 +135,8 @@ export interface CommandValues
   /** With its new expiry. */
   readonly "device.renew": StoredDevice;
   /** Nothing. */
+  readonly "device.end": Readonly<Record<never, never>>;
+  /** Nothing. */
   readonly "device.remove": Readonly<Record<never, never>>;
   /** With its address. */
   readonly "service.set": NetworkService;

@@ -12,7 +12,7 @@ export interface ProjectedDevice {
   readonly ip: string;
   /** State time at which it was added or last renewed. Nothing else changes it, and it only grows. */
   readonly renewedAtMs: number;
-  /** State time at which its access ends. A restore or recovery sets it to 0. */
+  /** State time at which its access ends. A host receives 0 once the cluster has stored the end, which holds under any clock. */
   readonly expiresAtMs: number;
 }
 

@@ -61,6 +61,14 @@ export interface DeviceGateway extends DeviceSettings {
   readonly revision: number;
 }
 
+/** Why a device has no access until it is renewed. */
+export interface DeviceEnd {
+  /** Its lifetime has passed, its host has blocked it, or the cluster was restored or recovered. */
+  readonly reason: "expired" | "blocked" | "recovered";
+  /** State time at which this was stored. */
+  readonly atMs: number;
+}
+
 /** A laptop or phone. */
 export interface StoredDevice extends ProjectedDevice {
   /** The network that it connects to. */
@@ -73,6 +81,10 @@ export interface StoredDevice extends ProjectedDevice {
   readonly profileId: string;
   /** The default for its next renewal. */
   readonly lifetimeMs: number;
+  /** Steady time at which its access ends at the latest. Absent below level 14. */
+  readonly expiresSteadyMs?: number;
+  /** While it is set, the device host receives an `expiresAtMs` of 0. Only a renewal clears it. */
+  readonly ended?: DeviceEnd;
   /** State time. */
   readonly createdAtMs: number;
   /** The operator that supplied its key, or null for root on a manager. */
@@ -85,7 +97,7 @@ export interface DeviceCommands {
   readonly "devices.enable": Partial<DeviceSettings> & Pick<DeviceGateway, "networkId" | "keys"> & {
     readonly nodeId?: Id;
     readonly newKey?: boolean;
-    /** Names of the devices that expire if the tunnel moves, because the old host has blocked them. */
+    /** Names of the devices whose access ends if the tunnel moves, because the old host has blocked them. */
     readonly expire?: readonly string[];
     readonly ifRevision?: number;
   };
@@ -100,11 +112,15 @@ export interface DeviceCommands {
     StoredDevice,
     "id" | "networkId" | "name" | "group" | "publicKey" | "dns" | "lifetimeMs" | "operatorId"
   >;
-  /** With `publicKey`, the device is issued a new file. */
+  /** With `publicKey`, the device is issued a new file. With `keepExpiry`, its lifetime does not restart. */
   readonly "device.renew":
     & Pick<StoredDevice, "networkId" | "name" | "operatorId">
     & Partial<Pick<StoredDevice, "publicKey" | "lifetimeMs">>
-    & { readonly ifRevision?: number };
+    & { readonly keepExpiry?: boolean; readonly ifRevision?: number };
+  /** Written by the leader. It changes nothing if the device was renewed or removed in the meantime. */
+  readonly "device.end": Pick<StoredDevice, "id" | "networkId" | "name" | "renewedAtMs"> & {
+    readonly reason: "expired" | "blocked";
+  };
   /** Also deletes the rules that name the device. */
   readonly "device.remove": Pick<StoredDevice, "networkId" | "name"> & {
     readonly ifRevision?: number;

@@ -60,11 +60,12 @@ export function withPrivateKey(file: string, privateKey: string): string {
   return file.replace(KEY_PLACEHOLDER, `PrivateKey = ${privateKey}`);
 }
 
-/** The warning for a change that leaves these devices with stale files. Empty if there are none. */
+/** The warning for a change that leaves these devices with stale files. It omits those whose access has ended, because a renewal would restore it. */
 export function staleFileWarnings(
   network: string,
-  devices: readonly Pick<StoredDevice, "name">[],
+  stale: readonly { readonly name: string; readonly ended?: unknown }[],
 ): string[] {
+  const devices = stale.filter(({ ended }) => ended === undefined);
   if (devices.length === 0) return [];
   const names = devices.map(({ name }) => name).sort().slice(0, MAX_NAMED).join(", ");
   const more = devices.length > MAX_NAMED
@@ -72,6 +73,6 @@ export function staleFileWarnings(
     : "";
   return [
     `These devices have stale files: ${names}${more}. ` +
-    `To issue a new file, run: agent device renew ${network} NAME --new-key`,
+    `To issue a new file, run: agent device renew ${network} NAME --new-key --keep-expiry`,
   ];
 }

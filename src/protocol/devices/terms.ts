@@ -16,9 +16,16 @@ export const DEVICES = {
   maxLifetimeMs: 3_650 * 86_400_000,
   /** Maximum number of prefixes in `cover`. */
   maxCover: 64,
+  /** Maximum number of devices in a question about their status, well below the limit of one answer. */
+  statusBatch: 200,
   /** How long a host waits for a revision that it was asked to confirm. The leader waits a little longer. */
   confirmMs: 7_000,
 } as const;
+
+/** The warning for a network that has both devices and a route that preserves source addresses. */
+export function returnRouteWarning(range: string): string {
+  return `A LAN that is routed with --keep-source also needs a return route for ${range}, or devices cannot reach it.`;
+}
 
 /** In a rule, it precedes the name of a device, the name of a group, or `any`. */
 export const DEVICE_PREFIX = "device:";

@@ -40,6 +40,8 @@ export interface TracedDevice {
     readonly ip: string;
     readonly state: "active" | "expired" | "blocked";
     readonly expiresAt: string;
+    readonly grantedUntil?: string | undefined;
+    readonly ended?: { readonly reason: "expired" | "blocked" | "recovered" } | undefined;
     readonly allowedIps: readonly string[];
     readonly stale: readonly ("key" | "endpoint" | "prefixes")[];
     readonly status: { readonly lastHandshakeAt: string | null } | null;

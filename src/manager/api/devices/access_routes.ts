@@ -1,6 +1,6 @@
 import type { CommandBodies } from "../../../model/mod.ts";
 import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
-import { staleFileWarnings } from "../../../protocol/mod.ts";
+import { returnRouteWarning, staleFileWarnings } from "../../../protocol/mod.ts";
 import {
   deviceAccessRequest,
   deviceAccessView,
@@ -23,7 +23,7 @@ import {
   Found,
   submit,
 } from "../cluster_context.ts";
-import type { LeaderControl } from "../control.ts";
+import type { LeaderControl, View } from "../control.ts";
 import { pageOf } from "../page.ts";
 import { requireUnused } from "../routes/closing.ts";
 import { adviseBlock, confirmTunnel, HOST_TIMEOUT_MS } from "./confirmation.ts";
@@ -77,6 +77,7 @@ const enable = clusterRoute({
     };
     if (call.context.answered === undefined) await preflight(call, body);
     const blocks = await blocksLeftBehind(leader, body);
+    const oldPort = leader.peek().state.devices.get(networkId)?.gateway.port;
     const expire = blocks?.names ?? [];
     await submit(call, {
       kind: "devices.enable",
@@ -86,6 +87,8 @@ const enable = clusterRoute({
     const warnings = [
       ...(await confirmTunnel(leader, networkId, "optional")).map(({ reason }) => reason),
       ...exposureWarnings(views),
+      ...views.devices.gateway.port === oldPort ? [] : sharedPortWarnings(leader.peek(), views),
+      ...oldPort === undefined ? returnRouteWarnings(leader.peek(), views) : [],
       ...blocks === null ? [] : moveWarnings(views, blocks),
       ...staleFileWarnings(views.network.name, views.stale()),
     ];
@@ -219,6 +222,26 @@ function exposureWarnings({ network, devices: { gateway } }: DeviceViews): strin
   ];
 }
 
+/** The default port is free only on the tunnel's own host. Changing it later makes every file stale. */
+function sharedPortWarnings({ state }: View, { network, devices }: DeviceViews): string[] {
+  const { port } = devices.gateway;
+  const others = [...state.devices.values()]
+    .filter(({ gateway }) => gateway.port === port && gateway.networkId !== network.id)
+    .map(({ gateway }) => state.networks.get(gateway.networkId)?.name).sort();
+  return others.length === 0 ? [] : [
+    `The devices of ${
+      others.join(", ")
+    } also use UDP port ${port}, so these tunnels cannot move to the same host. ` +
+    "To allow that, choose a different --port before you add devices.",
+  ];
+}
+
+function returnRouteWarnings({ state }: View, { network, devices }: DeviceViews): string[] {
+  return state.routes(network.id).some(({ keepsSource }) => keepsSource)
+    ? [returnRouteWarning(devices.gateway.range)]
+    : [];
+}
+
 /** The blocks on the host that this command moves the tunnel away from, or null if it is not a move. */
 async function blocksLeftBehind(
   leader: LeaderControl,
@@ -232,9 +255,11 @@ async function blocksLeftBehind(
 
 function moveWarnings({ host, devices: { gateway } }: DeviceViews, blocks: Blocks): string[] {
   return [
-    ...blocks.names.map((name) => `${name} was blocked on the old host, and has now expired.`),
+    ...blocks.names.map((name) =>
+      `${name} was blocked on the old host, and has no access until you renew it.`
+    ),
     ...blocks.isComplete ? [] : [
-      "The old host did not report its blocks. If you blocked a device there, remove it now with `agent device rm`.",
+      "The old host did not report its blocks. If you blocked a device that `agent device ls` shows as active, remove it now with `agent device rm`.",
     ],
     `Point ${gateway.publicHost} at ${host?.facts.hostname}. Users must then turn their tunnels off and on.`,
   ];

@@ -66,7 +66,8 @@ const renew = clusterRoute({
   method: "POST",
   path: `${PATH}/renew`,
   operationId: "renewDevice",
-  summary: "Restart a device's lifetime, lift a block, and optionally replace its key",
+  summary:
+    "Restore a device's access, and optionally replace its key; its lifetime restarts unless `keepExpiry` is set",
   access: "operator",
   status: 200,
   conditional: "if-match",
@@ -76,7 +77,8 @@ const renew = clusterRoute({
   reply: deviceView,
   handle: async (call) => {
     const { leader, found, network } = await open(call);
-    const { name, publicKey, lifetimeMs } = call.body;
+    const { name, publicKey, lifetimeMs, keepExpiry } = call.body;
+    const ended = found.view.state.devices.get(network.id)?.named(name)?.ended;
     const value = await submit(call, {
       kind: "device.renew",
       body: {
@@ -85,11 +87,21 @@ const renew = clusterRoute({
         operatorId: operatorOf(call.context),
         ...(publicKey !== undefined && { publicKey }),
         ...(lifetimeMs !== undefined && { lifetimeMs }),
+        ...(keepExpiry && { keepExpiry }),
         ...found.revisionAsked(),
       },
     });
     const meanwhile = "Until it does, the device's previous key and expiry apply there.";
-    return { body: await viewOfGrant(leader, valueOf("device.renew", value), meanwhile) };
+    const view = await viewOfGrant(leader, valueOf("device.renew", value), meanwhile);
+    const warnings = [...view.warnings ?? []];
+    if (view.state === "expired") {
+      warnings.push(
+        `${name} has expired. To extend its access, run: agent device renew ${network.name} ${name}`,
+      );
+    } else if (ended?.reason === "blocked" && publicKey !== undefined) {
+      warnings.push(`${name} was blocked, and now has access again.`);
+    }
+    return { body: { ...view, warnings } };
   },
 });
 

@@ -1,12 +1,10 @@
 /** Asks a device host for what only it knows: handshakes, traffic and blocks. */
 import type { Id } from "../../../base/mod.ts";
 import type { DeviceStatus, StoredDevice } from "../../../model/mod.ts";
+import { DEVICES } from "../../../protocol/mod.ts";
 import type { LeaderControl } from "../control.ts";
 import { HOST_TIMEOUT_MS } from "./confirmation.ts";
 import type { DeviceViews } from "./views.ts";
-
-/** Devices per question, well below the limit of one answer. */
-const BATCH_SIZE = 200;
 
 /** The blocks on a device host. */
 export interface Blocks {
@@ -34,8 +32,8 @@ export async function statusesOf(
 export async function findBlocks(leader: LeaderControl, views: DeviceViews): Promise<Blocks> {
   const devices = views.devices.all();
   const names: string[] = [];
-  for (let start = 0; start < devices.length; start += BATCH_SIZE) {
-    const batch = devices.slice(start, start + BATCH_SIZE);
+  for (let start = 0; start < devices.length; start += DEVICES.statusBatch) {
+    const batch = devices.slice(start, start + DEVICES.statusBatch);
     const statuses = await statusesOf(leader, views, batch);
     names.push(...batch.filter(({ id }) => statuses.get(id)?.isBlocked).map(({ name }) => name));
     if (statuses.size < batch.length) return { names, isComplete: false };

@@ -14,6 +14,7 @@ import { formatTime } from "../../../protocol/schema/parts.ts";
 import {
   currentProfile,
   devicesNotEnabled,
+  isPastDeadline,
   type NetworkDevices,
   type StalePart,
   stalePartsOf,
@@ -65,7 +66,7 @@ export class DeviceViews {
 
   summary(): NonNullable<NetworkView["devices"]> {
     const { gateway: { range, port }, size: count } = this.devices;
-    const expiredCount = this.devices.all().filter((one) => this.#isExpired(one)).length;
+    const expiredCount = this.devices.all().filter((one) => this.#stateOf(one) !== "active").length;
     return {
       nodeId: this.host?.id ?? null,
       range,
@@ -78,6 +79,7 @@ export class DeviceViews {
 
   device(device: StoredDevice, status?: DeviceStatus): DeviceView {
     const { id, networkId, name, group, ip, publicKey, dns, operatorId, profileId } = device;
+    const { expiresAtMs, ended } = device;
     return {
       id,
       networkId,
@@ -86,9 +88,12 @@ export class DeviceViews {
       ip,
       publicKey,
       dns,
-      state: this.#isExpired(device) ? "expired" : status?.isBlocked ? "blocked" : "active",
+      state: this.#stateOf(device, status),
       createdAt: formatTime(device.createdAtMs),
-      expiresAt: formatTime(device.expiresAtMs),
+      // Clients of 0.7.0 recognize a suspended device by this date.
+      expiresAt: formatTime(ended?.reason === "recovered" ? 0 : expiresAtMs),
+      ...(expiresAtMs > 0 && { grantedUntil: formatTime(expiresAtMs) }),
+      ...(ended && { ended: { reason: ended.reason, at: formatTime(ended.atMs) } }),
       operatorId,
       allowedIps: this.devices.gateway.profiles.find(({ id }) => id === profileId)?.allowedIps ??
         [],
@@ -123,8 +128,14 @@ export class DeviceViews {
     return this.#staleParts.get(profileId) ?? [];
   }
 
-  #isExpired({ expiresAtMs }: StoredDevice): boolean {
-    return expiresAtMs <= this.#view.stateTimeMs();
+  /** The API promises a status with `blocked`. Without one, a stored block is reported as `expired`. */
+  #stateOf(device: StoredDevice, status?: DeviceStatus): DeviceView["state"] {
+    const { expiresAtMs, ended } = device;
+    if (expiresAtMs <= this.#view.stateTimeMs() || isPastDeadline(device, this.#view.state.now)) {
+      return "expired";
+    }
+    if (ended === undefined) return status?.isBlocked ? "blocked" : "active";
+    return ended.reason === "blocked" && status !== undefined ? "blocked" : "expired";
   }
 
   #profile(): DeviceProfile {

@@ -2,7 +2,17 @@
 import { quote } from "../../../base/mod.ts";
 import type { DeviceCommands, DeviceGateway, StoredDevice } from "../../../model/mod.ts";
 import { DEVICES, isPublicCandidate, parsePublicAddress } from "../../../protocol/mod.ts";
-import { array, type Check, flag, integer, nullable, object, pattern, text } from "../check.ts";
+import {
+  array,
+  type Check,
+  flag,
+  integer,
+  nullable,
+  object,
+  oneOf,
+  pattern,
+  text,
+} from "../check.ts";
 import { subnet } from "../networks/subnet.ts";
 import { rejectValue } from "../rejected.ts";
 import { id, name, overlayAddress, prefix, revision, time } from "../validate.ts";
@@ -61,6 +71,7 @@ const added = {
   lifetimeMs,
   operatorId,
 };
+const renewedAtMs = integer(0, Number.MAX_SAFE_INTEGER);
 const condition = { ifRevision: revision };
 
 /** The bodies of the commands. */
@@ -76,7 +87,13 @@ export const deviceBodies: {
   }),
   "devices.disable": object({ networkId: id }, { ...condition, force: flag }),
   "device.add": object(added, {}),
-  "device.renew": object({ ...named, operatorId }, { ...condition, publicKey: key, lifetimeMs }),
+  "device.renew": object({ ...named, operatorId }, {
+    ...condition,
+    publicKey: key,
+    lifetimeMs,
+    keepExpiry: flag,
+  }),
+  "device.end": object({ ...named, id, renewedAtMs, reason: oneOf("expired", "blocked") }, {}),
   "device.remove": object(named, condition),
 };
 
@@ -106,6 +123,9 @@ export const savedDevice: Check<StoredDevice> = object({
   ip: overlayAddress,
   profileId,
   createdAtMs: time,
-  renewedAtMs: integer(0, Number.MAX_SAFE_INTEGER),
+  renewedAtMs,
   expiresAtMs: time,
-}, {});
+}, {
+  expiresSteadyMs: time,
+  ended: object({ reason: oneOf("expired", "blocked", "recovered"), atMs: time }, {}),
+});

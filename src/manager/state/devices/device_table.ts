@@ -25,8 +25,8 @@ export class DeviceTable {
     this.#projected ??= new LiveList<StoredDevice>({
       ofGroup: (name) => [this.named(name) ?? []].flat(),
       idOf: ({ id }) => id,
-      show: ({ id, name, publicKey, ip, renewedAtMs, expiresAtMs }): ProjectedDevice => (
-        { id, name, publicKey, ip, renewedAtMs, expiresAtMs }
+      show: ({ id, name, publicKey, ip, renewedAtMs, expiresAtMs, ended }): ProjectedDevice => (
+        { id, name, publicKey, ip, renewedAtMs, expiresAtMs: ended ? 0 : expiresAtMs }
       ),
     }, this.#byName.keys());
     return this.#projected.pieces;

@@ -1,14 +1,15 @@
-/** Adds, renews and removes devices. Unless a rule names the device, only its host's projection changes. */
+/** Adds, renews, ends and removes devices. Unless a rule names the device, only its host's projection changes. */
 import { type Id, quote } from "../../../base/mod.ts";
 import type { DeviceGateway, Rule, StoredDevice } from "../../../model/mod.ts";
+import { Level } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
-import { reject } from "../rejected.ts";
+import { reject, rejectValue } from "../rejected.ts";
 import { findNetwork } from "../routes/routes.ts";
 import type { Tables } from "../tables.ts";
-import { MAX_TIME_MS } from "../validate.ts";
 import { assignAddress, groupsInUse } from "./addresses.ts";
 import type { DeviceTable } from "./device_table.ts";
 import { findDevices } from "./gateways.ts";
+import { expiryAfter, isPastDeadline, withEnd } from "./lifetimes.ts";
 import { deviceHostOf } from "./placement.ts";
 import { currentProfile, requireNoLoop } from "./profiles.ts";
 import { updateSelectors } from "./selectors.ts";
@@ -31,7 +32,7 @@ export const addDevice: Decide<"device.add"> = (tables, body) => {
     profileId,
     createdAtMs: timeMs,
     renewedAtMs: timeMs,
-    expiresAtMs: Math.min(timeMs + body.lifetimeMs, MAX_TIME_MS),
+    ...expiryAfter(tables, body.lifetimeMs),
   };
   const selectors = devices.prefixOf(group) === undefined ? [name, group] : [name];
   return {
@@ -48,21 +49,28 @@ export const addDevice: Decide<"device.add"> = (tables, body) => {
 
 export const renewDevice: Decide<"device.renew"> = (tables, body) => {
   const devices = findDevices(tables, body);
-  const before = devices.named(body.name) ?? rejectUnknown(tables, body);
+  const { ended, ...before } = devices.named(body.name) ?? rejectUnknown(tables, body);
+  if (body.keepExpiry && body.lifetimeMs !== undefined) {
+    rejectValue("/keepExpiry", "A renewal cannot both keep the expiry and set a new lifetime");
+  }
   const { lifetimeMs = before.lifetimeMs, publicKey = before.publicKey, operatorId } = body;
   const hasNewKey = publicKey !== before.publicKey;
   if (hasNewKey) requireUnusedKey(devices, publicKey);
   const { profileId, profiles } = body.publicKey === undefined
     ? { profileId: before.profileId, profiles: devices.gateway.profiles }
     : issueProfile(tables, devices);
-  const device = {
+  const renewed = {
     ...before,
     ...(hasNewKey && { publicKey, operatorId }),
     profileId,
     lifetimeMs,
-    renewedAtMs: Math.max(tables.timeMs, before.renewedAtMs + 1),
-    expiresAtMs: Math.min(tables.timeMs + lifetimeMs, MAX_TIME_MS),
+    // A host lifts only an earlier block, and the clock may have gone back since.
+    renewedAtMs: Math.max(tables.timeMs, before.renewedAtMs + 1, (ended?.atMs ?? -1) + 1),
+    ...(!body.keepExpiry && expiryAfter(tables, lifetimeMs)),
   };
+  const device = isPastDeadline(renewed, tables)
+    ? withEnd(renewed, "expired", ended?.reason === "expired" ? ended.atMs : tables.timeMs)
+    : renewed;
   return {
     commit: (revision) => {
       devices.put(device);
@@ -70,6 +78,24 @@ export const renewDevice: Decide<"device.renew"> = (tables, body) => {
         value: device,
         touched: { nodes: updateGateway(tables, devices, { profiles, revision }) },
       };
+    },
+  };
+};
+
+export const endDevice: Decide<"device.end"> = (tables, body) => {
+  const { reason } = body;
+  const devices = tables.devices.get(body.networkId);
+  const device = devices?.named(body.name);
+  if (devices === undefined || device?.id !== body.id) return { value: {} };
+  // A block takes precedence, because it tells the administrator not to renew the device.
+  const isNew = reason === "blocked"
+    ? device.ended?.reason !== "blocked"
+    : device.ended === undefined && isPastDeadline(device, tables);
+  if (!isNew || device.renewedAtMs !== body.renewedAtMs) return { value: {} };
+  return {
+    commit: (revision) => {
+      devices.put(withEnd(device, reason, tables.timeMs));
+      return { value: {}, touched: { nodes: updateGateway(tables, devices, { revision }) } };
     },
   };
 };
@@ -98,10 +124,15 @@ export const removeDevice: Decide<"device.remove"> = (tables, body) => {
   };
 };
 
-/** A restored state may contain devices that were removed since. An expiry of 0 holds whatever a host's clock says. */
+/** A restored state may contain devices that were removed since, so all are suspended. Blocked ones stay blocked. */
 export function expireAllDevices(tables: Tables, revision: number): void {
   for (const devices of tables.devices.values()) {
-    for (const device of devices.all()) devices.put({ ...device, expiresAtMs: 0 });
+    for (const device of devices.all()) {
+      if (tables.level < Level.tenants) devices.put({ ...device, expiresAtMs: 0 });
+      else if (device.ended?.reason !== "blocked") {
+        devices.put(withEnd(device, "recovered", tables.timeMs));
+      }
+    }
     updateGateway(tables, devices, { revision });
   }
 }
@@ -146,7 +177,7 @@ function requireFreeNames(
   if (devices.named(name) !== undefined) {
     reject(
       "name-taken",
-      `The device ${name} already exists. To replace its file, use \`agent device renew\` with --new-key`,
+      `The device ${name} already exists. To replace its file, use \`agent device renew\` with --new-key --keep-expiry`,
       { field: "/name" },
     );
   }

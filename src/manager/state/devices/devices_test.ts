@@ -37,6 +37,11 @@ const VERBS = {
     },
   ],
   renew: (name) => ["device.renew", { name, operatorId: null }],
+  resume: (name) => ["device.renew", { name, operatorId: null, keepExpiry: true }],
+  end: (name, reason, renewedAtMs) => [
+    "device.end",
+    { id: idOf(name), name, reason, renewedAtMs: Number(renewedAtMs) },
+  ],
   rm: (name) => ["device.remove", { name }],
 };
 
@@ -51,6 +56,14 @@ function after(...lines) {
   return talk;
 }
 
+const RAISE = [`describe host1 level=${Level.tenants}`, `raise ${Level.tenants}`];
+const RECOVER = "recover next keep=host1 secrets=fresh";
+const YEAR_MS = 365 * 86_400_000;
+
+const aliceOf = (talk) => devicesOf(talk).named("alice");
+const end = (talk, reason) => assertDone(talk, `end alice ${reason} ${aliceOf(talk).renewedAtMs}`);
+/** When host2, which still runs 0.7.0, cuts alice off. */
+const expiryOnHost = (talk) => tunnelOf(talk, "host2").devices[0].expiresAtMs;
 const devicesOf = (talk) => talk.state.devices.get(networkId);
 const tunnelOf = (talk, host) => projected(talk, host).tunnels?.[0];
 const sourcesOf = (talk, host = "host1") =>
@@ -228,4 +241,76 @@ Deno.test("a device can take the name of a group that has neither devices nor ru
   assertDone(talk, "unrule e device:alice db", "add alice", "rule e device:alice db");
   assert.deepEqual(sourcesOf(talk), ["10.63.1.1/32"]);
   assertRefused(talk, "add bob alice", /cannot both be called alice/);
+});
+
+Deno.test("an expiry is stored by steady time alone, and no clock undoes it", () => {
+  const talk = after(...RAISE, "enable host2", "add alice");
+  talk.clockAheadMs = YEAR_MS;
+  end(talk, "expired");
+  assert.equal(aliceOf(talk).ended, undefined);
+  talk.clockAheadMs = -YEAR_MS;
+  talk.say("wait 60");
+  end(talk, "expired");
+  assert.equal(expiryOnHost(talk), 0);
+  assertDone(talk, "resume alice");
+  assert.equal(expiryOnHost(talk), 0);
+  assertDone(talk, "renew alice");
+  assert.equal(expiryOnHost(talk), talk.state.timeMs + 60_000);
+});
+
+Deno.test("a stored block lasts until a renewal, which is later than it under any clock", () => {
+  const talk = after(...RAISE, "enable host2", "add alice");
+  const { renewedAtMs, expiresAtMs } = aliceOf(talk);
+  talk.say("wait 10");
+  end(talk, "blocked");
+  const blockedAtMs = talk.state.timeMs;
+  talk.clockAheadMs = -YEAR_MS;
+  assertDone(talk, RECOVER);
+  assert.deepEqual([expiryOnHost(talk), aliceOf(talk).ended.reason], [0, "blocked"]);
+  assertDone(talk, "resume alice", `end alice blocked ${renewedAtMs}`);
+  assert.equal(expiryOnHost(talk), expiresAtMs, "the report of the block was outdated");
+  assert.ok(aliceOf(talk).renewedAtMs > blockedAtMs);
+});
+
+Deno.test("a recovery keeps the end date, also one that level 13 has overwritten", () => {
+  for (const lines of [[...RAISE, RECOVER], [RECOVER, ...RAISE]]) {
+    const talk = after("enable host2", "add alice");
+    const { expiresAtMs } = aliceOf(talk);
+    talk.say("wait 10");
+    assertDone(talk, ...lines);
+    assert.equal(expiryOnHost(talk), 0);
+    assertDone(talk, "resume alice");
+    assert.equal(expiryOnHost(talk), expiresAtMs);
+  }
+});
+
+Deno.test("a device of level 13 gets a deadline that a wrong clock never brings forward", () => {
+  for (
+    const [waitS, clockAheadMs, leftMs] of [
+      [20, 0, 40_000],
+      [20, YEAR_MS, 40_000],
+      [20, -YEAR_MS, 60_000],
+      [70, 0, 0],
+    ]
+  ) {
+    const talk = after("enable host2", "add alice");
+    const before = expiryOnHost(talk);
+    assert.ok(!("expiresSteadyMs" in aliceOf(talk)));
+    talk.say(`wait ${waitS}`);
+    talk.clockAheadMs = clockAheadMs;
+    assertDone(talk, ...RAISE);
+    assert.equal(aliceOf(talk).expiresSteadyMs - talk.state.now.steadyMs, leftMs);
+    assert.equal(expiryOnHost(talk), before);
+  }
+});
+
+Deno.test("a block that a move at level 13 turned into an expiry ends at the upgrade", () => {
+  const talk = after("enable host3", "add alice");
+  const { kind, body } = talk.command("enable", ["host2"]);
+  talk.apply({ kind, body: { ...body, expire: ["alice"] } });
+  assert.equal(expiryOnHost(talk), aliceOf(talk).renewedAtMs);
+  talk.clockAheadMs = -YEAR_MS;
+  assertDone(talk, ...RAISE);
+  end(talk, "expired");
+  assert.equal(expiryOnHost(talk), 0);
 });

@@ -1,7 +1,7 @@
 /** Enables and disables devices on a network. */
 import { type Id, isSameJson, present } from "../../../base/mod.ts";
 import type { CommandBodies, DeviceGateway, Network, Node } from "../../../model/mod.ts";
-import { DEVICES } from "../../../protocol/mod.ts";
+import { DEVICES, Level } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
 import { requireKnownOn, ROUTES } from "../levels.ts";
 import { requireAllowed } from "../networks/allowed.ts";
@@ -15,6 +15,7 @@ import { ipv4Prefix } from "../routes/route_table.ts";
 import { findNetwork } from "../routes/routes.ts";
 import type { Tables } from "../tables.ts";
 import type { DeviceTable } from "./device_table.ts";
+import { withEnd } from "./lifetimes.ts";
 import {
   deviceHostOf,
   gatewaysOn,
@@ -53,7 +54,12 @@ export const enableDevices: Decide<"devices.enable"> = (tables, body) => {
       const devices = findDevices(tables, { networkId: body.networkId });
       for (const device of body.expire?.flatMap((name) => devices.named(name) ?? []) ?? []) {
         // The last renewal is in the past even for a host whose clock lags.
-        devices.put({ ...device, expiresAtMs: Math.min(device.expiresAtMs, device.renewedAtMs) });
+        const expiresAtMs = Math.min(device.expiresAtMs, device.renewedAtMs);
+        devices.put(
+          tables.level < Level.tenants
+            ? { ...device, expiresAtMs }
+            : withEnd(device, "blocked", tables.timeMs),
+        );
       }
       updateSelectors(tables, body.networkId, ["any"], "resolve");
       return { value: {}, touched: { nodes: tables.nodes.keys(), subnets: true } };

@@ -130,6 +130,7 @@ export const EVENT_RULES: {
   "devices.disable": { action: "changed", show: showGateway },
   "device.add": { action: "added", show: showDevice },
   "device.renew": { action: "renewed", show: showDevice },
+  "device.end": { action: ({ reason }) => reason, show: showDevice },
   "device.remove": { action: "removed", show: showDevice },
   "endpoint.drain": { action: "changed", show: showDrain },
   "endpoints.create": {

@@ -32,6 +32,7 @@ export function showDevice(
     group: device.group,
     ip: device.ip,
     expires: new Date(device.expiresAtMs).toISOString(),
+    ended: device.ended?.reason,
     publicKey: abbreviated(device.publicKey),
   };
   return { kind: "device", id: device.id, name, fields };

@@ -217,7 +217,20 @@ export const GENERATORS = {
   ],
   "device.renew": ({ pick, networkId, endpoint }) => [
     ["device.add"],
-    { networkId, name: endpoint, operatorId: null, ...pick({}, { publicKey: keyOf("next") }) },
+    {
+      networkId,
+      name: endpoint,
+      operatorId: null,
+      ...pick({}, { publicKey: keyOf("next") }, { keepExpiry: true }),
+    },
+  ],
+  "device.end": ({ state, pick, networkId, endpoint: name }) => [
+    ["device.add"],
+    "wait 1|61",
+    () => {
+      const { id = idOf(name), renewedAtMs = 0 } = state.devices.get(networkId)?.named(name) ?? {};
+      return { id, networkId, name, renewedAtMs, reason: pick("blocked", "expired") };
+    },
   ],
   "device.remove": ({ networkId, endpoint }) => [["device.add"], { networkId, name: endpoint }],
 

@@ -37,7 +37,7 @@ export const deviceAccessRequest = named(
     publicHost: [reference.optional(), `${PUBLIC_HOST} Required the first time.`],
     port: [
       port.optional(),
-      `UDP port (default: the first unused one from ${DEVICES.defaultPort}).`,
+      `UDP port (default: the first one from ${DEVICES.defaultPort} that no other tunnel on the device host uses).`,
     ],
     range: [
       addressText.optional(),
@@ -99,6 +99,10 @@ export const deviceRenewal = named(
       lifetimeMs.optional(),
       "Time from now until the device expires (default: its previous lifetime).",
     ],
+    keepExpiry: [
+      z.boolean().optional(),
+      "Keep `grantedUntil` instead of restarting the lifetime. Cannot be combined with `lifetimeMs`.",
+    ],
     publicKey: [
       publicKey.optional(),
       "Public key of a newly issued file, which clears `stale`. It may be the current key.",
@@ -119,10 +123,24 @@ export const deviceView = named(
     dns: [z.boolean(), DNS],
     state: [
       z.enum(["active", "expired", "blocked"]),
-      "`blocked` is only reported together with `status`.",
+      "`blocked` is only reported together with `status`. Without it, a block in `ended` is reported as `expired`.",
     ],
     createdAt: [timestamp, "When it was added."],
-    expiresAt: [timestamp, "When its access ends."],
+    expiresAt: [
+      timestamp,
+      "When its access ends, or 1970 while a restore or recovery has suspended it.",
+    ],
+    grantedUntil: [
+      timestamp.optional(),
+      "The end date that it was given, even while it is suspended. Absent if that is unknown.",
+    ],
+    ended: [
+      shape({
+        reason: [z.enum(["expired", "blocked", "recovered"]), "`recovered` includes a restore."],
+        at: [timestamp, "When the cluster stored the end."],
+      }).optional(),
+      "Present once the cluster has stored that its access has ended. Only a renewal undoes that.",
+    ],
     operatorId: [
       id.nullable(),
       "The operator that supplied its key, or null for root on a manager.",

@@ -146,8 +146,8 @@ function connectionsTo(
     .map((to) => ({ world, network, from, to, service }));
 }
 
-function judgeAccess({ network, device, access }: Source): TraceStep | TraceFinding {
-  const { name, state, expiresAt } = device;
+function judgeAccess({ network, device, access, nowMs }: Source): TraceStep | TraceFinding {
+  const { name, state, expiresAt, grantedUntil = expiresAt, ended } = device;
   if (access.hostname === null) {
     return {
       cause: "route",
@@ -159,12 +159,20 @@ function judgeAccess({ network, device, access }: Source): TraceStep | TraceFind
   if (state === "active") {
     return ok(network, "device", `valid until ${plainTime(Date.parse(expiresAt))}`);
   }
-  const text = state === "expired" ? "has expired" : `is blocked on ${access.hostname}`;
+  const hasExpired = ended?.reason === "expired" || Date.parse(grantedUntil) <= nowMs ||
+    (state === "expired" && ended === undefined);
+  const text = hasExpired
+    ? "has expired"
+    : ended?.reason === "recovered"
+    ? "was suspended by a restore or recovery"
+    : `is blocked on ${access.hostname}`;
   return {
     cause: "key",
     step: bad("device", text),
     summary: `The device ${name} ${text}. If you still trust it, renew it.`,
-    remedy: onManager(`agent device renew ${network.name} ${name}`),
+    remedy: onManager(
+      `agent device renew ${network.name} ${name}${hasExpired ? "" : " --keep-expiry"}`,
+    ),
   };
 }
 
@@ -176,7 +184,7 @@ function judgeFile(
     cause,
     step: bad("file", text),
     summary: `The file issued to ${name} ${text}. Issue and import a new one.`,
-    remedy: onManager(`agent device renew ${network.name} ${name} --new-key`),
+    remedy: onManager(`agent device renew ${network.name} ${name} --new-key --keep-expiry`),
   });
   if (stale.includes("key")) return outdated("key", "has an old key for the device host");
   const prefixes = allowedIps.map((prefix) => Cidr.parse(prefix));

@@ -64,7 +64,8 @@ Deno.test("a trace from a device judges the target, and never claims to have rea
     "device:alice api 443": /^unknown unseen.*allowed by .* to api/,
     "device:alice api 80": /^failed listener/,
     "10.63.1.1 db 80": /^failed rule.*rule add shop --from device:alice --to db --port 80/,
-    "device:alice 192.168.7.9 80": /^failed route.*does not send 192.168.7.9.*--new-key$/,
+    "device:alice 192.168.7.9 80":
+      /^failed route.*does not send 192.168.7.9.*--new-key --keep-expiry$/,
     "device:alice 192.168.8.9 80": /^failed route.*has no endpoint/,
     "device:alice 203.0.113.9 80": /^failed network/,
     "device:alice fd00:1::2 80": /^failed network.*no IPv6/,
@@ -81,8 +82,13 @@ Deno.test("a trace from a device judges the target, and never claims to have rea
 Deno.test("a trace says why a device has no tunnel", async () => {
   const cases = [
     [/^failed key.*has expired.*renew shop alice$/, { state: "expired" }],
-    [/^failed key.*blocked on host1/, { state: "blocked" }],
-    [/^failed key.*old key.*--new-key$/, { stale: ["key"] }],
+    [/^failed key.*blocked on host1.*--keep-expiry$/, { state: "blocked" }],
+    [/^failed key.*is blocked.*--keep-expiry$/, { state: "expired", ended: { reason: "blocked" } }],
+    [/^failed key.*suspended.*--keep-expiry$/, {
+      state: "expired",
+      ended: { reason: "recovered" },
+    }],
+    [/^failed key.*old key.*--new-key --keep-expiry$/, { stale: ["key"] }],
     [/^unknown .*old address/, { stale: ["endpoint"] }],
     [/^failed underlay.*no handshake.*port 51820/, { status: { lastHandshakeAt: null } }],
     [/^failed underlay.*4 minutes ago/, { status: { lastHandshakeAt: "2027-01-01T11:56:00Z" } }],

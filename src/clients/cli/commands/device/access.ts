@@ -29,7 +29,7 @@ export const enable = command("enable", {
     port: option(
       "--port",
       integer("PORT", 1, 65535),
-      `UDP port (default: ${DEVICES.defaultPort}, or the next one that no other network uses).`,
+      `UDP port (default: ${DEVICES.defaultPort}, or the next one that no other tunnel on that host uses).`,
     ),
     range: option(
       "--range",

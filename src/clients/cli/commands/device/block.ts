@@ -9,7 +9,7 @@ export const block = command("block", {
   brief: "Cut a device off at its device host, even without a leader.",
   description:
     "Run it as root on the device host. The block ends open connections, survives reboots, and " +
-    "lasts until you renew the device. It does not follow the tunnel to another host.",
+    "lasts until you renew the device. Once the leader has heard of it, it also follows the tunnel to another host.",
   examples: ["agent device block pos bob"],
   parameters: {
     ...client,

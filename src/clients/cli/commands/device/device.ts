@@ -63,9 +63,12 @@ const add = command("add", {
 const renew = command("renew", {
   brief: "Extend a device's access, or issue it a new file.",
   description:
-    "Restarts the device's lifetime, and lifts a block. Its file keeps working unless you " +
+    "Restarts the device's lifetime, and lifts a block or a suspension. Its file keeps working unless you " +
     "replace the key. To update a stale file without a new key, pass the current one to --public-key.",
-  examples: ["agent device renew pos alice", "agent device renew pos bob --new-key --qr"],
+  examples: [
+    "agent device renew pos alice",
+    "agent device renew pos bob --new-key --keep-expiry --qr",
+  ],
   parameters: {
     ...client,
     network,
@@ -75,10 +78,17 @@ const renew = command("renew", {
       duration,
       "Time until access ends (default: the same as last time).",
     ),
+    keepExpiry: flag(
+      "--keep-expiry",
+      "Keep the device's end date instead of restarting its lifetime.",
+    ),
     newKey: flag("--new-key", "Issue a new file. The old one stops working."),
     ...fileOptions,
   },
-  run: async (ports, { runDir, network, name, lifetimeMs, newKey, ...options }) => {
+  run: async (ports, { runDir, network, name, lifetimeMs, keepExpiry, newKey, ...options }) => {
+    if (keepExpiry && lifetimeMs !== undefined) {
+      throw new CommandError(EXIT_CODES.usage, "--keep-expiry cannot be combined with --expires");
+    }
     if (newKey && options.publicKey !== undefined) {
       throw new CommandError(
         EXIT_CODES.usage,
@@ -89,20 +99,22 @@ const renew = command("renew", {
     if (!issuesFile && (options.qr || options.output !== undefined)) {
       throw new CommandError(
         EXIT_CODES.usage,
-        "The old file cannot be shown again, because its private key is not stored.\nAdd --new-key to issue a new one",
+        "The old file cannot be shown again, because its private key is not stored.\nAdd --new-key --keep-expiry to issue a new one",
       );
     }
     const agent = await clusterClient(ports, runDir);
+    // Managers of 0.7.0 refuse the field even when it is false.
+    const renewal = { name, lifetimeMs, ...(keepExpiry && { keepExpiry }) };
     if (issuesFile) {
       await issueFile(
         ports,
         await agent.deviceAccess(network),
         options,
-        (publicKey) => agent.renewDevice(network, { name, lifetimeMs, publicKey }),
+        (publicKey) => agent.renewDevice(network, { ...renewal, publicKey }),
       );
       return EXIT_CODES.ok;
     }
-    const device = await agent.renewDevice(network, { name, lifetimeMs });
+    const device = await agent.renewDevice(network, renewal);
     print(ports, options.format, device, () => formatDevice(device));
     const stale = staleFileWarnings(network, device.stale.length > 0 ? [device] : []);
     for (const warning of [...device.warnings ?? [], ...stale]) note(ports, warning);

@@ -16,7 +16,7 @@ export function formatDevices(
       device.name,
       device.group,
       device.ip,
-      device.state,
+      formatState(device),
       formatExpiry(device),
       formatHandshake(device),
       formatStaleness(device),
@@ -32,7 +32,7 @@ export function formatDevice(device: DeviceView): string {
     ["Group", device.group],
     ["Address", device.ip],
     ["Public key", device.publicKey],
-    ["State", device.state],
+    ["State", formatState(device)],
     ["Expires", formatExpiry(device)],
     ["File", formatStaleness(device)],
     ...status === null ? [] : [
@@ -59,9 +59,16 @@ export function formatAccess(access: DeviceAccessView, columns?: number): string
   ], columns);
 }
 
-function formatExpiry({ expiresAt }: DeviceView): string {
+function formatState({ state, ended }: DeviceView): string {
+  return ended?.reason === "blocked" ? "blocked" : state;
+}
+
+function formatExpiry({ expiresAt, grantedUntil }: DeviceView): string {
   const timeMs = Date.parse(expiresAt);
-  return timeMs === 0 ? "at restore" : plainTime(timeMs);
+  if (timeMs !== 0) return plainTime(timeMs);
+  return grantedUntil === undefined
+    ? "at restore"
+    : `at restore (was ${plainTime(Date.parse(grantedUntil))})`;
 }
 
 function formatHandshake({ status }: DeviceView): string {

@@ -117,7 +117,7 @@ function writeFile(ports: Ports, path: string, config: string, networkAndName: s
     throw new CommandError(
       EXIT_CODES.failed,
       `The key was registered, but ${path} could not be written: ${messageOf(cause)}.\n` +
-        `To issue a new file, run: agent device renew ${networkAndName} --new-key`,
+        `To issue a new file, run: agent device renew ${networkAndName} --new-key --keep-expiry`,
       { cause },
     );
   }

@@ -55,7 +55,7 @@ function reportText(report: RecoveryReport, mode: "done" | "look"): string {
       `${discards} the access of ${
         count(discarded.devices, "device")
       }, because later removals and key changes are lost. ` +
-      "Review `agent device ls`, and run `agent device renew` for those that you still trust. " +
+      "Review `agent device ls`, and run `agent device renew --keep-expiry` for those that you still trust. " +
       "Add --new-key if a device's key was replaced since; otherwise, its old file works again.",
     ]),
     ...(discarded.rulesOf === undefined ? [] : [

@@ -1,3 +1,4 @@
+import { returnRouteWarning } from "../../../../protocol/mod.ts";
 import type { RouteView } from "../../../../protocol/schema/mod.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import {
@@ -103,6 +104,7 @@ const add = command("add", {
       note(ports, closedUntil(route, owner.name, node.hostname));
     }
     await noteStaleFiles(ports, agent, owner);
+    if (route.keepsSource && owner.devices) note(ports, returnRouteWarning(owner.devices.range));
     if (route.keepsSource && route.standbys) {
       note(
         ports,
