@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { oneLine, plainBytes, truncate } from "../base/mod.ts";
+import { oneLine, plainBytes, safeReason, truncate } from "../base/mod.ts";
 import type {
   Attachment,
   Fault,
@@ -79,8 +79,16 @@ export function singleFaultsOf(
 export function reportedFaults(
   { hostFaults = [], lastError }: Pick<HostStatus, "hostFaults" | "lastError">,
 ): readonly Fault[] {
-  if (lastErrorOf(hostFaults) !== null) return hostFaults;
-  return [...faultIf("error", lastError), ...hostFaults];
+  const faults = hostFaults.map(withSafeReason);
+  if (lastErrorOf(faults) !== null) return faults;
+  return [...faultIf("error", lastError), ...faults];
+}
+
+/** A host that has fallen back to 0.7.0 quotes its log unfiltered when it refuses the release. */
+function withSafeReason(fault: Fault): Fault {
+  const { reason } = fault.arguments;
+  if (fault.code !== "upgrade-refused" || reason === undefined) return fault;
+  return { ...fault, arguments: { ...fault.arguments, reason: safeReason(reason) } };
 }
 
 /**

@@ -15,7 +15,8 @@ Deno.test("a box with 0.6.0 survives a release that fails at boot and a withdraw
       await upgrade("9.0.1", failingAtBoot("9.0.1", 'throw new TypeError("a defect at boot")'));
       await powerCycle();
       await returnsTo(AGENT_VERSION);
-      assert.match(await failure(), /Fell back to .* status 1: .*TypeError: a defect at boot/);
+      assert.match(await failure(), /Fell back to .* status 1\. See/);
+      assert.match(await cloud.sh(`agent node logs ${box.name} --tail 1000`), /a defect at boot/);
 
       await upgrade("9.0.2");
       await withdraw("9.0.2");

@@ -30,6 +30,16 @@ export function safeLogLine(line: string): string {
   ));
 }
 
+/**
+ * Prepares the reason of a failed upgrade for viewers. The fallback script of 0.7.0 appends a line of the log. That line is
+ * dropped, because the script cuts it and replaces its quotes, which hides secrets from {@linkcode safeLogLine}.
+ */
+export function safeReason(reason: string): string {
+  return safeLogLine(
+    reason.replace(/(after its trial\. The last time, it [^:]*): .*/s, "$1. See `agent node logs`"),
+  );
+}
+
 /** An entry of the log. */
 export interface LogLine {
   /** RFC 3339, by the host's clock. */

@@ -6,6 +6,7 @@ import {
   messageOf,
   oneLine,
   RepeatingTask,
+  safeReason,
   truncate,
 } from "../../base/mod.ts";
 import {
@@ -355,7 +356,7 @@ export class Upgrades {
   }
 }
 
-/** The leader refuses a report with a longer text. */
+/** Makes a text fit for a report: viewers read it, and the leader refuses a longer one. */
 function shortened(text: string): string {
-  return truncate(oneLine(text), 500);
+  return truncate(safeReason(oneLine(text)), 500);
 }

@@ -21,6 +21,7 @@ function newHost() {
   const host = {
     done: [],
     failure: null,
+    lastFallback: null,
     report: (level = Level.unattended) => upgrades.report(level),
     faults: () => JSON.stringify(upgrades.faults()),
     start(version, { trial = null, installed = version } = {}) {
@@ -44,7 +45,7 @@ function newHost() {
         machine: { trial, obstacle: () => null, withdraw: () => host.done.push("end trial") },
         fallback: {
           previous: () => previous,
-          lastFallback: () => null,
+          lastFallback: () => host.lastFallback,
           discardPrevious: () => previous = { obstacle: "It is gone" },
           returnToPrevious() {
             const failure = previous.obstacle ?? host.failure;
@@ -156,4 +157,11 @@ Deno.test("a leader of 0.6.0 gets only the fields that it knows", () => {
 Deno.test("an installed program that is older than the agent is a fault", () => {
   assert.match(newHost().start("9.0.2", { installed: "9.0.1" }).faults(), /program-downgraded/);
   assert.equal(newHost().start("9.0.2", { installed: "9.0.3" }).faults(), "[]");
+});
+
+Deno.test("a report leaves out the log line that the fallback script of 0.7.0 has quoted", () => {
+  const host = newHost();
+  const cause = "It failed 5 times after its trial. The last time, it exited with status 1";
+  host.lastFallback = { version: "9.0.3", reason: `${cause}: {'password':'hunter2'}` };
+  assert.equal(host.report().fallback.reason, `${cause}. See \`agent node logs\``);
 });

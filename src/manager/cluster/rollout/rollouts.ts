@@ -1,4 +1,4 @@
-import { type Id, type Logger, messageOf } from "../../../base/mod.ts";
+import { type Id, type Logger, messageOf, safeReason, truncate } from "../../../base/mod.ts";
 import type {
   KeyStatement,
   NewRollout,
@@ -15,6 +15,9 @@ import { isChosen, type RolloutFacts } from "../../state/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { decide, type RolloutContext, rolloutFor, type WindowWait } from "./decision.ts";
 import { isLive } from "./waves.ts";
+
+/** Maximum length of the reason in `rollout.settle`. */
+const MAX_REASON = 1024;
 
 /** What {@linkcode Rollouts} needs. */
 export interface RolloutsOptions extends Pick<RolloutContext, "isReachable" | "mayLose"> {
@@ -46,7 +49,7 @@ export class Rollouts {
     // An agent that has just started does not know the format level, and leaves out both fields.
     if (report.hostFaults === undefined) return undefined;
     const { upgrade: said, facts: { agentVersion } } = report;
-    this.#said.set(node.id, said ?? null);
+    this.#said.set(node.id, said === undefined ? null : withSafeReasons(said));
     const reported = { ...node, facts: { ...node.facts, agentVersion } };
     const rollout = rolloutFor(reported, this.#context());
     const offer = rollout === null
@@ -93,7 +96,9 @@ export class Rollouts {
       (node) => {
         const { state, wave, detail, isSilent } = decide(rollout, node, context);
         const { hostname, agentVersion } = node.facts;
-        return { nodeId: node.id, hostname, agentVersion, state, wave, detail, isSilent };
+        // A leader of 0.7.0 may have stored it.
+        const shown = safeReason(detail);
+        return { nodeId: node.id, hostname, agentVersion, state, wave, detail: shown, isSilent };
       },
     ).toArray();
   }
@@ -181,6 +186,17 @@ export class Rollouts {
     this.#admissions = admitted.catch(() => {});
     return admitted;
   }
+}
+
+/** A host that has fallen back to 0.7.0 quotes its log unfiltered. */
+function withSafeReasons(said: ReportedUpgrade): ReportedUpgrade {
+  const { progress, fallback } = said;
+  const safe = (reason: string): string => truncate(safeReason(reason), MAX_REASON - 1);
+  return {
+    ...said,
+    progress: progress && { ...progress, detail: safe(progress.detail) },
+    ...(fallback && { fallback: { ...fallback, reason: safe(fallback.reason) } }),
+  };
 }
 
 /** The signed statements that a host would accept now. A host without a withdrawal number knows no withdrawals. */

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { OWN_LEVEL } from "../../../protocol/mod.ts";
+import { faultIf, OWN_LEVEL, reportedFaults } from "../../../protocol/mod.ts";
 import { decodeSnapshot, encodeSnapshot } from "../../state/mod.ts";
 import { fleetAfter, sayAll } from "../../state/testing/fleet.ts";
 import { Rollouts } from "./rollouts.ts";
@@ -138,7 +138,7 @@ Deno.test("a late host gets the fleet's release while a ring tries the next one,
   apply("rollout.start", { ...NEXT, labels: { ring: "first" } });
   assert.deepEqual(await report(["box1"], "fetched"), ["box1"]);
   elect();
-  const onTrial = { progress: { rolloutId: ID, phase: "trial" } };
+  const onTrial = { progress: { rolloutId: ID, phase: "trial", detail: "" } };
   assert.equal((await orderFor("box1", onTrial, "9.0.0")).rolloutId, ID);
   await report(["box1"], "passed");
   assert.equal(talk.state.rollouts.run(ID).ofWave(2)[0].result, "passed");
@@ -154,7 +154,7 @@ Deno.test("a trial of an earlier rollout finishes before the host takes the newe
   const { report, apply, orderFor } = setScene();
   await report(["box0"], "fetched");
   apply("rollout.start", NEXT);
-  const onTrial = { progress: { rolloutId: ID, phase: "trial" } };
+  const onTrial = { progress: { rolloutId: ID, phase: "trial", detail: "" } };
   assert.equal((await orderFor("box0", onTrial, "9.0.0")).rolloutId, ID);
   await report(["box0"], "passed");
   assert.equal((await orderFor("box0", {}, "9.0.0")).rolloutId, NEXT.id);
@@ -269,7 +269,28 @@ Deno.test("an interrupted trial of a paused rollout does not keep its host from 
   await report(["box0"], "fetched");
   apply("rollout.update", { state: "paused" });
   apply("rollout.start", NEXT);
-  const onTrial = { progress: { rolloutId: ID, phase: "trial" } };
+  const onTrial = { progress: { rolloutId: ID, phase: "trial", detail: "" } };
   assert.equal((await orderFor("box0", onTrial, "9.0.0")).rolloutId, ID);
   assert.equal((await orderFor("box0")).rolloutId, NEXT.id);
+});
+
+Deno.test("the leader neither stores nor shows a secret that a host of 0.7.0 quotes", async () => {
+  const cause = "It failed 5 times after its trial. The last time, it exited with status 1";
+  for (
+    const reason of [`${cause}: 'http://shop:hunter2`, "Invalid URL http://shop:hunter2@proxy"]
+  ) {
+    const progress = { rolloutId: ID, phase: "failed", detail: reason };
+    for (const said of [{ progress }, { fallback: { version: "9.0.0", reason } }]) {
+      const { orderFor, talk } = afterFirstRing();
+      await orderFor("box0", said);
+      const [turn] = talk.state.rollouts.run(ID).turns.values();
+      assert.match(turn.reason, /status 1\. See|…@proxy/);
+    }
+    const { apply, rowOf, talk } = afterFirstRing();
+    const nodeId = talk.state.nodeByName("box0").id;
+    apply("rollout.settle", { rolloutId: ID, nodeId, result: "failed", reason });
+    assert.match(rowOf("box0").detail, /status 1\. See|…@proxy/);
+    const hostFaults = faultIf("upgrade-refused", reason);
+    assert.match(reportedFaults({ hostFaults })[0].arguments.reason, /status 1\. See|…@proxy/);
+  }
 });
