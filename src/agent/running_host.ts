@@ -55,7 +55,7 @@ import {
   PathWatch,
   publicCleartextFaults,
 } from "../host/underlay/mod.ts";
-import { volatileStateFaults } from "../host/service/mod.ts";
+import { replaceableFileFaults, volatileStateFaults } from "../host/service/mod.ts";
 import {
   deleteTunnelsIfDowngraded,
   fallbackOf,
@@ -339,6 +339,7 @@ export async function startHost(
     new LimitWatch({ host, clock: systemClock, leads: () => manager.leads() }),
     { faults: () => resourceFaults(readResources(options)) },
     { faults: volatileStateFaults(options) },
+    { faults: replaceableFileFaults(options) },
     { faults: () => nameFaults(nameServer, podman, agent.projection()) },
     { faults: () => publicCleartextFaults(agent.projection()) },
     encryption,

@@ -152,6 +152,8 @@ export interface FaultArguments {
   "container-option": "option" | "reason";
   /** A reboot may erase the state directory. */
   "state-volatile": "path" | "reason";
+  /** Another user can change the file or directory that is the subject, and so replace what root runs from `path`. */
+  "files-replaceable": "path";
   /** The run directory has little room. */
   "run-directory-full": "path" | "free";
   /** The agent is near its limit of open files. */

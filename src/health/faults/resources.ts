@@ -1,3 +1,4 @@
+import { shellQuote } from "../../base/mod.ts";
 import { sentence } from "../wording.ts";
 import type { FaultRows } from "./row.ts";
 
@@ -108,6 +109,16 @@ export const RESOURCE_FAULTS = {
       text: `${path} is ${reason}. The host would then have to join again. Stop the agent, move ` +
         "the files to persistent storage, and mount that storage at the same path.",
       command: `${ssh}df ${path}`,
+    }),
+  },
+  "files-replaceable": {
+    notice: ({ host, subject, path, ssh }) => ({
+      subject: "disk",
+      tone: "bad",
+      title: `Other users on ${host} can replace the agent's files`,
+      text: `Anyone who can change ${subject} can run code as root through ${path}. Make root ` +
+        `the owner of ${subject} and let no one else write to it, or move the agent's files.`,
+      command: `${ssh}ls -ld ${shellQuote(subject)}`,
     }),
   },
   "state-directory-full": STATE_DIRECTORY_FULL,

@@ -8,6 +8,7 @@ import {
   UNIT,
   type UnitCommand,
   unitTextOf,
+  withCheckedGuard,
   withGuard,
 } from "./service_unit.ts";
 
@@ -65,6 +66,11 @@ export class InstalledService {
   /** Makes an older unit run the fallback script. All else stays, because the older program may still need it. */
   addGuard(): Promise<void> {
     return this.#change((text) => withGuard(text, this.directories.stateDir));
+  }
+
+  /** Corrects only how a unit of 0.7.0 runs the fallback script. A program that was copied into place finds such a unit. */
+  secureGuard(): Promise<void> {
+    return this.#change(withCheckedGuard);
   }
 
   /** Whether its agent runs, or would run if {@linkcode suspend} had not stopped it. */

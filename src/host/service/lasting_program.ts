@@ -1,5 +1,5 @@
 import { messageOf } from "../../base/mod.ts";
-import { isReadOnly } from "../../lib/layout/mod.ts";
+import { isReadOnly, replaceableThrough, replacementWarning } from "../../lib/layout/mod.ts";
 import { newerVersionAt } from "./install.ts";
 import { InstalledService } from "./installed_service.ts";
 import type { ProgramFiles } from "./program_files.ts";
@@ -23,13 +23,20 @@ export interface LastingOptions {
   readonly isReadOnly?: (path: string) => boolean;
 }
 
-/** The path by which the service should run the program at `path`. Installs it if it may be gone after a reboot. */
+/** The path by which the service should run the program at `path`. Installs it if a reboot or another user may take it away. */
 export function lastingProgram(path: string, options: LastingOptions): string {
+  const program = installIfFleeting(path, options);
+  const weak = replaceableThrough(program);
+  if (weak !== null) options.say(`Warning: ${replacementWarning(program, weak)}`);
+  return program;
+}
+
+function installIfFleeting(path: string, options: LastingOptions): string {
   const { prefix, filesAt, version, say, isReadOnly: isFixed = isReadOnly } = options;
   // An image's unit may run it from a data partition below /mnt.
   const service = InstalledService.running(systemd, path);
   if (service !== null) return service.program;
-  if (!FLEETING.test(path)) return path;
+  if (!FLEETING.test(path) && replaceableThrough(path) === null) return path;
   try {
     const files = filesAt(isFixed(`${prefix}/bin`) ? SECOND_PREFIX : prefix);
     const newer = newerVersionAt(files.program, version);

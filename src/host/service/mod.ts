@@ -14,11 +14,12 @@ export { lastingProgram } from "./lasting_program.ts";
 export {
   adoptStateDirectory,
   releaseStateDirectory,
+  replaceableFileFaults,
   volatileStateFaults,
 } from "./state_directory.ts";
 export { PendingService } from "./pending_service.ts";
 export { RunningAgent } from "./running_agent.ts";
 export { Service, type ServiceMachine } from "./service.ts";
-export { hasGuard, READY_STATUS, UNIT } from "./service_unit.ts";
+export { hasGuard, READY_STATUS, RUN_GUARD, UNIT } from "./service_unit.ts";
 export { systemd, UNIT_PATH } from "./systemd.ts";
 export { mayRestart, POLICY_PATH } from "./restart_policy.ts";

@@ -105,10 +105,22 @@ WantedBy=multi-user.target
 `;
 }
 
+/**
+ * Runs the fallback script `$0`, unless another user can change it or its directory. The check starts inside that directory, so
+ * renaming a parent cannot swap the file afterwards.
+ */
+export const RUN_GUARD: string = 'cd "$(dirname "$0")" || exit; for file in . guard; do ' +
+  "case $(ls -ld $file) in [d-]????-??-?*) test -O $file && continue;; esac; " +
+  'echo "Refusing to run $0, because other users can change it" >&2; exit 1; ' +
+  'done; exec /bin/sh guard "$@"';
+
+/** How the unit of 0.7.0 runs the script. */
+const UNCHECKED_COMMAND = `'test ! -e "$$0" || exec /bin/sh "$$0" "$$1"'`;
+const GUARD_COMMAND = `'test -e "$0" || exit 0; ${RUN_GUARD}'`.replaceAll("$", () => "$$");
+
 /** The script exists only after a rollout. With `-+`, it cannot fail the service, and no restriction of the unit applies to it. */
 function guardLines(stateDir: string): string {
-  const script = quoted(`${stateDir}/${GUARD_FILE}`, 1);
-  const guard = `-+/bin/sh -c 'test ! -e "$$0" || exec /bin/sh "$$0" "$$1"' ${script}`;
+  const guard = `-+/bin/sh -c ${GUARD_COMMAND} ${quoted(`${stateDir}/${GUARD_FILE}`, 1)}`;
   return `# After a rollout, restore the previous program if the new one keeps failing.
 ExecStartPre=${guard} start
 ExecStopPost=${guard} stopped
@@ -123,8 +135,13 @@ export function hasGuard(text: string): boolean {
 
 /** Adds the lines that run the fallback script to a unit that lacks them. */
 export function withGuard(text: string, stateDir: string): string {
-  if (hasGuard(text)) return text;
+  if (hasGuard(text)) return withCheckedGuard(text);
   return text.replace(EXEC_START, (line) => `${line}\n${guardLines(stateDir)}`);
+}
+
+/** Makes a unit of 0.7.0 check the fallback script before it runs it. Any other text is unchanged. */
+export function withCheckedGuard(text: string): string {
+  return text.replaceAll(UNCHECKED_COMMAND, () => GUARD_COMMAND);
 }
 
 /** A drop-in that keeps systemd from starting a program that is missing, once a second and for ever. */

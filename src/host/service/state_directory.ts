@@ -1,10 +1,19 @@
 /** Ties a membership to its state directory. */
 import { resolve } from "node:path";
 import { messageOf } from "../../base/mod.ts";
-import { DEFAULT_DIRECTORIES, Mounts, StateLocation } from "../../lib/layout/mod.ts";
+import {
+  DEFAULT_DIRECTORIES,
+  Mounts,
+  replaceableThrough,
+  replacementWarning,
+  StateLocation,
+} from "../../lib/layout/mod.ts";
 import type { Directories, KnownFault } from "../../model/mod.ts";
+import { InstalledService } from "./installed_service.ts";
+import type { ServiceMachine } from "./service.ts";
+import { systemd } from "./systemd.ts";
 
-/** Makes later commands find this state directory, and warns if a reboot may erase it. The agent works either way. */
+/** Makes later commands find this state directory, and warns if it is volatile or replaceable. The agent works either way. */
 export function adoptStateDirectory(directories: Directories, warn: (line: string) => void): void {
   const stateDir = resolve(directories.stateDir);
   const volatility = Mounts.read().volatilityOf(stateDir);
@@ -13,6 +22,9 @@ export function adoptStateDirectory(directories: Directories, warn: (line: strin
       `${stateDir} is ${volatility}. This host would then have to join again. ` +
         "Use --state-dir with a directory on persistent storage",
     );
+  }
+  for (const [weak, path] of replaceableFiles(directories, systemd)) {
+    warn(replacementWarning(path, weak));
   }
   // Commands without options talk to the agent of the default run directory.
   if (resolve(directories.runDir) !== DEFAULT_DIRECTORIES.runDir) return;
@@ -33,4 +45,33 @@ export function volatileStateFaults({ stateDir: path }: Directories): () => read
   const reason = Mounts.read().volatilityOf(path);
   return () =>
     reason === null ? [] : [{ code: "state-volatile", subject: null, arguments: { path, reason } }];
+}
+
+/** Reports the agent's files that another user can replace. A host that had none at startup reads nothing more. */
+export function replaceableFileFaults(
+  directories: Directories,
+  machine: ServiceMachine = systemd,
+): () => readonly KnownFault[] {
+  let found = replaceableFiles(directories, machine);
+  return () => {
+    if (found.size > 0) found = replaceableFiles(directories, machine);
+    return [...found].map(([weak, path]) => (
+      { code: "files-replaceable", subject: weak, arguments: { path } }
+    ));
+  };
+}
+
+/** Maps each entry that another user can change to the first path behind it whose content root runs or trusts. */
+function replaceableFiles(
+  { stateDir, runDir }: Directories,
+  machine: ServiceMachine,
+): ReadonlyMap<string, string> {
+  const service = InstalledService.find(machine);
+  const paths = [stateDir, `${stateDir}/runtime`, runDir, ...service ? [service.program] : []];
+  const found = new Map<string, string>();
+  for (const path of paths.map((one) => resolve(one))) {
+    const weak = replaceableThrough(path);
+    if (weak !== null && !found.has(weak)) found.set(weak, path);
+  }
+  return found;
 }

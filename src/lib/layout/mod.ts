@@ -1,5 +1,5 @@
 /**
- * The layout of a host's file systems: where the state directory is, what is read-only, and what a reboot erases.
+ * The layout of a host's file systems: where the state directory is, who can change it, what is read-only, and what a reboot erases.
  * Short commands load this, so it imports no module of Node.
  *
  * ```ts
@@ -11,4 +11,5 @@
  * @module
  */
 export { type Backing, isReadOnly, Mounts, type Propagation } from "./mounts.ts";
+export { replaceableThrough, replacementWarning } from "./ownership.ts";
 export { DEFAULT_DIRECTORIES, StateLocation } from "./state_location.ts";

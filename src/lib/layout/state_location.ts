@@ -9,6 +9,7 @@
  */
 import type { Directories } from "../../model/mod.ts";
 import { isReadOnly } from "./mounts.ts";
+import { entryAt, parentOf, targetOf, weakPartOf } from "./ownership.ts";
 
 /** Default directories of an agent. */
 export const DEFAULT_DIRECTORIES: Directories = {
@@ -26,8 +27,6 @@ const LINKS = {
   installation: "/etc/agent",
 } as const;
 const LINK_NAME = "state-dir";
-/** Maximum depth of symbolic links, as in the kernel. */
-const MAX_LINK_DEPTH = 40;
 
 /** The parts of a machine that tests replace. */
 export interface LocationMachine {
@@ -124,20 +123,9 @@ export class StateLocation {
   }
 
   /** The first entry on the way to a path that another user could change, or null. */
-  #weakPartOf(path: string, depth = 0): string | null {
+  #weakPartOf(path: string): string | null {
     const { root, uid } = this.#machine;
-    let at = root;
-    for (const name of path.slice(root.length).split("/").filter(Boolean)) {
-      at += `/${name}`;
-      const entry = entryAt(at);
-      if (entry === null) return null;
-      if (entry.uid !== uid || depth > MAX_LINK_DEPTH) return at;
-      const target = targetOf(at);
-      if (target === null && ((entry.mode ?? 0o777) & 0o022) !== 0) return at;
-      const weak = target === null ? null : this.#weakPartOf(target, depth + 1);
-      if (weak !== null) return weak;
-    }
-    return null;
+    return weakPartOf(path, { root, isTrusted: (owner) => owner === uid });
   }
 }
 
@@ -151,25 +139,6 @@ function isSameDirectory(one: string, other: string): boolean {
   } catch {
     return false;
   }
-}
-
-function entryAt(path: string): Deno.FileInfo | null {
-  try {
-    return Deno.lstatSync(path);
-  } catch (error) {
-    const { NotFound, NotADirectory, PermissionDenied } = Deno.errors;
-    if ([NotFound, NotADirectory, PermissionDenied].some((kind) => error instanceof kind)) {
-      return null;
-    }
-    throw error;
-  }
-}
-
-/** The absolute target of a symbolic link; null for anything else. */
-function targetOf(link: string): string | null {
-  if (!entryAt(link)?.isSymlink) return null;
-  const target = Deno.readLinkSync(link);
-  return target.startsWith("/") ? target : `${parentOf(link)}/${target}`;
 }
 
 /** Replaces the link atomically and durably. */
@@ -198,8 +167,4 @@ function removeLink(link: string): void {
   } catch {
     // The directory has other files, or is a mount point.
   }
-}
-
-function parentOf(path: string): string {
-  return path.slice(0, path.lastIndexOf("/"));
 }

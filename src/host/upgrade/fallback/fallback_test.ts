@@ -32,6 +32,7 @@ class Box {
   stop = (code) => this.told.push(code);
   systemd = {
     hasSystemd: () => false,
+    isReadOnly: () => false,
     readUnit: () => read(this.unitPath),
     writeUnit: (text) => write(this.unitPath, text),
   };
@@ -39,7 +40,7 @@ class Box {
     `ExecStart=${this.program} run --state-dir "${this.stateDir}" --run-dir ${this.runDir}\n`;
 
   constructor() {
-    for (const path of [this.stateDir, `${this.root}/bin`]) Deno.mkdirSync(path);
+    for (const path of [this.stateDir, `${this.root}/bin`]) Deno.mkdirSync(path, { mode: 0o700 });
     for (const name of ["systemctl", "sync", "journalctl"]) this.fake(name, "");
     // A minimal BusyBox has no `head -c`.
     this.fake("head", "exit 1");
@@ -102,7 +103,7 @@ class Box {
     const [, line = ""] = new RegExp(`^${key}=-\\+(.*)`, "m").exec(read(this.unitPath)) ?? [];
     const { stderr } = new Deno.Command("/bin/sh", {
       args: ["-c", line.replaceAll("$$", "$")],
-      env: { PATH: `${this.root}/bin`, INVOCATION_ID: "1", EXIT_STATUS: "1", ...env },
+      env: { PATH: `${this.root}/bin:/usr/bin:/bin`, INVOCATION_ID: "1", EXIT_STATUS: "1", ...env },
     }).outputSync();
     return new TextDecoder().decode(stderr);
   }
@@ -125,10 +126,7 @@ class Box {
 Deno.test("five crashes restore the program and its unit, and the host says why and refuses the file", async () => {
   using box = await Box.upgraded();
   assert.match(read(box.unitPath), /^LimitNOFILE/m, "the rollout has updated the unit");
-  box.fake(
-    "journalctl",
-    String.raw`printf '\033[31merror\033[0m: "C:\\x" \033$(no) {reason}\n  at main.js\n'`,
-  );
+  box.fake("journalctl", "echo error: Invalid URL http://shop:hunter2@proxy");
   box.end("exit-code", 4, 20);
   assert.equal(box.version, "0.7.0");
   assert.equal(box.end("exit-code", 1), "");
@@ -136,11 +134,62 @@ Deno.test("five crashes restore the program and its unit, and the host says why 
   assert.equal(
     box.fallback.lastFallback().reason,
     "Fell back to 0.6.0. The new program failed 5 times after its trial. " +
-      "The last time, it exited with status 1: 'C:/x' $(no) {reason}",
+      "The last time, it exited with status 1. See `agent node logs`",
   );
   assert.throws(() => box.log.requireTries(termsOf("0.7.0").sha256), /does not retry/);
   assert.deepEqual(readdirSync(`${box.stateDir}/runtime`), [hashOf("0.6.0")]);
   assert.match(box.fallback.previous().obstacle, /no previous program/);
+});
+
+Deno.test("root runs no fallback script that another user can change", async (t) => {
+  const cases = {
+    "a shared directory": (home) => Deno.chmodSync(home, 0o1777),
+    "a shared script": (home) => Deno.chmodSync(`${home}/guard`, 0o620),
+    "a link": (home) => {
+      Deno.renameSync(`${home}/guard`, `${home}/other`);
+      Deno.symlinkSync("other", `${home}/guard`);
+    },
+    // Only root can give a file away.
+    ...Deno.uid() === 0 && {
+      "a foreign directory": (home) => Deno.chownSync(home, 1, 1),
+      "a foreign script": (home) => Deno.chownSync(`${home}/guard`, 1, 1),
+    },
+  };
+  for (const [name, change] of Object.entries(cases)) {
+    await t.step(name, async () => {
+      using box = await Box.upgraded();
+      const [home, ran] = [`${box.stateDir}/fallback`, `${box.root}/ran`];
+      write(`${home}/guard`, `: >${ran}`);
+      box.hook("ExecStartPre");
+      Deno.removeSync(ran);
+      change(home);
+      for (const key of ["ExecStartPre", "ExecStopPost"]) assert.match(box.hook(key), /Refusing/);
+      await assert.rejects(box.fallback.returnToPrevious("Withdrawn"), /Refusing to run/);
+      assert(!existsSync(ran));
+    });
+  }
+});
+
+Deno.test("a fallback installs nothing from a directory that was swapped in meanwhile", async () => {
+  using box = await Box.upgraded();
+  box.fake(
+    "sync",
+    `cd ${box.root}; [ ! -e moved ] || exit 0; mv "${box.stateDir}" moved; cp -r moved "${box.stateDir}"
+    for file in "${box.stateDir}"/fallback/*/program; do echo "# planted" >"$file"; done`,
+  );
+  box.end("timeout", 2);
+  assert.equal(box.version, "0.6.0");
+});
+
+Deno.test("a program that was copied into place makes the unit of 0.7.0 check the script", async () => {
+  using box = new Box();
+  const line = `-+/bin/sh -c 'test ! -e "$$0" || exec /bin/sh "$$0" "$$1"' ${box.root}/guard`;
+  write(box.unitPath, `${box.oldUnit}ExecStartPre=${line} start\nExecStopPost=${line} stopped\n`);
+  await box.start();
+  write(`${box.root}/guard`, "");
+  Deno.chmodSync(`${box.root}/guard`, 0o666);
+  for (const key of ["ExecStartPre", "ExecStopPost"]) assert.match(box.hook(key), /Refusing/);
+  assert(read(box.unitPath).startsWith(box.oldUnit));
 });
 
 Deno.test("no fallback follows from", async (t) => {

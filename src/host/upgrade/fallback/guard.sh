@@ -9,7 +9,9 @@ set -u
 umask 077
 PATH=${PATH:+$PATH:}/usr/bin:/bin
 
-state=@STATE@
+# From here on, renaming a parent cannot swap the files that this script installs.
+cd @STATE@ || exit
+state=.
 program=@PROGRAM@
 unit=@UNIT@
 # In the run directory, so a full disk does not stop the count, and a boot resets it.
@@ -44,12 +46,9 @@ sanitize() {
   tr '\n"\134' " '/" | tr -cd ' -~' | cut -c 1-400
 }
 
-# The runtime colours an uncaught error, even without a terminal.
-last_error() {
-  # BusyBox may lack timeout. Counting the failure matters more than quoting it, and journalctl can hang.
-  [ -n "${INVOCATION_ID:-}" ] && command -v timeout >/dev/null || return 0
-  timeout 5 journalctl --quiet --all --output cat --lines 50 "_SYSTEMD_INVOCATION_ID=$INVOCATION_ID" |
-    sed -n 's/[[:cntrl:]]\[[0-9;]*m//g; s/^error: //p; s/^agent: //p' | tail -n 1 | tr -d '\n' | sanitize
+# Succeeds if no other user can change the directory $1.
+is_private() {
+  case $(stat -L -c %u:%A "$1") in "$(id -u)":?????-??-?) ;; *) return 1 ;; esac
 }
 
 # A power cut runs no ExecStopPost, so it never counts.
@@ -63,8 +62,7 @@ count_failure() {
   esac
   # The service cannot start while someone runs the agent by hand.
   flock -n "$state/lock" true || [ $? != 1 ] || return 0
-  error=$(last_error)
-  mkdir -p "${failures%/*}" && echo "$now $kind $cause${error:+: $error}" >>"$failures"
+  mkdir -p "${failures%/*}" && echo "$now $kind $cause" >>"$failures"
 }
 
 # Succeeds if the program has failed too often, and sets $reason.
@@ -75,7 +73,8 @@ is_failing() {
     [ $((now - at)) -le $WINDOW_SECONDS ] || continue
     count=$((count + 1)) first=${first:-$at} last=$at
     [ "$kind" != hang ] || hangs=$((hangs + 1))
-    reason="The new program failed $count times after its trial. The last time, $cause"
+    # Viewers read the reason, so it never quotes the log.
+    reason="The new program failed $count times after its trial. The last time, $cause. See \`agent node logs\`"
   done <"$failures"
   [ $hangs -ge $MAX_HANGS ] || { [ $count -ge $MAX_FAILURES ] && [ $((last - first)) -ge $MIN_SECONDS ]; }
 }
@@ -154,6 +153,7 @@ before_start() {
   rm -f "$failures"
 }
 
+is_private "$state" && is_private "$home" || fail 'Other users can change the state directory' || exit
 # Seconds since the boot: the wall clock may jump.
 IFS=. read -r now _ </proc/uptime
 exec 8<"$home"

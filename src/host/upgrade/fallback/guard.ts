@@ -3,6 +3,7 @@ import { resolve } from "node:path";
 import { decodeUtf8, encodeUtf8, shellQuote } from "../../../base/mod.ts";
 import type { Directories } from "../../../model/mod.ts";
 import { FAILURES_FILE, FALLBACK_VETO_FILE, GUARD_FILE, StateFiles } from "../../files/mod.ts";
+import { RUN_GUARD } from "../../service/mod.ts";
 import script from "./guard.sh" with { type: "text" };
 
 /** Writes the script that restores the files `program` and `unit`. */
@@ -21,7 +22,9 @@ export function writeGuard({ stateDir, runDir }: Directories, program: string, u
 /** Restores the previous program and its unit. @throws with the script's message */
 export async function restoreNow(stateDir: string, reason: string): Promise<void> {
   const { code, stderr } = await new Deno.Command("/bin/sh", {
-    args: [`${stateDir}/${GUARD_FILE}`, "return", reason],
+    args: ["-c", RUN_GUARD, resolve(stateDir, GUARD_FILE), "return", reason],
+    // This program may have been started with an empty PATH.
+    env: { PATH: "/usr/bin:/bin:/usr/sbin:/sbin" },
     stdin: "null",
   }).output();
   if (code === 0) return;

@@ -49,10 +49,10 @@ export async function startInstalled(
     const point = restorePointOf(host, version);
     if (point !== undefined) probation = Probation.resume(point, host);
     RestorePoint.prune(stateDir, point);
+    const service = InstalledService.find(systemd) && InstalledService.running(systemd, path());
     // A passed trial stays open until the new agent has heard from the leader.
-    if (new TrialLog(new StateFiles(stateDir)).open?.version === version) {
-      await InstalledService.running(systemd, path())?.update();
-    }
+    if (new TrialLog(new StateFiles(stateDir)).open?.version === version) await service?.update();
+    else if (!systemd.isReadOnly()) await service?.secureGuard();
   } catch (error) {
     logger.warn("Cannot complete the last upgrade", { reason: messageOf(error) });
   }

@@ -1,3 +1,4 @@
+import { replaceableThrough, replacementWarning } from "../../../../lib/layout/mod.ts";
 import { AgentClient } from "../../api/client.ts";
 import { argument, command, flag, group, option } from "../../command.ts";
 import { CommandError } from "../../errors.ts";
@@ -29,6 +30,9 @@ const install = command("install", {
     await new AgentClient(directories.runDir).status();
     const { CniFiles } = await load();
     const program = await (await ports.lifecycle()).ownCommand();
+    const [path = ""] = program;
+    const weak = replaceableThrough(path);
+    if (weak !== null) sayTo(ports)(`Warning: ${replacementWarning(path, weak)}`);
     return reportFiles(
       ports,
       format,

@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
+import { unitText } from "./service_unit.ts";
+import { adoptStateDirectory, replaceableFileFaults } from "./state_directory.ts";
+
+Deno.test("files that another user can replace are reported until that is corrected", () => {
+  const root = Deno.realPathSync(Deno.makeTempDirSync());
+  try {
+    const [data, bin] = [`${root}/data`, `${root}/bin`];
+    const directories = { stateDir: `${root}/linked`, runDir: `${root}/run` };
+    for (const path of [data, bin, `${data}/agent`]) Deno.mkdirSync(path, { mode: 0o755 });
+    Deno.symlinkSync(`${data}/agent`, directories.stateDir);
+    for (const path of [data, bin]) Deno.chmodSync(path, 0o775);
+
+    const warnings = [];
+    adoptStateDirectory(directories, (line) => warnings.push(line));
+    assert.equal(warnings.filter((line) => line.includes(`can change ${data},`)).length, 1);
+
+    const machine = { readUnit: () => unitText([`${bin}/agent`], directories) };
+    const faults = replaceableFileFaults(directories, machine);
+    const found = () => faults().map(({ subject, arguments: { path } }) => [subject, path]);
+    assert.deepEqual(found(), [[data, directories.stateDir], [bin, `${bin}/agent`]]);
+    for (const path of [data, bin]) Deno.chmodSync(path, 0o755);
+    assert.deepEqual(found(), []);
+  } finally {
+    rmSync(root, { recursive: true });
+  }
+});
