@@ -10,6 +10,7 @@ import { contestedNotices } from "./place_notices.ts";
 import { withoutSsh } from "./remote_advice.ts";
 import { routeNotices } from "./route_notices.ts";
 import { ruleNotices } from "./rule_notices.ts";
+import { recordNotices } from "./record_notices.ts";
 import { serviceNotices } from "./service_notices.ts";
 import { hubNotices, quicNotices, siteNotices } from "./site_notices.ts";
 import { upgradeNotices } from "./upgrade_notices.ts";
@@ -45,6 +46,7 @@ export function* clusterNotices(observation: Observation): Iterable<Notice> {
   yield* routeNotices({ ...observation, nodes: rest });
   yield* deviceNotices(observation);
   yield* serviceNotices(observation);
+  yield* recordNotices(observation);
   yield* observation.nodes?.flatMap(contestedNotices) ?? [];
   yield* ruleNotices(observation);
   yield* keyNotices(observation);

@@ -15,6 +15,7 @@ import type {
 import type { DeviceCommands } from "./devices/state.ts";
 import type { NetworkOptionChanges, NetworkOptions, NetworkPut } from "./network_options.ts";
 import type { NewOperator } from "./operator.ts";
+import type { RecordCommands } from "./records/record.ts";
 import type { RolloutCommands } from "./releases/rollout.ts";
 import type { KubernetesRanges, NetworkRoute, NewNetworkRoute } from "./routes.ts";
 import type { DefaultAction, RuleTerms } from "./rules.ts";
@@ -111,7 +112,13 @@ export interface NewNode extends Pick<NodePlace, "site" | "publicAddresses"> {
  * serials) and signatures into the body. `ifRevision` makes a command conditional on the object's revision.
  */
 export interface CommandBodies
-  extends AuthorityCommands, DeviceCommands, RolloutCommands, ServiceCommands, SiteCommands {
+  extends
+    AuthorityCommands,
+    DeviceCommands,
+    RecordCommands,
+    RolloutCommands,
+    ServiceCommands,
+    SiteCommands {
   /** The hosts have confirmed this step of a switchover, so the next begins. After the last, `back` are no longer given up. */
   readonly "network.step": {
     readonly id: Id;

@@ -19,6 +19,7 @@
  * - `questions.ts`: what the leader can ask a host
  * - `recovery.ts`: what a recovery or a restore has kept and discarded
  * - `rules.ts`: who may reach whom within a network
+ * - `records/record.ts`: the DNS records of a network
  * - `services.ts`: virtual IPs, and why an endpoint is not ready
  * - `sites.ts`: where nodes are, and the paths between sites
  * - `traffic.ts`: who talks to whom
@@ -55,6 +56,7 @@ export type * from "./questions.ts";
 export type * from "./recovery.ts";
 export type * from "./routes.ts";
 export type * from "./rules.ts";
+export type * from "./records/record.ts";
 export type * from "./services.ts";
 export type * from "./sites.ts";
 export type * from "./trace.ts";

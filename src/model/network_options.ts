@@ -2,6 +2,7 @@ import type { Id } from "../base/mod.ts";
 import type { Network } from "./cluster.ts";
 import type { CommandBodies, TagCondition } from "./command.ts";
 import type { FieldChange } from "./event.ts";
+import type { DnsRecord } from "./records/record.ts";
 import type { KubernetesRanges, NetworkRoute } from "./routes.ts";
 import type { BorderActions, DefaultAction, RuleTerms } from "./rules.ts";
 
@@ -29,6 +30,8 @@ export interface ProjectedOptions extends BorderActions {
 export interface NetworkOptions extends ProjectedOptions {
   /** Absent: `allow`. Hosts get it with the rules. */
   readonly defaultAction?: DefaultAction;
+  /** Its DNS records, ordered by name. Absent: none. A spoke gets only some of them. */
+  readonly records?: readonly DnsRecord[];
 }
 
 /** A change of options. Absent fields do not change. */

@@ -3,6 +3,7 @@ import type { Cipher, EpochStance, PublishedPort, Switchover, SwitchoverStep } f
 import type { EndpointNames } from "./command.ts";
 import type { ProjectedTunnel } from "./devices/devices.ts";
 import type { ProjectedOptions } from "./network_options.ts";
+import type { DnsRecord } from "./records/record.ts";
 import type { KubernetesRanges, ProjectedRoute, RealPrefix } from "./routes.ts";
 import type { ProjectedRules } from "./rules.ts";
 import type { CheckResult, CheckTrouble, ProjectedService, UnreadyReason } from "./services.ts";
@@ -259,6 +260,8 @@ export interface ProjectedNetwork extends ProjectedOptions {
   readonly routes?: readonly ProjectedRoute[];
   /** Ordered by name. Absent: none. */
   readonly services?: readonly ProjectedService[];
+  /** Its DNS records, except those that lead into another spoke. Absent: none. */
+  readonly records?: readonly DnsRecord[];
   /** Absent: the network is open. */
   readonly rules?: ProjectedRules;
   /** The rules with an outside end. Absent: it allows all egress and ingress. */

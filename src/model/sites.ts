@@ -94,13 +94,13 @@ export interface SiteCommands {
     readonly isSpoke: boolean;
     readonly force?: boolean;
   };
-  /** Its nodes, tokens and rules follow. */
+  /** Its nodes, tokens, rules and DNS records follow. */
   readonly "site.rename": {
     readonly site: string;
     readonly name: string;
     readonly ifRevision?: number;
   };
-  /** With `force`, its workers, routes, tokens and rules are deleted, too. Otherwise they are in the way. */
+  /** With `force`, its workers, routes, tokens, rules and DNS records are deleted, too. Otherwise they are in the way. */
   readonly "site.delete": {
     readonly site: string;
     readonly force?: boolean;

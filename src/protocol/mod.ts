@@ -70,6 +70,15 @@ export {
   resourceFaults,
   singleFaultsOf,
 } from "./faults.ts";
+export { findWildcard, RecordIndex, type WithRecords } from "./records/record_index.ts";
+export {
+  isAddressTarget,
+  isWildcard,
+  MAX_RECORD_NAME_LENGTH,
+  MAX_RECORDS,
+  parseRecordName,
+  parseRecordTarget,
+} from "./records/syntax.ts";
 export { NOT_PUBLIC, scopeOf } from "./address_scope.ts";
 export { Level, OWN_LEVEL, UNNAMED_LEVEL } from "./levels.ts";
 export { isDialable, isManagerList } from "./manager_list.ts";

@@ -60,6 +60,7 @@ export const NETWORK_OPTIONS: { readonly [Name in keyof NetworkOptions]-?: Netwo
   },
   banned: { level: Level.fleets, what: "A ban", isRestriction: true, absent: [] },
   addedSubnets: { level: Level.fleets, what: "A further subnet", isRestriction: true, absent: [] },
+  records: { level: Level.tenants, what: "A DNS record", isRestriction: false, absent: [] },
 };
 
 /** Their names, in that order. */
@@ -87,7 +88,7 @@ export function optionsOf(source: WithOptions): NetworkOptions {
 
 /** Those of them that hosts get as they are. */
 export function projectedOptionsOf(source: WithOptions): ProjectedOptions {
-  const { defaultAction: _, ...projected } = optionsOf(source);
+  const { defaultAction: _, records: __, ...projected } = optionsOf(source);
   return projected;
 }
 
@@ -142,5 +143,6 @@ export function settingsOf(
     guardsBridges: network.guardsBridges ?? false,
     banned: network.banned ?? [],
     addedSubnets: network.addedSubnets ?? [],
+    records: network.records ?? [],
   };
 }

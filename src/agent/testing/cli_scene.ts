@@ -22,9 +22,10 @@ export class Scene extends TestClient implements AsyncDisposable {
     },
   );
 
-  constructor() {
+  /** @param level the format level of all hosts (default: that of this program) */
+  constructor(level?: number) {
     super();
-    this.control.upgradeAll();
+    this.control.upgradeAll(level);
   }
 
   get names(): string {

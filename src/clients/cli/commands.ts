@@ -37,6 +37,7 @@ import { trace } from "./commands/network/trace.ts";
 import { service } from "./commands/service/service.ts";
 import { apply } from "./commands/spec/apply.ts";
 import { exportNetworks } from "./commands/spec/export.ts";
+import { record } from "./commands/record/record.ts";
 import { upgrade } from "./commands/upgrade/upgrade.ts";
 
 const sections: readonly Section[] = [
@@ -48,7 +49,10 @@ const sections: readonly Section[] = [
     heading: "Attach workloads",
     commands: [docker, cni, kubernetes, netns, attachment, host, device],
   },
-  { heading: "Addresses, routes and network policy", commands: [endpoint, service, route, rule] },
+  {
+    heading: "Addresses, routes and network policy",
+    commands: [endpoint, service, record, route, rule],
+  },
   { heading: "Networks as files", commands: [apply, exportNetworks] },
   { heading: "Monitor the cluster", commands: [dashboard, events, metrics, plan] },
   { heading: "Manage the cluster", commands: [node, site, token, settings, backup, upgrade] },

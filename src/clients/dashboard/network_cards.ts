@@ -3,6 +3,7 @@ import type { Attachment, DirectionVerdict, PublishedPort } from "../../model/mo
 import { borderActionsOf, restrictionsOf } from "../../protocol/mod.ts";
 import type { EndpointView, RouteView, ServiceView } from "../../protocol/schema/mod.ts";
 import { deviceRemarks } from "./device_remarks.ts";
+import { recordRemarks } from "./record_remarks.ts";
 import { cardRules } from "./rule_rows.ts";
 import { endpointTexts, type FoundNetwork, type Matcher, type SearchResult } from "./search.ts";
 import type { EndpointRow, Excerpt, NetworkCard, Remark } from "./summary.ts";
@@ -68,6 +69,7 @@ export function networkCards(
       remarks: [
         ...routeRemarks(network.routes, hostnameOf),
         ...serviceRemarks(network.services),
+        ...recordRemarks(name, network.records, networks.length),
         ...(network.devices ? deviceRemarks(network.devices, networks.length) : []),
         ...keyRemarks(network, hostnameOf, nowMs),
         ...checkRemarks(network, hostnameOf, nowMs),

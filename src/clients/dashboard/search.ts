@@ -1,5 +1,6 @@
 import type { Id } from "../../base/mod.ts";
 import type { SeenDevices } from "../../health/mod.ts";
+import type { DnsRecord } from "../../model/mod.ts";
 import type {
   CheckDigestView,
   EndpointView,
@@ -57,6 +58,8 @@ export interface FoundNetwork {
   readonly services: readonly ServiceView[];
   /** The devices that the search has found, or all if it has found the network. */
   readonly devices: SeenDevices | undefined;
+  /** The DNS records that the search has found, or all if it has found the network. */
+  readonly records: readonly DnsRecord[];
   /** All its routes. */
   readonly routes: readonly RouteView[];
   /** Those for the port that is searched, if it has any; otherwise all. Undefined: they were not read. */
@@ -114,6 +117,12 @@ export function find(
     devicesOf.set(access.networkId, { access, items });
     if (items.length > 0) found.add(access.networkId);
   }
+  const recordsOf = new Map<Id, readonly DnsRecord[]>();
+  for (const { id, records: all = [] } of networks) {
+    const records = matching.has(id) ? all : all.filter(({ name, to }) => matches(name, ...to));
+    recordsOf.set(id, records);
+    if (records.length > 0) found.add(id);
+  }
 
   const endpointsOf = Map.groupBy(endpoints, ({ networkId }) => networkId);
   const servicesOf = Map.groupBy(services, ({ networkId }) => networkId);
@@ -135,6 +144,7 @@ export function find(
         endpoints: all.filter(isFound),
         services: servicesOf.get(view.id) ?? [],
         devices: devicesOf.get(view.id),
+        records: recordsOf.get(view.id) ?? [],
         routes: routesOf.get(view.id) ?? [],
         rules: [...rulesOfPort, ...rules].find(({ counts }) => counts.networkId === view.id),
       };

@@ -17,6 +17,7 @@ import { notesOnNetwork, notesOnServices } from "./compose_fields.ts";
 import { protectionsOf } from "./compose_protection.ts";
 import { type ComposeService, composeServices, notesOnDeploy } from "./compose_services.ts";
 import { type ComposeFile, type FileNetwork, placesOf, poolOf } from "./compose_shapes.ts";
+import { type WildcardAliases, wildcardAliases } from "./compose_wildcards.ts";
 
 /** A network of the file that becomes one of the cluster. */
 export interface ComposeNetwork {
@@ -41,6 +42,8 @@ export interface ComposeProject {
   readonly external: ReadonlyMap<string, string>;
   /** The protections that the file asks of a network. */
   protectionsOf(key: string): readonly ProtectiveOption[];
+  /** The wildcard aliases of the services on a network. */
+  wildcardsOn(key: string): WildcardAliases;
   /** What has no effect, each as a sentence. */
   readonly ignored: readonly string[];
 }
@@ -91,6 +94,7 @@ export function composeProject(file: ComposeFile, project: string): ComposeProje
     networks,
     external,
     protectionsOf: (key) => protectionsOf(all[key]),
+    wildcardsOn: (key) => wildcardAliases(file, project, key),
     services: composeServices(file),
     adviceOnExternal: (key, subnets) => ({
       edits: serviceEdits(file, key, subnets),

@@ -38,6 +38,7 @@ const port = z.looseObject({
   mode: z.string().nullish(),
 });
 const service = z.looseObject({
+  container_name: word.nullish(),
   links: z.array(word).nullish(),
   expose: z.array(word).nullish(),
   scale: word.optional(),

@@ -185,7 +185,7 @@ function encodeNames(
 ): Names {
   return {
     networks: networks.map((
-      { id, name, internal, addedSubnets, subnet, subnet6, endpoints, services, egress },
+      { id, name, internal, addedSubnets, subnet, subnet6, endpoints, services, records, egress },
     ) => ({
       id,
       name,
@@ -194,6 +194,7 @@ function encodeNames(
       ...(addedSubnets && { addedSubnets }),
       ...(subnet6 && { subnet6 }),
       ...(services && { services }),
+      ...(records && { records }),
       ...(egress && { egress }),
       endpoints: onlyNames(endpoints),
     })),

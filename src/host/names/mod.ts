@@ -9,11 +9,13 @@
  * | the same names while `web` is down            | no such name                                            |
  * | any of these with `.agent.internal`           | the same; no question in this domain is passed on       |
  * | name of an address (`2.0.64.10.in-addr.arpa`) | `web.shop`, if a network of the client has it           |
+ * | a DNS record of one of those networks         | the addresses of its target                             |
  * | anything else                                 | that of the host's own name servers                     |
  * | the same, from internal networks alone        | refused                                                 |
  *
  * Contract:
  * - a workload learns only names of its own networks;
+ * - an exact record overrides a name on its network, and a wildcard answers only what nothing else has;
  * - the host itself gets only names that end in one of its networks, and none of its questions goes back to its resolver;
  * - a damaged message gets no answer.
  *

@@ -31,6 +31,7 @@ import { operatorRoutes } from "./routes/operator_routes.ts";
 import { routeRoutes } from "./routes/route_routes.ts";
 import { ruleRoutes } from "./routes/rule_routes.ts";
 import { selfRoutes } from "./routes/self_routes.ts";
+import { recordRoutes } from "./records/record_routes.ts";
 import { serviceRoutes } from "./routes/service_routes.ts";
 import { tokenRoutes } from "./routes/token_routes.ts";
 import { trafficRoutes } from "./routes/traffic_routes.ts";
@@ -74,6 +75,7 @@ export function clusterAppRoutes(
     ...deviceAccessRoutes,
     ...deviceRoutes,
     ...serviceRoutes,
+    ...recordRoutes,
     listTargets,
     ...ruleRoutes,
     ...specRoutes,

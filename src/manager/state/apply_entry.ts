@@ -33,6 +33,7 @@ import { setContacts } from "./nodes/contacts.ts";
 import { certifyNode, describeNode, joinNode, removeNode, updateNode } from "./nodes/nodes.ts";
 import { createToken, deleteToken } from "./nodes/tokens.ts";
 import { jsonOf } from "./outcome.ts";
+import { deleteRecord, setRecord } from "./records/records.ts";
 import { recoverCluster } from "./recover.ts";
 import { reject, Rejected } from "./rejected.ts";
 import type { AnsweredRequests } from "./requests.ts";
@@ -106,6 +107,8 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "rules.change": conditional("rules", changeRules),
   "service.set": conditional("services", setService),
   "service.delete": conditional("services", deleteService),
+  "record.set": conditional("records", setRecord),
+  "record.delete": conditional("records", deleteRecord),
   "devices.enable": enableDevices,
   "devices.disable": disableDevices,
   "device.add": addDevice,

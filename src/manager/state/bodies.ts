@@ -6,6 +6,7 @@ import { deviceBodies } from "./devices/checks.ts";
 import { optionChangeChecks, optionChecks } from "./networks/options.ts";
 import { subnet } from "./networks/subnet.ts";
 import { lastContact } from "./nodes/contacts.ts";
+import { namedRecord, newRecord } from "./records/checks.ts";
 import { rolloutBodies } from "./rollout/checks.ts";
 import { kubernetesRanges, newRoute, routePrefix } from "./routes/checks.ts";
 import { ruleChange } from "./rules/checks.ts";
@@ -207,6 +208,8 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
   "rules.change": withTag(ruleChange),
   "service.set": withTag(newService),
   "service.delete": withTag(namedService),
+  "record.set": withTag(newRecord),
+  "record.delete": withTag(namedRecord),
   "endpoint.drain": object({ id, isDrained: flag }, { ifRevision: revision }),
   "endpoints.create": object({ endpoints: array(newEndpoint, 1, MAX_CREATED) }, {
     byWorker: flag,

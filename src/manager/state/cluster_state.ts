@@ -46,7 +46,7 @@ import { type UnservedPorts, unservedPortsOf } from "./networks/unserved_ports.t
 import { AnsweredRequests } from "./requests.ts";
 import { contestedAddresses, countNotKept, isNotKept } from "./networks/kept_places.ts";
 import { isRouter } from "./nodes/eviction.ts";
-import { spokeOfEnd } from "./projection/network_parts.ts";
+import { spokeOfEnd } from "./projection/spoke_of_end.ts";
 import { revisionOf } from "./projection/project_keys.ts";
 import type { RolloutFacts } from "./rollout/rollout_table.ts";
 import { endpointOfRoute } from "./routes/routes.ts";

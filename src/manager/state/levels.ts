@@ -218,6 +218,8 @@ export const IPV6_PORT: Feature = { level: Level.rules, what: "A port for IPv6 c
 /** An endpoint with `isSpare`. */
 export const SPARE: Feature = NETWORK_OPTIONS.spare;
 
+const RECORD = [{ ...NETWORK_OPTIONS.records, isIn: () => true }];
+
 const SERVICE = [{ level: Level.services, what: "A service", isIn: () => true }];
 
 /** An older host would send clients to the wrong port or replica, or run a different check. */
@@ -420,6 +422,8 @@ const COMMAND_FEATURES: {
   ],
   "service.set": [...SERVICE, { ...SERVICE_OPTION, isIn: hasLaterOptions }],
   "service.delete": SERVICE,
+  "record.set": RECORD,
+  "record.delete": RECORD,
   "endpoint.drain": SERVICE,
   "verdicts.set": [{ level: Level.spokes, what: "A verdict", isIn: () => true }],
   "places.report": [{ ...KEPT_PLACE, isIn: () => true }],

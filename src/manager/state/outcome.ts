@@ -5,6 +5,7 @@ import type {
   DefaultAction,
   Endpoint,
   Network,
+  NetworkRecord,
   NetworkRoute,
   NetworkService,
   Node,
@@ -142,6 +143,10 @@ export interface CommandValues
   readonly "service.set": NetworkService;
   /** The deleted service. */
   readonly "service.delete": NetworkService;
+  /** In its stored form. */
+  readonly "record.set": NetworkRecord;
+  /** The deleted record. */
+  readonly "record.delete": NetworkRecord;
   /** As it is from now on. */
   readonly "endpoint.drain": { readonly id: Id; readonly isDrained: boolean };
   /** The endpoints that exist. */

@@ -12,14 +12,14 @@ import { ApiProblem, type ProblemOptions } from "./problem.ts";
 
 /** Maximum length of a body, unless the route has its own limit. */
 export const MAX_BODY_BYTES = 64 * 1024;
-/** Maximum length of a body that has all rules of a network, or a part of a program. */
+/** Maximum length of a body that has all rules or DNS records of a network, or a part of a program. */
 export const MAX_RULES_BODY_BYTES = 1024 * 1024;
 /** Maximum number of faults of a body that the answer lists. */
 const MAX_NAMED_FAULTS = 16;
 
 /** The limit of a client's body, for those who read it without knowing its route. */
 export function bodyLimitBytesAt(path: string): number {
-  return /^\/v1\/(networks\/[^/]+\/(rules|spec)|programs\/[^/]+)$/.test(path)
+  return /^\/v1\/(networks\/[^/]+(\/(rules|spec))?|programs\/[^/]+)$/.test(path)
     ? MAX_RULES_BODY_BYTES
     : MAX_BODY_BYTES;
 }

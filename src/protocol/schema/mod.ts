@@ -27,6 +27,7 @@ export type { Page } from "./parts.ts";
 export type { PathsView } from "./path.ts";
 export type { RouteRequest, RouteView } from "./route.ts";
 export type * from "./rule.ts";
+export type { RecordRequest, RecordView } from "./records/record.ts";
 export type { DrainView, ReplicaView, ServiceRequest, ServiceView } from "./service.ts";
 export type * from "./spec.ts";
 export type {

@@ -19,6 +19,7 @@ import {
   timestamp,
   wholeNumber,
 } from "./parts.ts";
+import { recordList } from "./records/record.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
 const ids = z.array(id).max(1000);
@@ -119,6 +120,7 @@ const askedOptions = {
     addedSubnets.optional(),
     "Subnets in addition to `subnet`. Existing subnets are kept even if the list omits them.",
   ],
+  records: [recordList.optional(), "The network's own DNS records. Replaces the whole list."],
 } as const satisfies OptionFields & { readonly ipv6: unknown };
 
 /** The options in an answer. */
@@ -166,6 +168,10 @@ const shownOptions = {
   banned: [
     banned.optional(),
     "External prefixes that are banned from all published ports. Omitted if empty.",
+  ],
+  records: [
+    recordList.optional(),
+    "The network's own DNS records, ordered by name. Omitted if empty.",
   ],
 } as const satisfies OptionFields;
 
@@ -362,6 +368,10 @@ export const networkView = named(
     ],
     kubernetes: [kubernetesRanges.optional(), "Present only for pod networks."],
     ...shownOptions,
+    recordsIgnoredBy: [
+      z.array(z.string()).optional(),
+      "Names of the network's hosts that are too old to serve its DNS records. Omitted if empty.",
+    ],
     set: [
       name.optional(),
       "Name of the `agent apply` set that created the network, if any. Only that set can prune it.",

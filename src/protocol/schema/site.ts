@@ -38,14 +38,17 @@ export type SiteRequest = z.output<typeof siteRequest>;
 export const sitePatch = named(
   "SitePatch",
   shape({
-    name: [site, "New name of the site. Its nodes, tokens and rules are updated to match."],
+    name: [
+      site,
+      "New name of the site. Its nodes, tokens, rules and DNS records are updated to match.",
+    ],
   }),
 );
 
 export const siteRemovalQuery = shape({
   force: [
     z.enum(["true", "false"]).optional(),
-    "If true, also remove the site's workers, routes, tokens and rules. " +
+    "If true, also remove the site's workers, routes, tokens, rules and DNS records. " +
     "Otherwise, the request fails if any exist.",
   ],
 });
@@ -102,6 +105,13 @@ export const siteDetails = named(
         text: [z.string(), "The rule in rule file syntax."],
       })),
       "Rules that refer to the site, its nodes' interfaces, or addresses behind its routes.",
+    ],
+    records: [
+      z.array(shape({
+        network: [z.string(), "Name of the network that the record belongs to."],
+        name: [z.string(), "The record's name."],
+      })).optional(),
+      "DNS records that point to the site's workloads by name. Omitted if empty.",
     ],
   }),
 );

@@ -17,10 +17,12 @@ import { isAnswered, progressOf } from "./cause.ts";
 import { hasEnded, isConnected } from "./connection.ts";
 import { judgeCount, passedIn } from "./count.ts";
 import { traceDevice } from "./devices/device_trace.ts";
+import { findEnds } from "./ends.ts";
 import { warn } from "./finding.ts";
 import { isEchoed, judgeSize, judgeTrace, passedBytesOf } from "./judge.ts";
 import { TRACE_LIMITS } from "./limits.ts";
 import { crossesHosts, planTrace, type TracePlan } from "./plan.ts";
+import { followRecord } from "./records/follow_record.ts";
 import { judgeRules, type RuledConnection } from "./rules.ts";
 import { type TracePorts, TracingHosts } from "./tracing_hosts.ts";
 import { legsOf, type Observations, type Sights, whyUntried } from "./way.ts";
@@ -47,6 +49,14 @@ const ADDRESSES_AT_ONCE = 4;
 export async function conductTrace(request: TraceRequest, ports: TracePorts): Promise<Trace> {
   const ofDevice = await traceDevice(request, ports.world);
   if (ofDevice !== null) return ofDevice;
+  const sources = findEnds(request.from, ports.world);
+  const followed = "cause" in sources ? null : followRecord(request, sources, ports.world);
+  if (followed === null) return await traceTarget(request, ports);
+  const trace = await traceTarget({ ...request, to: followed.to }, ports);
+  return { ...trace, steps: [followed.step, ...trace.steps] };
+}
+
+async function traceTarget(request: TraceRequest, ports: TracePorts): Promise<Trace> {
   const toName = connectionsToName(request, ports.world);
   const local = toName[0] && await resolveLocally(toName[0], ports);
   if (local !== undefined) {

@@ -26,6 +26,7 @@ export interface TraceNetwork extends
     | "routes"
     | "kubernetes"
     | "services"
+    | "records"
   > {
   /** All of them. */
   readonly endpoints: readonly TraceEndpoint[];

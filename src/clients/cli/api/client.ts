@@ -52,6 +52,8 @@ import type {
   PlanView,
   ProgramPart,
   ProjectionView,
+  RecordRequest,
+  RecordView,
   RolloutPatch,
   RolloutRequest,
   RootRotationRequest,
@@ -360,6 +362,21 @@ export class AgentClient extends ApiCaller {
   /** `DELETE /v1/networks/{network}/services` */
   deleteService(network: string, name: string): Promise<void> {
     return this.delete(`${servicesPath(network)}?name=${encodeURIComponent(name)}`);
+  }
+
+  /** `POST /v1/networks/{network}/records` */
+  setRecord(network: string, body: RecordRequest): Promise<RecordView> {
+    return this.send("POST", recordsPath(network), body);
+  }
+
+  /** All pages of `GET /v1/networks/{network}/records`, or of `GET /v1/records`. */
+  records(network?: string): Promise<RecordView[]> {
+    return this.list(network === undefined ? "/v1/records" : recordsPath(network));
+  }
+
+  /** `DELETE /v1/networks/{network}/records` */
+  deleteRecord(network: string, name: string): Promise<void> {
+    return this.delete(`${recordsPath(network)}?name=${encodeURIComponent(name)}`);
   }
 
   /** `POST /v1/endpoints/{endpoint}/drain` */
@@ -688,6 +705,10 @@ function rulesPath(network: string, trial?: Trial): string {
   return `/v1/networks/${encodeURIComponent(network)}/rules${
     trial?.isDryRun ? "?dryRun=true" : ""
   }`;
+}
+
+function recordsPath(network: string): string {
+  return `/v1/networks/${encodeURIComponent(network)}/records`;
 }
 
 function servicesPath(network: string): string {

@@ -11,6 +11,7 @@ import {
 } from "./constants.ts";
 import type { NamedNetwork } from "./directory.ts";
 import { type AnswerRecord, type DnsQuery, encodeName, START_OF_AUTHORITY } from "./message.ts";
+import { addressesOfRecord, type MatchedRecord, matchWildcard } from "./records.ts";
 
 /** What is known about the name in a question. */
 export interface NameAnswer {
@@ -19,6 +20,8 @@ export interface NameAnswer {
   readonly records: readonly AnswerRecord[];
   /** The name as the workload's program has written it, if it belongs to the cluster. */
   readonly name?: string;
+  /** The kind of DNS record that gave the answer, if one did. */
+  readonly record?: "exact" | "wildcard";
 }
 
 /**
@@ -57,19 +60,20 @@ export function answerQuestion(
   }
   const isInDomain = asked.endsWith(SUFFIX);
   const name = isInDomain ? asked.slice(0, -SUFFIX.length) : asked;
-  const addresses = findAddresses(name, networks, asking);
-  if (addresses === null) {
+  const match = findAddresses(name, networks, { asking, usesWildcards: !isInDomain });
+  if (match === null) {
     // Also for the name of a network, because musl ends its search at a name that exists.
     if (isInDomain) return UNKNOWN;
     // "No such name" for `shop` would also deny `web.shop` (RFC 8020).
     return networks.some((network) => network.name === name) ? EMPTY : null;
   }
-  if (addresses.length === 0) return { ...UNKNOWN, name };
+  const { addresses, ...source } = match;
+  if (addresses.length === 0) return { ...UNKNOWN, name, ...source };
   const records = rotated(addresses.filter(({ type }) => isAsked(type, wanted)), random);
-  return { code: NOERROR, records, name };
+  return { code: NOERROR, records, name, ...source };
 }
 
-/** Whether the network answers for `NAME.NETWORK`, with addresses or because it had the name recently. */
+/** Whether a workload or service of the network has `NAME.NETWORK`, or had it recently. Records do not count. */
 export function isNameOf(network: NamedNetwork, name: string): boolean {
   return (findFirst(name, [network], []) ?? network.addressesInSpoke(name)) !== null;
 }
@@ -79,23 +83,68 @@ function isAsked(type: number, wanted: number | null): boolean {
   return wanted === type || wanted === TYPE_ANY;
 }
 
-/** None: the name belongs to the cluster, but has no workload now. Null: it does not belong to the cluster. */
+/** What a name of the cluster leads to. */
+interface Found extends Pick<NameAnswer, "record"> {
+  /** None: it has no workload now. */
+  readonly addresses: readonly AnswerRecord[];
+}
+
+/** Null: the name does not belong to the cluster. */
 function findAddresses(
   name: string,
   networks: readonly NamedNetwork[],
-  asking: readonly Id[],
-): readonly AnswerRecord[] | null {
+  { asking, usesWildcards }: { readonly asking: readonly Id[]; readonly usesWildcards: boolean },
+): Found | null {
+  const follow = (matched: MatchedRecord, record: "exact" | "wildcard"): Found => ({
+    addresses: addressesOfRecord(matched, (target, on) => findFirst(target, [on], [], networks)),
+    record,
+  });
+  const exactly = (name: string, among: readonly NamedNetwork[]): Found | null => {
+    const matched = matchExactly(name, among);
+    return matched ? follow(matched, "exact") : found(findFirst(name, among, asking, networks));
+  };
+  const byWildcard = (among: readonly NamedNetwork[]): Found | null => {
+    const matched = usesWildcards ? matchWildcard(name, among) : undefined;
+    return matched ? follow(matched, "wildcard") : null;
+  };
   const dot = name.lastIndexOf(".");
   const named = dot < 0 ? undefined : networks.find((one) => one.name === name.slice(dot + 1));
-  if (named === undefined) return findFirst(name, networks, asking);
+  if (named === undefined) {
+    const exact = exactly(name, networks);
+    // A wildcard that has replaced a list of aliases must not wait a day for them to be forgotten.
+    const isFree = exact === null ||
+      (exact.record === undefined && exact.addresses.length === 0 &&
+        !networks.some((one) => isClaimed(name, one)));
+    return isFree ? byWildcard(networks) ?? exact : exact;
+  }
   const short = name.slice(0, dot);
   // Only this network counts, so that an alias `db.bank` elsewhere cannot stand in for `db` on `bank`.
-  const found = findFirst(short, [named], asking, networks) ??
-    findFirst(name, [named], asking, networks);
+  const own = exactly(short, [named]) ?? exactly(name, [named]);
+  if (own !== null) return own;
   // Many names of networks are top-level domains, too. Their owners must not get the clients of `web.shop`.
-  if (found !== null || !short.includes(".")) return found ?? [];
-  // A spoke's name comes last, and only with its site and network. So it hides no other.
-  return findFirst(name, networks, asking) ?? named.addressesInSpoke(short);
+  if (!short.includes(".")) return byWildcard([named]) ?? { addresses: [] };
+  // A spoke's name comes after all others, and only with its site and network. So it hides none.
+  return exactly(name, networks) ?? found(named.addressesInSpoke(short)) ?? byWildcard(networks);
+}
+
+function found(addresses: readonly AnswerRecord[] | null): Found | null {
+  return addresses && { addresses };
+}
+
+/** The record with this name, unless an earlier network has a workload of that name. */
+function matchExactly(name: string, networks: readonly NamedNetwork[]): MatchedRecord | undefined {
+  const at = networks.findIndex(({ records }) => records.exact(name) !== undefined);
+  const network = networks[at];
+  const record = network?.records.exact(name);
+  if (network === undefined || record === undefined) return undefined;
+  return networks.slice(0, at).some((one) => isClaimed(name, one))
+    ? undefined
+    : { network, record };
+}
+
+/** Whether a workload or service has the name, or may just be restarting. */
+function isClaimed(name: string, network: NamedNetwork): boolean {
+  return network.has(name) || (network.goneForMs(name) ?? Infinity) < PRECEDENCE_MS;
 }
 
 /** @param all all networks of the client. A service on any of them decides among its replicas. */

@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
+import { RecordIndex } from "../../../protocol/mod.ts";
 import { TYPES } from "../testing/messages.ts";
 import { answerQuestion } from "./answer.ts";
 
 const RECORDS = [{ type: TYPES.A }, { type: TYPES.AAAA }];
 const SHOP = {
   name: "shop",
+  records: RecordIndex.of({ name: "shop" }),
   has: () => true,
   hasInSpoke: () => false,
   balancerOf: () => undefined,

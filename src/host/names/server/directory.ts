@@ -6,6 +6,7 @@ import {
   itemOf,
   type Table,
   type TableGroup,
+  view,
 } from "../../../base/mod.ts";
 import type {
   LocalEndpoint,
@@ -28,6 +29,7 @@ import {
   namesOf,
   readinessIn,
   type ReadinessOf,
+  RecordIndex,
   replicasOf,
   type StackService,
   subnetAt,
@@ -53,7 +55,15 @@ export type NamedEndpoint = Pick<
 export interface NetworkNames extends
   Pick<
     ProjectedNetwork,
-    "id" | "name" | "internal" | "subnet" | "addedSubnets" | "subnet6" | "services" | "egress"
+    | "id"
+    | "name"
+    | "internal"
+    | "subnet"
+    | "addedSubnets"
+    | "subnet6"
+    | "services"
+    | "records"
+    | "egress"
   > {
   /** Ordered by id. */
   readonly endpoints: Table<NamedEndpoint>;
@@ -185,6 +195,10 @@ const BY_NAME_IN_SPOKE = grouping<NamedEndpoint>((one) =>
   one.spoke === undefined ? [] : namesOf(withSite(one))
 );
 
+const outsideSpokes = view<NamedEndpoint, NamedEndpoint>({
+  show: (one) => one.spoke === undefined ? [one] : [],
+});
+
 /** What decides among the addresses that a name could have. */
 interface Choice {
   readonly readinessOf: ReadinessOf;
@@ -198,6 +212,7 @@ export class NamedNetwork {
   /** Whether the network's workloads have no egress. */
   readonly internal: boolean;
   readonly egress: NetworkNames["egress"];
+  readonly #names: NetworkNames;
   readonly #subnet: Cidr;
   readonly #subnet6: Cidr | null;
   readonly #subnets: WithSubnets;
@@ -207,13 +222,13 @@ export class NamedNetwork {
   readonly #services: ReadonlyMap<string, ProjectedService>;
   /** Of the names that were asked for. */
   readonly #addresses = new Map<string, readonly AnswerRecord[]>();
+  #records: RecordIndex | undefined;
+  #withoutSpokes: NamedNetwork | undefined;
 
-  constructor(
-    { id, name, internal, egress, subnet, subnet6, addedSubnets, endpoints, services = [] }:
-      NetworkNames,
-    former: FormerNames,
-    choice: Choice,
-  ) {
+  constructor(names: NetworkNames, former: FormerNames, choice: Choice) {
+    const { id, name, internal, egress, subnet, subnet6, addedSubnets, endpoints, services = [] } =
+      names;
+    this.#names = names;
     this.id = id;
     this.name = name;
     this.internal = internal;
@@ -230,6 +245,22 @@ export class NamedNetwork {
   /** The address at which the agent answers. */
   get nameServer(): string {
     return nameServerIn(this.#subnet).toString();
+  }
+
+  /** The DNS records that operators have defined. */
+  get records(): RecordIndex {
+    return this.#records ??= RecordIndex.of(this.#names);
+  }
+
+  /** The same network, as if no spoke had a workload on it. */
+  get withoutSpokes(): NamedNetwork {
+    return this.#withoutSpokes ??= BY_SPOKE.all(this.#endpoints).length === 0
+      ? this
+      : new NamedNetwork(
+        { ...this.#names, endpoints: outsideSpokes(this.#endpoints) },
+        this.#former,
+        this.#choice,
+      );
   }
 
   /** Ordered by id. */

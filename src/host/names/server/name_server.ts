@@ -21,6 +21,7 @@ import {
   writeAnswer,
   writeFailure,
 } from "./message.ts";
+import { hasRecordFor } from "./records.ts";
 import { runtimeHas, runtimeHolders, type RuntimeNames } from "./runtime_names.ts";
 import { Searches } from "./searches.ts";
 import { type Resolver, Upstream } from "./upstream.ts";
@@ -177,13 +178,14 @@ export class NameServer {
       const name = isInDomain ? query.name.slice(0, -`.${runtime.domain}`.length) : query.name;
       const found = this.#find({ ...query, name }, client);
       const write = (answer: NameAnswer) => this.#write(query, transport, client, answer);
-      if (found?.code === NOERROR && found.name !== undefined) return write(found);
+      const isWildcard = found?.record === "wildcard";
+      if (found?.code === NOERROR && found.name !== undefined && !isWildcard) return write(found);
       if (isInDomain) return passOn();
       if (found === null) {
         const isStranded = runtime.isClosed && !runtimeHas(runtime, name);
         return isStranded ? this.#askHost(query, transport, client) : passOn();
       }
-      if (found.records.length > 0) return write(found);
+      if (found.records.length > 0 && !isWildcard) return write(found);
       // No workload has the name now. But a bridge may have it, or a container whose name the cluster learns late.
       const decide = () => runtimeHas(runtime, name) ? passOn() : write(found);
       if (awaiting >= AWAITING_RUNTIME || message.length > QUERY_BYTES) return decide();
@@ -213,9 +215,11 @@ export class NameServer {
 
   #find(query: DnsQuery, client: NameClient): NameAnswer | null {
     const { resolver, random } = this.#options;
-    return this.#findHost(query, client) ??
-      answerQuestion(query, client.networks, random, client.endpointIds) ??
-      this.#searches.continued(client.id, query, resolver.searchDomains());
+    const answer = this.#findHost(query, client) ??
+      answerQuestion(query, client.networks, random, client.endpointIds);
+    if (answer !== null && answer.record === undefined) return answer;
+    // While `db` is down, the search list must not lead its clients to the record `*.corp.example`.
+    return this.#searches.continued(client.id, query, resolver.searchDomains()) ?? answer;
   }
 
   #findHost({ name, type, recordClass }: DnsQuery, client: NameClient): NameAnswer | null {
@@ -246,7 +250,7 @@ export class NameServer {
    */
   #answerDevice(query: DnsQuery, transport: DnsTransport, client: NameClient): DnsReply {
     const sort = sortHostQuestion(query.name, client.networks);
-    if (sort === "cluster") {
+    if (sort === "cluster" || hasRecordFor(query.name, client.networks)) {
       const { code = NXDOMAIN, records = [] } =
         answerQuestion(query, client.networks, this.#options.random) ?? {};
       // The tunnel carries only IPv4, so packets for an IPv6 address would leave outside it.

@@ -46,6 +46,8 @@ const NETWORK: Rows<ProjectedNetwork> = {
       )
     ),
   services: ({ services = [] }) => services.map((one) => JSON.stringify(one)),
+  // An offline boot must not send clients to a target that a record no longer has.
+  records: "urgent",
   // The epochs are in the row of the transit keys.
   encryption: "lazy",
   name: "lazy",

@@ -91,7 +91,7 @@ function formatChange({ field, from, to }: FieldChange): string {
 /** `underlayMtuBytes` is `underlay MTU`, and `labels.rack` is `label rack`. */
 function wordsOf(field: string): string {
   if (field.startsWith("labels.")) return `label ${quoted(field.slice("labels.".length))}`;
-  if (/^(routes|services)\./.test(field)) return field.replace("s.", " ");
+  if (/^(routes|services|records)\./.test(field)) return field.replace("s.", " ");
   return FIELD_WORDS.get(field) ??
     field.replace(/(Ms|Bytes)$/, "").replace(/[A-Z]/g, (capital) => ` ${capital.toLowerCase()}`)
       .replace(/\b(mtu|vxlan)\b/g, (acronym) => acronym.toUpperCase());

@@ -1,6 +1,12 @@
 import type { Id } from "../../../base/mod.ts";
 import type { MemberReport, Network } from "../../../model/mod.ts";
-import { type Answer, ApiProblem, assertOwn, type Route } from "../../../protocol/http/mod.ts";
+import {
+  type Answer,
+  ApiProblem,
+  assertOwn,
+  MAX_RULES_BODY_BYTES,
+  type Route,
+} from "../../../protocol/http/mod.ts";
 import {
   formatSkipWarning,
   isEncryptedNetwork,
@@ -39,6 +45,7 @@ import {
 import type { View } from "../control.ts";
 import { DeviceViews } from "../devices/views.ts";
 import { pageOf } from "../page.ts";
+import { hostsIgnoringRecords } from "../records/record_warnings.ts";
 import {
   allowedNodesOf,
   changesOf,
@@ -207,8 +214,10 @@ const updateNetwork = clusterRoute({
     "slots-exhausted",
     "vnis-exhausted",
     "pool-exhausted",
+    "quota-exceeded",
     "upgrade-needed",
   ],
+  bodyLimitBytes: MAX_RULES_BODY_BYTES,
   body: takingBack(networkPatch, networkView),
   query: closingQuery,
   reply: networkView,
@@ -346,6 +355,7 @@ function presentViewOf(network: Network, view: View): NetworkView {
   const serviceCount = view.state.services(network.id).length;
   const ruleCount = view.state.rules(network.id).length;
   const addresses = view.state.addressShortageOf(network);
+  const recordsIgnoredBy = network.records ? hostsIgnoringRecords(view.state, network) : [];
   return {
     ...liveViewOf(network, view),
     ...(view.state.devices.has(network.id) &&
@@ -354,6 +364,7 @@ function presentViewOf(network: Network, view: View): NetworkView {
     ...(serviceCount > 0 && { serviceCount }),
     ...(ruleCount > 0 && { ruleCount }),
     ...(addresses && { addresses }),
+    ...(recordsIgnoredBy.length > 0 && { recordsIgnoredBy }),
   };
 }
 

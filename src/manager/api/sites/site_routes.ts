@@ -67,7 +67,7 @@ const getSite = clusterRoute({
     const { state } = view;
     const site = state.sites.get(param);
     if (site === undefined) throw notFound("site", param, IN_PATH);
-    const { hosts, tokens, routes, rules } = state.partsOfSite(param);
+    const { hosts, tokens, routes, rules, records } = state.partsOfSite(param);
     const hostnameOf = (id: string): string => state.nodes.get(id)?.facts.hostname ?? id;
     const body = {
       ...summaryOf(site, view),
@@ -79,6 +79,13 @@ const getSite = clusterRoute({
         id: rule.id,
         text: formatRule(spellRule(rule, hostnameOf)),
       })),
+      ...(records.length > 0 &&
+        {
+          records: records.map(({ network, record }) => ({
+            network: network.name,
+            name: record.name,
+          })),
+        }),
     };
     return { body, revision: site.revision };
   },
@@ -114,7 +121,7 @@ const renameSite = clusterRoute({
   method: "PATCH",
   path: "/v1/sites/{site}",
   operationId: "renameSite",
-  summary: "Rename a site, and update its nodes, tokens and rules",
+  summary: "Rename a site, and update its nodes, tokens, rules and DNS records",
   access: "operator",
   status: 200,
   conditional: "if-match",

@@ -12,6 +12,7 @@ import type { NetworkSpec, RuleSpec } from "../../../protocol/schema/mod.ts";
 import { clusterPrefixOf } from "../../state/mod.ts";
 import type { Found } from "../cluster_context.ts";
 import type { View } from "../control.ts";
+import { withSpokesInFull } from "../records/record_targets.ts";
 import { GivenNames } from "../routes/given_names.ts";
 import { termsOf as ruleTermsOf } from "../routes/rule_routes.ts";
 import { termsOf as serviceTermsOf } from "../routes/service_routes.ts";
@@ -41,6 +42,7 @@ export function specOf(
     guardsBridges: network.guardsBridges,
     banned: network.banned,
     addedSubnets: network.addedSubnets,
+    records: network.records,
     allowedNodes: allowed === "any"
       ? allowed
       : { ids: allowed.ids.map(hostnameOf).sort(), labels: allowed.labels },
@@ -80,6 +82,8 @@ export function putOf(spec: NetworkSpec, found: Found): Omit<NetworkPut, "newId"
     name,
     ...given({
       ...same,
+      records: same.records &&
+        withSpokesInFull(state, state.networkByName(name) ?? { name }, same.records),
       kubernetes: kubernetes && kubernetesOf({ name, kubernetes }).kubernetes,
       multicast: multicast && multicastOf(multicast),
       allowedNodes: allowedNodes && allowedNodesOf(allowedNodes),

@@ -12,6 +12,7 @@ import {
 import type { SpecChange } from "../../../protocol/schema/spec.ts";
 import { canonicalTerms, stalePartsOf } from "../../state/mod.ts";
 import type { View } from "../control.ts";
+import { warningsOfRecords } from "../records/record_warnings.ts";
 import { RuleSubjects } from "../routes/rule_subjects.ts";
 
 type Warnings = NonNullable<SpecChange["warnings"]>;
@@ -24,6 +25,7 @@ export function warningsOf(state: View["state"], network: Network, put: NetworkP
     ...ruleWarnings(state, network, put),
     ...at("/addedSubnets", warningsOfGrowth(state, network, put)),
     ...at(put.routes ? "/routes" : "/addedSubnets", deviceWarnings(state, network, put)),
+    ...at("/records", warningsOfRecords(state, network, put)),
     ...at("/labels", labelWarnings({ ...network, encrypted: network.keys !== null }, put.labels)),
   ];
 }

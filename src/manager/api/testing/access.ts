@@ -47,6 +47,10 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "GET /v1/networks/{network}/services": READ,
   "DELETE /v1/networks/{network}/services": WRITE,
   "GET /v1/services": READ,
+  "POST /v1/networks/{network}/records": WRITE,
+  "GET /v1/networks/{network}/records": READ,
+  "DELETE /v1/networks/{network}/records": WRITE,
+  "GET /v1/records": READ,
   "PUT /v1/networks/{network}/device-access": "manager",
   "GET /v1/networks/{network}/device-access": READ,
   "DELETE /v1/networks/{network}/device-access": "manager",
@@ -142,6 +146,7 @@ export async function makeSubjects(
   await make("/v1/networks/bank/check", {});
   await make("/v1/networks/bank/routes", { prefix: "192.168.7.0/24", node });
   await make("/v1/networks/bank/services", { name: "old", ports: [{ port: 80 }] });
+  await make("/v1/networks/bank/records", { name: "old.example", to: ["old"] });
   await make("/v1/networks/bank/rules", { rules: [{ from: "any", to: "any" }] });
   for (const name of ["shop7", "closed"]) await make("/v1/sites", { name, isSpoke: true });
   const endpoint = await make("/v1/networks/shop/endpoints", { node });
@@ -159,6 +164,7 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
       `bank/routes${method === "DELETE" ? "?prefix=192.168.7.0/24" : ""}`,
     )
     .replace("{network}/services", `bank/services${method === "DELETE" ? "?name=old" : ""}`)
+    .replace("{network}/records", `bank/records${method === "DELETE" ? "?name=old.example" : ""}`)
     .replace("{network}/devices", `bank/devices${method === "DELETE" ? "?name=phone" : ""}`)
     .replace("{network}/rules", method === "DELETE" ? `bank/rules?id=${ANY_TO_ANY}` : "shop/rules")
     .replace("{network}", method === "DELETE" ? "empty" : "shop")
@@ -237,6 +243,7 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     "POST /v1/self/probe": { v: 1, probeId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", result: "silent" },
     "POST /v1/self/echo": { v: 1, probeId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", fault: null },
     "POST /v1/self/counts": { v: 1, orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", counts: null },
+    "POST /v1/networks/{network}/records": { name: "*.shop.example", to: ["proxy"] },
     "POST /v1/networks/{network}/services": { name: "api", ports: [{ port: 80 }] },
     "POST /v1/endpoints/{endpoint}/drain": { isDrained: false },
     "POST /v1/self/drains": { v: 1, orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", use: null },

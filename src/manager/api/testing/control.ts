@@ -143,6 +143,14 @@ export class TestControl implements Control, LeaderControl {
     this.raiseTo(level);
   }
 
+  /** Lets one host report another format level, as after a fallback. */
+  setLevelOf(hostname: string, featureLevel: number): void {
+    for (const { id, facts } of [...this.state.nodes.values()]) {
+      if (facts.hostname !== hostname) continue;
+      this.#apply({ kind: "node.describe", body: { id, facts: { ...facts, featureLevel } } });
+    }
+  }
+
   newId(): Id {
     return encodeBase32(sha256(encodeUtf8(`id ${++this.#drawn}`)).subarray(0, 16));
   }

@@ -94,6 +94,7 @@ function networkOf(
     internal,
     ...borderActionsOf(network),
     ...(network.banned && { banned: network.banned }),
+    ...(network.records && { records: network.records }),
     ...(network.addedSubnets && { addedSubnets: network.addedSubnets }),
     ...(subnet6 !== undefined && { subnet6 }),
     ...(kubernetes !== undefined && { kubernetes }),

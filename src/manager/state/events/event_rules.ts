@@ -17,6 +17,7 @@ import { fieldsOf } from "../spec/fields.ts";
 import { siteNamed } from "../sites/site_table.ts";
 import type { Tables } from "../tables.ts";
 import { showDevice, showGateway } from "./show_devices.ts";
+import { recordFieldsOf, showRecord } from "./show_records.ts";
 import { showNewestRollout, showRollout } from "./show_rollouts.ts";
 import { showRules } from "./show_rules.ts";
 import { showDrain, showService } from "./show_services.ts";
@@ -126,6 +127,8 @@ export const EVENT_RULES: {
   "rules.change": { action: "changed", show: showRules },
   "service.set": { action: "set", show: showService },
   "service.delete": { action: "removed", show: showService },
+  "record.set": { action: "set", show: showRecord },
+  "record.delete": { action: "removed", show: showRecord },
   "devices.enable": { action: "changed", show: showGateway },
   "devices.disable": { action: "changed", show: showGateway },
   "device.add": { action: "added", show: showDevice },
@@ -267,7 +270,7 @@ function showNetwork(tables: Tables, { id }: Identified): Shown | undefined {
   const network = tables.networks.get(id);
   if (network === undefined) return undefined;
   const { name, subnet, keys, mtuBytes, allowedNodes: allowed } = network;
-  const { subnet6, multicast, ...otherOptions } = optionsOf(network);
+  const { subnet6, multicast, records: _, ...otherOptions } = optionsOf(network);
   const fields = {
     subnet,
     encrypted: isEncryptedNetwork(network),
@@ -288,6 +291,7 @@ function showNetwork(tables: Tables, { id }: Identified): Shown | undefined {
     rotationIntervalMs: keys?.rotationIntervalMs,
     mtuBytes,
     ...sorted("labels.", network.labels),
+    ...recordFieldsOf(network),
   };
   return { kind: "network", id, name, fields };
 }

@@ -12,6 +12,7 @@ import {
 } from "../../../protocol/mod.ts";
 import { array, type Check, flag, integer, nullable } from "../check.ts";
 import { OPTIONS } from "../levels.ts";
+import { recordList, requireUsableRecords } from "../records/checks.ts";
 import { rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 import { defaultAction, multicast } from "../validate.ts";
@@ -43,6 +44,7 @@ export const optionChecks: {
   compose: flag,
   guardsBridges: flag,
   banned: (value, at) => [...new Set(array(client, 0, MAX_RULES.bans)(value, at))].sort(),
+  records: recordList,
 };
 
 /** The same in a change. */
@@ -70,6 +72,9 @@ export function optionsAfter(
   const asked = OPTIONS.find((one) => one.isIn(after));
   if (asked !== undefined && before.kubernetes !== undefined) {
     rejectValue("", `${asked.what} is not supported on the pod network ${before.name}`);
+  }
+  if (changes.records !== undefined) {
+    requireUsableRecords({ name: before.name, records: after.records }, "/records");
   }
   if (after.ipRange !== undefined) requireRangeIn(before.subnet, after.ipRange);
   return after;

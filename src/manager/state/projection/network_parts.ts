@@ -2,26 +2,27 @@
  * The lists of a network, in parts. A host of a hub gets one part with everything. A host of a spoke gets the hubs' part, which is
  * made once for all spokes, and then its own. Nothing of other spokes goes into either.
  */
-import { Cidr, type Id, type LiveList, present } from "../../../base/mod.ts";
+import { type Id, type LiveList, present } from "../../../base/mod.ts";
 import type {
+  DnsRecord,
   Endpoint,
   KeyHolder,
   NetworkRoute,
   Node,
   ProjectedEndpoint,
   Rule,
-  RuleEnd,
 } from "../../../model/mod.ts";
-import { knowEachOther, splitSpokeRuleName, type Spoke } from "../../../protocol/mod.ts";
+import { knowEachOther, type Spoke } from "../../../protocol/mod.ts";
 import { resolvedRules } from "../devices/selectors.ts";
 import { projectKept } from "../networks/kept_places.ts";
-import { formatIpv4Prefix, toIpv4Prefix } from "../networks/prefix_index.ts";
 import { hostsOn } from "../nodes/sites.ts";
+import { groupRecords, type RecordsOfSpokes } from "../records/project_records.ts";
 import type { Tables } from "../tables.ts";
 import { holderSources } from "./project_keys.ts";
 import { routeSources } from "./project_routes.ts";
 import { signerSources, spareHostSources } from "./project_signers.ts";
 import { listOfScope, type NodeSources, type Scope } from "./scoped_lists.ts";
+import { spokeOfEnd } from "./spoke_of_end.ts";
 
 /** The lists of a network that grow with its hosts. */
 export type ListsOfNetwork = {
@@ -39,18 +40,23 @@ export interface ListsPart extends ListsOfNetwork {
   readonly nodes: readonly Node[];
   /** The same list while they do not change. */
   readonly rules: readonly Rule[];
+  /** The same list while they do not change. */
+  readonly records: readonly DnsRecord[];
 }
 
 /** The part of the hubs. */
 export interface HubsPart extends ListsPart {
   /** The rules that name something of one spoke. Only that spoke and the hubs get them. */
   readonly rulesOfSpokes: ReadonlyMap<Spoke | null, readonly Rule[]>;
+  /** The same for DNS records. */
+  readonly recordsOfSpokes: RecordsOfSpokes;
 }
 
 /** Everything. */
 export function wholePart(tables: Tables, networkId: Id): ListsPart {
   const [nodes, rules] = [hostsOn(tables, networkId), resolvedRules(tables, networkId)];
-  return { ...listsOf(tables, networkId, null), nodes, rules };
+  const records = tables.networks.get(networkId)?.records ?? [];
+  return { ...listsOf(tables, networkId, null), nodes, rules, records };
 }
 
 /** The hubs' part, and that of a spoke. */
@@ -63,6 +69,7 @@ export function partsOfSpoke(tables: Tables, networkId: Id, spoke: string): read
     ...listsOf(tables, networkId, spoke),
     nodes: hostsAmong(tables, networkId, tables.sites.members.get(spoke) ?? new Set()),
     rules: hubs.rulesOfSpokes.get(spoke) ?? [],
+    records: hubs.recordsOfSpokes.get(spoke) ?? [],
   }];
 }
 
@@ -70,11 +77,15 @@ function hubsPart(tables: Tables, networkId: Id): HubsPart {
   const all = resolvedRules(tables, networkId);
   const rulesOfSpokes = Map.groupBy(all, (rule) => spokeOfRule(tables, rule));
   const common = rulesOfSpokes.get(undefined) ?? [];
+  const network = present(tables.networks.get(networkId), "The network of an endpoint");
+  const recordsOfSpokes = groupRecords(tables, network);
   return {
     ...listsOf(tables, networkId, undefined),
     nodes: hostsAmong(tables, networkId, tables.sites.hubHosts),
     rules: common.length === all.length ? all : common,
     rulesOfSpokes,
+    records: recordsOfSpokes.get(undefined) ?? [],
+    recordsOfSpokes,
   };
 }
 
@@ -142,16 +153,4 @@ function endpointSources(tables: Tables, networkId: Id): NodeSources<Endpoint> {
 function spokeOfRule(tables: Tables, { from, to }: Rule): Spoke | null {
   const [one, other] = [spokeOfEnd(tables, from), spokeOfEnd(tables, to)];
   return knowEachOther(one, other) ? one ?? other : null;
-}
-
-/** The spoke that an end of a rule lies in; undefined: the hubs, or any spoke. */
-export function spokeOfEnd(tables: Tables, end: RuleEnd): Spoke {
-  if (end.kind === "name") return splitSpokeRuleName(end.name)?.site;
-  if (end.kind === "host") return tables.spokeOfNode(end.nodeId);
-  if (end.kind !== "subnet" || end.prefix.includes(":")) return undefined;
-  const prefix = toIpv4Prefix(Cidr.parse(end.prefix));
-  const around = tables.subnets.overlap(prefix);
-  if (around === null || around.length > prefix.length) return undefined;
-  const route = tables.routes.get(formatIpv4Prefix(around));
-  return route && tables.spokeOfNode(route.nodeId);
 }

@@ -192,6 +192,10 @@ const NETWORK: Rows<ProjectedNetwork> = {
   endpoints: [known, ENDPOINT],
   routes: [withheld(Level.routes), ROUTE],
   services: [ignored(Level.services, "the virtual IP: the name leads to the replicas"), SERVICE],
+  records: [ignored(Level.tenants, "these names, which it forwards like any other"), {
+    name: known,
+    to: known,
+  }],
   rules: [withheld(Level.rules), {
     defaultAction: [known, { count: known, deny: known }],
     rules: [known, RULE],

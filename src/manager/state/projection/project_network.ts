@@ -1,5 +1,6 @@
 import { type Id, makePiece, namePieces, present } from "../../../base/mod.ts";
 import { isBefore, Level, projectedOptionsOf, type Spoke } from "../../../protocol/mod.ts";
+import { projectRecords } from "../records/project_records.ts";
 import { levelNeededFor } from "../restrictions.ts";
 import { areInSeveralSites } from "../nodes/sites.ts";
 import { networkMtuBytes } from "../nodes/underlay.ts";
@@ -33,6 +34,7 @@ function makeNetwork(
   const signers = nodes.length < 2 ? [] : parts.flatMap((part) => part.signers.pieces);
   const encryption = keys && projectEncryption(tables, id, keys, parts.map((part) => part.holders));
   const services = projectServices(tables, networkId, spoke);
+  const records = parts.flatMap((part) => projectRecords(part.records));
   const lists = parts.map((part) => part.rules);
   const rules = projectRules(network, lists, nodes);
   const border = projectBorder(network, lists, nodes);
@@ -62,6 +64,7 @@ function makeNetwork(
     endpoints: namePieces(endpoints),
     ...(routes.length > 0 && { routes: namePieces(routes) }),
     ...(services.length > 0 && { services: namePieces(services) }),
+    ...(records.length > 0 && { records: namePieces(records) }),
     ...(kubernetes !== undefined && { kubernetes }),
     ...projectedOptionsOf(network),
     ...(rules !== null && { rules: rules.value }),
@@ -74,6 +77,7 @@ function makeNetwork(
     ...endpoints,
     ...routes,
     ...services,
+    ...records,
     ...spareHosts ?? [],
     ...signers,
     ...rules?.pieces ?? [],

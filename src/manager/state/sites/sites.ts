@@ -6,6 +6,7 @@ import type { Decide } from "../decision.ts";
 import { hostnamesOf } from "../levels.ts";
 import { dropMember } from "../nodes/nodes.ts";
 import { placeOf } from "../nodes/sites.ts";
+import { moveRecords, type PlacedRecord, recordsNaming } from "../records/spoke_targets.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import { identified, ordered } from "../rules/rules.ts";
 import { replaceHosts } from "../spokes/conversion.ts";
@@ -23,6 +24,8 @@ export interface SiteParts {
   readonly routes: readonly NetworkRoute[];
   /** Those that name it, one of its hosts' interfaces, or addresses behind one of those routes. */
   readonly rules: readonly { readonly networkId: Id; readonly rule: Rule }[];
+  /** The DNS records that point to one of its workloads by name. */
+  readonly records: readonly PlacedRecord[];
 }
 
 export const createSite: Decide<"site.create"> = (tables, { site, isSpoke }) => {
@@ -64,6 +67,7 @@ export const renameSite: Decide<"site.rename"> = (tables, { site, name, ifRevisi
   };
   return {
     commit: (revision) => {
+      moveRecords(tables, site, name, revision);
       const hosts = hostsOfSite(tables, site).map(({ site: _, ...node }) => ({
         ...node,
         ...placeOf({ site: name }),
@@ -91,12 +95,12 @@ export const renameSite: Decide<"site.rename"> = (tables, { site, name, ifRevisi
 export const deleteSite: Decide<"site.delete"> = (tables, { site, force, ifRevision }) => {
   requireRevision(findSite(tables, site).revision, ifRevision);
   const parts = partsOfSite(tables, site);
-  const { hosts, tokens, rules } = parts;
+  const { hosts, tokens, rules, records } = parts;
   const managers = hosts.filter(({ role }) => role === "manager");
   if (managers.length > 0) {
     reject("in-use", `The site ${site} has managers. Remove or demote ${hostnamesOf(managers)}`);
   }
-  if (force !== true && hosts.length + tokens.length + rules.length > 0) {
+  if (force !== true && hosts.length + tokens.length + rules.length + records.length > 0) {
     reject(
       "in-use",
       `The site ${site} still has ${describe(tables, parts)}. Use --force to remove them too`,
@@ -104,6 +108,7 @@ export const deleteSite: Decide<"site.delete"> = (tables, { site, force, ifRevis
   }
   return {
     commit: (revision) => {
+      moveRecords(tables, site, null, revision);
       for (const token of tokens) tables.deleteToken(token);
       for (const [networkId, lost] of Map.groupBy(rules, (one) => one.networkId)) {
         const gone = new Set(lost.map(({ rule }) => rule));
@@ -117,13 +122,13 @@ export const deleteSite: Decide<"site.delete"> = (tables, { site, force, ifRevis
       const removedNodes = hosts.map(({ id }) => id);
       return {
         value: { site },
-        touched: { removedNodes, subnets: hosts.length + rules.length > 0 },
+        touched: { removedNodes, subnets: hosts.length + rules.length + records.length > 0 },
       };
     },
   };
 };
 
-/** It reads all tokens and rules. */
+/** It reads all tokens, rules and DNS records. */
 export function partsOfSite(tables: Tables, site: string): SiteParts {
   const hosts = hostsOfSite(tables, site);
   const ids = new Set(hosts.map(({ id }) => id));
@@ -143,7 +148,13 @@ export function partsOfSite(tables: Tables, site: string): SiteParts {
       rules.filter(({ from, to }) => isOfSite(networkId, from) || isOfSite(networkId, to))
         .map((rule) => ({ networkId, rule }))
     );
-  return { hosts, tokens: tokensOf(tables, site), routes, rules };
+  return {
+    hosts,
+    tokens: tokensOf(tables, site),
+    routes,
+    rules,
+    records: recordsNaming(tables, site),
+  };
 }
 
 function isWithin(inner: string, outer: string): boolean {
@@ -160,7 +171,7 @@ function requireFreeName(tables: Tables, name: string, field: string): void {
   reject("name-taken", `The site ${name} already exists`, { field });
 }
 
-function describe(tables: Tables, { hosts, routes, tokens, rules }: SiteParts): string {
+function describe(tables: Tables, { hosts, routes, tokens, rules, records }: SiteParts): string {
   const lists = {
     hosts: hosts.map(({ facts }) => facts.hostname).sort(),
     routes: routes.map(({ prefix }) => prefix),
@@ -168,6 +179,7 @@ function describe(tables: Tables, { hosts, routes, tokens, rules }: SiteParts): 
     rules: rules.map(({ networkId, rule }) =>
       `${rule.id} of ${tables.networks.get(networkId)?.name}`
     ),
+    records: records.map(({ network, record }) => `${record.name} of ${network.name}`),
   };
   return Object.entries(lists).filter(([, { length }]) => length > 0).map(([kind, names]) =>
     `${kind} (${names.slice(0, MAX_NAMED).join(", ")}${names.length > MAX_NAMED ? ", …" : ""})`

@@ -24,11 +24,14 @@ export function fieldsOf(
 ): SpecFields {
   const hostnameOf = (id: Id) => tables.nodes.get(id)?.facts.hostname ?? id;
   const hostnames = (ids: readonly Id[]) => ids.map(hostnameOf).sort();
-  const { labels, allowedNodes: allowed, unguardedNodes, ...settings } = settingsOf(
+  const { labels, allowedNodes: allowed, unguardedNodes, records, ...settings } = settingsOf(
     network,
     network.keys,
   );
-  const lists: Record<keyof SpecLists | "labels", (readonly [key: string, text: string])[]> = {
+  const lists: Record<
+    keyof SpecLists | "labels" | "records",
+    (readonly [key: string, text: string])[]
+  > = {
     labels: Object.entries(labels),
     rules: rules.map((rule) => [rule.id, formatRule(spellRule(rule, hostnameOf))]),
     routes: tables.routes.ofNetwork(network.id).filter((route) => !isManagedRoute(route)).map((
@@ -37,6 +40,7 @@ export function fieldsOf(
     services: [...tables.services.of(network.id)].map((
       [name, service],
     ) => [name, formatService(tables, service)]),
+    records: records.map(({ name, to }) => [name, to.join()]),
   };
   const single = {
     ...settings,

@@ -17,7 +17,7 @@ import { reject } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 
 /** A part of a network that has a tag. */
-export type TaggedPart = "rules" | "routes" | "services" | "spec";
+export type TaggedPart = "rules" | "routes" | "services" | "records" | "spec";
 
 const CONTENTS: Readonly<Record<TaggedPart, (tables: Tables, network: Network) => object>> = {
   rules: (
@@ -26,6 +26,7 @@ const CONTENTS: Readonly<Record<TaggedPart, (tables: Tables, network: Network) =
   ) => [defaultAction, egress, ingress, rules.of(id).map((rule) => rule.id)],
   routes: ({ routes }, { id }) => routes.ofNetwork(id).filter((route) => !isManagedRoute(route)),
   services: ({ services }, { id }) => Object.fromEntries(services.of(id)),
+  records: (_, { records = [] }) => records,
   spec: (
     tables,
     network,

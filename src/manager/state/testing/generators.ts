@@ -184,6 +184,12 @@ export const GENERATORS = {
     }),
   }],
   "service.delete": ({ networkId, endpoint }) => [["service.set"], { networkId, name: endpoint }],
+  "record.set": ({ pick, networkId, endpoint }) => [{
+    networkId,
+    name: pick("*.shop.example", "erp.corp.example"),
+    to: pick([endpoint], ["erp.corp.example"], ["192.0.2.20", "2001:db8::20"]),
+  }],
+  "record.delete": ({ networkId }) => [["record.set"], { networkId, name: "*.shop.example" }],
   "endpoint.drain": (
     { pick, endpoint },
   ) => [["service.set"], { id: idOf(endpoint), isDrained: pick(true, false) }],

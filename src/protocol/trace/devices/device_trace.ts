@@ -8,6 +8,7 @@ import { DEVICES, findServicePort, formatTraceCommand } from "../../mod.ts";
 import { addressIn, type End, findEnds } from "../ends.ts";
 import { bad, endedBy, ok, onManager, type TraceFinding, unknown, warn } from "../finding.ts";
 import { obstacleOf, type ProbeEnd, serviceOf, withAddress, wrongName } from "../plan.ts";
+import { followRecord } from "../records/follow_record.ts";
 import { judgeRules, type RuledConnection } from "../rules.ts";
 import type { TracedDevice, TraceNetwork, TraceWorld } from "../world.ts";
 
@@ -99,7 +100,9 @@ function* checks(
   yield ok(network, "name", `${name} is ${ip} on ${network.name}, a device in the group ${group}`);
   yield judgeAccess(source);
 
-  const targets = findEnds(request.to, { ...world, networks: [network] }, [from]);
+  const followed = followRecord(request, [from], world);
+  if (followed !== null) yield followed.step;
+  const targets = findEnds(followed?.to ?? request.to, { ...world, networks: [network] }, [from]);
   if ("cause" in targets) return yield targets;
   const isIpv6 = request.ipv6 || addressIn(request.to)?.family === 6;
   if (isIpv6 || targets.length === 0) {

@@ -120,8 +120,8 @@ const approve = command("approve", {
 const rename = command("rename", {
   brief: "Rename a site.",
   description:
-    "Also updates the tokens and rules that refer to the site. Its workloads keep their " +
-    "addresses and connections.",
+    "Also updates the tokens, rules and DNS records that refer to the site. Its workloads " +
+    "keep their addresses and connections.",
   examples: ["agent site rename box-4f2a7c shop7"],
   parameters: { ...client, site: named, name: argument(siteName, "New name of the site.") },
   run: async (ports, { runDir, format, site, name }) => {
@@ -141,12 +141,15 @@ const rename = command("rename", {
 const rm = command("rm", {
   brief: "Remove sites.",
   description:
-    "If a site still has hosts, routes, tokens or rules, the command lists them and fails.",
+    "If a site still has hosts, routes, tokens, rules or DNS records, the command lists them and fails.",
   examples: ["agent site rm shop7", "agent site rm shop7 --force"],
   parameters: {
     ...client,
     names: severalArguments(siteName, "Site names."),
-    force: flag("--force", "Also remove the site's workers, routes, tokens and rules."),
+    force: flag(
+      "--force",
+      "Also remove the site's workers, routes, tokens, rules and DNS records.",
+    ),
   },
   run: async (ports, { runDir, format, names, force }) => {
     const agent = await clusterClient(ports, runDir);

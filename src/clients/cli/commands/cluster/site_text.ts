@@ -39,6 +39,9 @@ export function formatSite(site: SiteDetails): string {
     ["Routes", listed(site.routes)],
     ["Created", site.createdAt],
     ...site.rules.map(({ network, id, text }) => [`Rule ${id}`, `${network}: ${text}`] as const),
+    ...(site.records ?? []).map(({ network, name }) =>
+      ["DNS record", `${network}: ${name}`] as const
+    ),
   ]);
 }
 

@@ -17,6 +17,7 @@ import { EXIT_CODES } from "../../exit.ts";
 import { client, duration, integer, labelOptions, reference, text } from "../../options.ts";
 import { note, print } from "../../print.ts";
 import { removeEach } from "../../remove.ts";
+import { formatRecords } from "../record/record_text.ts";
 import { formatLabels, formatTable } from "../../table.ts";
 import { dockerOptions, mergeDriverOptions } from "./docker_options.ts";
 import { ENDPOINT_HEADINGS, endpointRow, namesOf } from "./endpoint_rows.ts";
@@ -199,7 +200,7 @@ const ls = command("ls", {
 });
 
 const inspect = command("inspect", {
-  brief: "Show a network, its endpoints and its routes.",
+  brief: "Show a network, its endpoints, routes and DNS records.",
   examples: ["agent network inspect shop"],
   parameters: { ...client, network: argument(reference("NETWORK"), "Network name or ID.") },
   run: async (ports, options) => {
@@ -207,6 +208,7 @@ const inspect = command("inspect", {
     const network = await agent.network(options.network);
     const endpoints = await agent.endpoints(network.id);
     const routes = network.routeCount === undefined ? [] : await agent.routes(network.id);
+    const records = (network.records ?? []).map((one) => ({ ...one, networkId: network.id }));
     const nodes = options.format === "json" ? [] : await agent.nodes();
     const names = namesOf([network], nodes);
     const check = options.format === "json" ? null : await newestCheck(agent, network.id);
@@ -220,7 +222,8 @@ const inspect = command("inspect", {
         formatNewestCheck(check, names, columns) + "\n" + formatTable(
           ENDPOINT_HEADINGS,
           endpoints.map((endpoint: EndpointView) => endpointRow(endpoint, names)),
-        ) + (routes.length === 0 ? "" : `\n${formatRoutes(routes, names)}`),
+        ) + (routes.length === 0 ? "" : `\n${formatRoutes(routes, names)}`) +
+        (records.length === 0 ? "" : `\n${formatRecords(records, names)}`),
     );
     return EXIT_CODES.ok;
   },

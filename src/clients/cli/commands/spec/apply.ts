@@ -54,8 +54,8 @@ export const apply = command("apply", {
   brief: "Create or update networks and sites from a file.",
   description:
     "Validates the whole file, then updates each network atomically, including its rules, " +
-    "routes and services. Omitted fields keep their current values. Applying the same file " +
-    "again changes nothing.\n\n" +
+    "routes, services and DNS records. Omitted fields keep their current values. Applying the " +
+    "same file again changes nothing.\n\n" +
     "Given a Compose file, creates its networks and prints the edits that the file needs.",
   examples: [
     "agent apply networks.yaml --dry-run",

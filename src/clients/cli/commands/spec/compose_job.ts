@@ -22,6 +22,7 @@ import { EXIT_CODES } from "../../exit.ts";
 import type { Ports } from "../../ports.ts";
 import type { ComposeInput } from "./compose.ts";
 import { findNamesakes } from "./compose_namesakes.ts";
+import { withWildcardRecords } from "./compose_records.ts";
 
 /** What a user has to know after a Compose file was applied. */
 export interface ComposeAdvice {
@@ -45,7 +46,7 @@ export class ComposeJob {
   readonly #agent: AgentClient;
   readonly #file: ComposeInput;
   readonly #flags: ComposeFlags;
-  /** Notes on the ports that a person has published. */
+  /** Notes on the ports and records that stay although the file differs. */
   readonly #kept: string[] = [];
   /** Warnings about the file's networks that another project may have, by their names. Known after {@linkcode ComposeJob.specs}. */
   namesakes: ReadonlyMap<string, string> = new Map();
@@ -61,13 +62,21 @@ export class ComposeJob {
     this.#flags = { ...flags, hasServices: flags.hasServices || hadServices };
   }
 
-  /** The file's networks. A service that exists keeps its options, such as its check, and gets the file's published ports. */
+  /** The file's own networks, and then the external ones that need a DNS record. */
   async specs(): Promise<NetworkSpec[]> {
     const { networks, compose } = this.#file;
     const all = await this.#agent.networks();
     this.#requireProtectedExternals(all);
     this.namesakes = findNamesakes(this.#file, all);
-    if (!this.#flags.hasServices) return [...networks];
+    const own = this.#flags.hasServices ? await this.#withServices(all) : networks;
+    const { specs, notes } = await withWildcardRecords(this.#agent, compose, own, all);
+    this.#kept.push(...notes);
+    return specs;
+  }
+
+  /** A service that exists keeps its options, such as its check, and gets the file's published ports. */
+  async #withServices(all: readonly NetworkView[]): Promise<NetworkSpec[]> {
+    const { compose } = this.#file;
     return await Promise.all(compose.networks.map(async ({ key, spec }) => {
       const { services: before = [] } = all.some(({ name }) => name === spec.name)
         ? await this.#agent.networkSpec(spec.name)

@@ -83,6 +83,7 @@ class Reading {
       rules: this.#list((rule, at) => this.#rules(rule, at)),
       routes: this.#list((route, at) => [this.#object(route, at, FIELDS.route, {})]),
       services: this.#list((service, at) => [this.#service(service, at)]),
+      records: this.#list((record, at) => [this.#object(record, at, {}, { to: listOf })]),
     });
   }
 
