@@ -19,12 +19,10 @@ import {
   type Route,
 } from "../lib/netlink/mod.ts";
 import type { ClosingPrefix, PrefixUse } from "../model/mod.ts";
+import { MAX_USES_OF_KIND } from "../protocol/mod.ts";
 import { connected, type Host } from "./access/mod.ts";
 import { dumpRoutesInSubnets, planSubnetGuard } from "./filters/mod.ts";
 import { hostInterfaces, type UnderlayInterface } from "./route.ts";
-
-/** Maximum number of uses of one kind for one prefix. */
-const MAX_OF_KIND = 3;
 
 /** By custom, the Service for names has this place in the range. Some installers give it to the nodes, too. */
 const DNS_SERVICE_OFFSET = 10n;
@@ -100,7 +98,7 @@ export function planPrefixUses(
       routes.map((route) => ({ index, ...route })),
       lost("name-server", servers.filter((ip) => isClosed(ip) && !isService(ip))),
       lost("connection", peers.filter(isCutOff).map(({ remote }) => remote)),
-    ].flatMap((uses) => uses.slice(0, MAX_OF_KIND));
+    ].flatMap((uses) => uses.slice(0, MAX_USES_OF_KIND));
   });
 }
 

@@ -15,6 +15,7 @@ import type {
 import type { DeviceCommands } from "./devices/state.ts";
 import type { NetworkOptionChanges, NetworkOptions, NetworkPut } from "./network_options.ts";
 import type { NewOperator } from "./operator.ts";
+import type { Avoidance } from "./prefix_uses.ts";
 import type { RecordCommands } from "./records/record.ts";
 import type { RolloutCommands } from "./releases/rollout.ts";
 import type { KubernetesRanges, NetworkRoute, NewNetworkRoute } from "./routes.ts";
@@ -203,7 +204,7 @@ export interface CommandBodies
     readonly isEviction?: boolean;
   };
   /** Absent `subnet`: the next free one of the pool. Absent `mtuBytes`: what the underlay carries. */
-  readonly "network.create": NetworkOptions & {
+  readonly "network.create": NetworkOptions & Avoidance & {
     readonly id: Id;
     readonly name: string;
     readonly subnet?: string;
@@ -225,7 +226,7 @@ export interface CommandBodies
     };
   };
   /** Absent fields do not change. Attached nodes must stay allowed. */
-  readonly "network.update": NetworkOptionChanges & {
+  readonly "network.update": NetworkOptionChanges & Avoidance & {
     /** True: the cluster adds a subnet from its pool. */
     readonly grow?: boolean;
     /** Begins the switchover of a plain network: the secret of its first epoch. An encrypted network ignores it. */

@@ -91,6 +91,7 @@ export interface NetworkPut
     Pick<
       CommandBodies["network.update"],
       | keyof NetworkOptions
+      | "avoid"
       | "ipv6"
       | "labels"
       | "mtuBytes"

@@ -20,6 +20,12 @@ export interface PrefixUse {
   readonly interfaceName?: string | undefined;
 }
 
+/** The part of a command that steers an automatic subnet or device range. */
+export interface Avoidance {
+  /** IPv4 prefixes that hosts use. The choice overlaps them only if the pool has no other room. */
+  readonly avoid?: readonly string[];
+}
+
 /** Asks a host what it would lose. */
 export interface SurveyOrder {
   /** Its report has the same. */

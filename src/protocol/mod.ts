@@ -269,7 +269,10 @@ export {
   closingRanges,
   describeUses,
   type HostUse,
+  MAX_AVOIDED,
   MAX_PREFIX_USES,
+  MAX_USES_OF_KIND,
+  warningOfUses,
 } from "./prefix_uses.ts";
 export {
   type HostPace,

@@ -1,9 +1,15 @@
-/** The refusal of a command that would close a prefix which is in use. The leader and a node of Kubernetes word it alike. */
+/** Refusals and warnings about closing a prefix that is in use. The leader and the hosts word them alike. */
 import { Cidr } from "../base/mod.ts";
 import type { ClosingPrefix, KubernetesRanges, PrefixUse } from "../model/mod.ts";
 
 /** Maximum number of uses that a host reports. */
 export const MAX_PREFIX_USES = 32;
+
+/** Maximum number of uses of one kind that a host reports for one prefix. */
+export const MAX_USES_OF_KIND = 3;
+
+/** Maximum number of prefixes that a command avoids. */
+export const MAX_AVOIDED = 64;
 
 /** What a prefix can become. */
 export const CLOSING_ROLES = [
@@ -37,15 +43,25 @@ export function describeUses(
   all: readonly HostUse[],
 ): string | null {
   for (const [index, closing] of prefixes.entries()) {
-    const uses = all.filter((use) => use.index === index)
-      .sort((one, other) => ORDER.indexOf(one.kind) - ORDER.indexOf(other.kind));
+    const uses = all.filter((use) => use.index === index);
     if (uses.length === 0) continue;
-    const named = uses.slice(0, MAX_NAMED).map((use) => `${use.hostname} has ${wordsOf(use)}`);
-    if (uses.length > MAX_NAMED) named.push("and more");
-    return `${closing.prefix} is in use, and would be blocked: ${named.join("; ")}. ` +
+    return `${closing.prefix} is in use, and would be blocked: ${listUses(uses)}. ` +
       `${adviceForBridge(uses)}${remedyOf(closing)}. To block it anyway, add --force`;
   }
   return null;
+}
+
+/** The warning about a subnet that is blocked despite these uses. It begins with the subnet. */
+export function warningOfUses(subnet: string, uses: readonly HostUse[]): string {
+  return `${subnet} is in use, but hosts block the subnets of all networks: ${listUses(uses)}. ` +
+    `${adviceForBridge(uses)}To keep an address reachable, run \`ip route add ADDRESS via ` +
+    "GATEWAY` on that host, or recreate the network with a different --subnet.";
+}
+
+function listUses(uses: readonly HostUse[]): string {
+  const named = uses.toSorted((one, other) => ORDER.indexOf(one.kind) - ORDER.indexOf(other.kind))
+    .slice(0, MAX_NAMED).map((use) => `${use.hostname} has ${wordsOf(use)}`);
+  return [...named, ...uses.length > MAX_NAMED ? ["and more"] : []].join("; ");
 }
 
 function wordsOf({ kind, prefix, interfaceName }: PrefixUse): string {

@@ -150,6 +150,11 @@ export interface LeaderControl {
   surveyPrefixes(
     prefixesFor: (nodeId: Id) => readonly ClosingPrefix[],
   ): Promise<readonly HostUse[]>;
+  /**
+   * Returns a function that finds what a sample of hosts uses in and around a subnet. All its calls together wait some
+   * seconds at most.
+   */
+  beginSubnetSurvey(): (subnet: string) => Promise<readonly HostUse[]>;
   /** Asks the hosts of its network whether they still use a replica, and waits some seconds at most. */
   findUsers(
     replica: Endpoint,

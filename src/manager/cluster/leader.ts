@@ -95,6 +95,7 @@ import { Readiness } from "./nodes/readiness/readiness.ts";
 import { findUsers } from "./nodes/replica_users.ts";
 import { RuleCounter } from "./nodes/rule_counter.ts";
 import { SiteProofs } from "./nodes/site_proofs.ts";
+import { SubnetSurvey } from "./nodes/subnet_survey.ts";
 import { TrafficWatch } from "./nodes/traffic_watch.ts";
 import { makeBackup } from "./recovery/backup.ts";
 import { RejectedError } from "./rejected_error.ts";
@@ -139,6 +140,7 @@ export class Leader implements LeaderControl {
   readonly #questions: HostQuestions;
   readonly #proofs: SiteProofs;
   readonly #ruleCounter: RuleCounter;
+  readonly #subnetSurvey: SubnetSurvey;
   readonly #trials: DialTrials;
   readonly #admission: MemberAdmission;
   readonly #certifier: Certifier;
@@ -268,6 +270,11 @@ export class Leader implements LeaderControl {
         questions,
       }),
     );
+    this.#subnetSurvey = new SubnetSurvey({
+      ...options,
+      isReachable: (nodeId) => this.#isReachable(nodeId),
+      questions,
+    });
     this.#trials = this.#add(
       new DialTrials({
         ...options,
@@ -509,6 +516,10 @@ export class Leader implements LeaderControl {
     }, prefixesFor);
   }
 
+  beginSubnetSurvey(): (subnet: string) => Promise<readonly HostUse[]> {
+    return this.#subnetSurvey.begin();
+  }
+
   findUsers(replica: Endpoint, options?: Pick<DrainOrder, "resets">): ReturnType<typeof findUsers> {
     const { state } = this.#log;
     // The ingress ports lose a drained replica before its drain is called complete.
@@ -540,6 +551,7 @@ export class Leader implements LeaderControl {
     await this.#log.read();
     this.#member(nodeId);
     this.#checks.connected(nodeId);
+    this.#subnetSurvey.connected(nodeId);
     return this.#streams.open(nodeId, signal, pieces);
   }
 

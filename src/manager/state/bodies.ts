@@ -4,7 +4,7 @@ import { DURATIONS_MS, Level, OWN_LEVEL, SWITCHOVER_STEPS } from "../../protocol
 import { array, type Check, flag, integer, nullable, object, oneOf, text } from "./check.ts";
 import { deviceBodies } from "./devices/checks.ts";
 import { optionChangeChecks, optionChecks } from "./networks/options.ts";
-import { subnet } from "./networks/subnet.ts";
+import { avoid, subnet } from "./networks/subnet.ts";
 import { lastContact } from "./nodes/contacts.ts";
 import { namedRecord, newRecord } from "./records/checks.ts";
 import { rolloutBodies } from "./rollout/checks.ts";
@@ -140,6 +140,7 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
     { id, name: endpointName, labels, allowedNodes },
     {
       subnet: subnet(8, 29),
+      avoid,
       mtuBytes,
       unguardedNodes: nodeIds,
       internal: flag,
@@ -159,6 +160,7 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
       allowedNodesPatch: object({}, { ids: nodeIds, labels: labelsPatch }),
       keepsMulticast: flag,
       grow: flag,
+      avoid,
       secret: key32,
       giveUp: nodeIds,
       cancelEncryption: flag,

@@ -39,6 +39,7 @@ import { hostsOn } from "./nodes/sites.ts";
 import { networkMtuBytes, refusalOfVtep, type SizedNetwork } from "./nodes/underlay.ts";
 import type { Applied } from "./applied.ts";
 import { applyEntry, wouldChange } from "./apply_entry.ts";
+import { automaticPrefix, type PrefixNeed } from "./automatic_prefix.ts";
 import { needsTransit } from "./keys/transit.ts";
 import { withheldNetworks } from "./restrictions.ts";
 import { type NameClaim, nameHolders } from "./networks/endpoint_names.ts";
@@ -536,6 +537,11 @@ export class ClusterState {
       return {};
     });
     return { outcome, plan };
+  }
+
+  /** The prefix that the cluster would choose now, or null if the pool is exhausted. */
+  automaticPrefix(need: PrefixNeed, avoid: readonly string[]): string | null {
+    return automaticPrefix(this.#tables, need, avoid);
   }
 
   /** Whether a command would be accepted now, and would change something. It changes nothing. */

@@ -1,6 +1,7 @@
 /** What needs which format level. `protocol/levels.ts` has the levels, and the steps of an upgrade. */
 import { FORMER_MAX_ALIASES } from "../../base/mod.ts";
 import type {
+  Avoidance,
   Command,
   CommandBodies,
   CommandKind,
@@ -241,6 +242,12 @@ const DEVICE_COMMAND = [{ ...DEVICE_ACCESS, isIn: () => true }];
 
 const EPHEMERAL: Feature = { level: Level.tenants, what: "An ephemeral host" };
 
+const AVOIDANCE = {
+  level: Level.tenants,
+  what: "Avoiding a subnet that is in use",
+  isIn: ({ avoid }: Avoidance) => avoid !== undefined,
+};
+
 const ROLLOUT = [{ level: Level.fleets, what: "A rollout", isIn: () => true }];
 const EARLIER_ROLLOUT: Feature = { level: Level.unattended, what: "An earlier rollout" };
 const TRANSIT = [{ level: Level.sites, what: "A transit key", isIn: () => true }];
@@ -306,7 +313,7 @@ const COMMAND_FEATURES: {
   "rollout.settle": ROLLOUT,
   "release-keys.add": ROLLOUT,
   "release.withdraw": [{ level: Level.unattended, what: "A withdrawal", isIn: () => true }],
-  "devices.enable": DEVICE_COMMAND,
+  "devices.enable": [...DEVICE_COMMAND, AVOIDANCE],
   "devices.disable": DEVICE_COMMAND,
   "device.add": DEVICE_COMMAND,
   "device.renew": [...DEVICE_COMMAND, {
@@ -356,7 +363,7 @@ const COMMAND_FEATURES: {
   "transit.close": TRANSIT,
   "transit.rotate": TRANSIT,
   "transit.retire": TRANSIT,
-  "network.create": [POD_RANGE, UNDERSCORE, ...OPTIONS],
+  "network.create": [POD_RANGE, UNDERSCORE, ...OPTIONS, AVOIDANCE],
   "network.step": [{ ...SWITCHOVER, isIn: () => true }],
   "network.update": [
     {
@@ -373,6 +380,7 @@ const COMMAND_FEATURES: {
       ...NETWORK_OPTIONS.addedSubnets,
       isIn: ({ grow }) => grow !== undefined,
     },
+    AVOIDANCE,
     {
       ...PATCH,
       isIn: ({ labelsPatch, allowedNodesPatch, keepsMulticast }) =>
@@ -391,6 +399,7 @@ const COMMAND_FEATURES: {
     { ...PUBLIC_RULE, isIn: ({ rules = [] }) => rules.some(namesPublic) },
     { ...SINGLE_LABEL, isIn: ({ rules = [] }) => rules.some(namesSingleLabel) },
     { ...SERVICE_OPTION, isIn: ({ services = [] }) => services.some(hasLaterOptions) },
+    AVOIDANCE,
     {
       level: Level.tenants,
       what: "An exclusive set",

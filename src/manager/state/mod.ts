@@ -27,6 +27,7 @@ export { isAllowed } from "./networks/allowed.ts";
 export { type Applied, type ChangeSet, NOTHING_CHANGED } from "./applied.ts";
 export { awaitsAutolock } from "./authority/autolock.ts";
 export { setsOf } from "./spec/ownership.ts";
+export type { PrefixNeed } from "./automatic_prefix.ts";
 export { ClusterState } from "./cluster_state.ts";
 export { StateDecodeError, type StateDecodeErrorCode } from "./decode_error.ts";
 export { decodeEntry, encodeEntry, versionAt } from "./entry.ts";

@@ -97,6 +97,8 @@ export interface DeviceCommands {
   readonly "devices.enable": Partial<DeviceSettings> & Pick<DeviceGateway, "networkId" | "keys"> & {
     readonly nodeId?: Id;
     readonly newKey?: boolean;
+    /** As in `network.create`, for an automatic range. */
+    readonly avoid?: readonly string[];
     /** Names of the devices whose access ends if the tunnel moves, because the old host has blocked them. */
     readonly expire?: readonly string[];
     readonly ifRevision?: number;

@@ -400,7 +400,7 @@ export const networkView = named(
     ],
     warnings: [
       z.array(z.string()).optional(),
-      "Traffic that the change may interrupt. Present only in responses to a `PATCH`.",
+      "Traffic that the change may interrupt. Present only in responses to a `POST` or `PATCH`.",
     ],
     addresses: [
       shape({

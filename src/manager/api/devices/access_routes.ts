@@ -26,6 +26,7 @@ import {
 import type { LeaderControl, View } from "../control.ts";
 import { pageOf } from "../page.ts";
 import { requireUnused } from "../routes/closing.ts";
+import { adviseSubnets } from "../subnets/advice.ts";
 import { adviseBlock, confirmTunnel, HOST_TIMEOUT_MS } from "./confirmation.ts";
 import { type Blocks, findBlocks } from "./statuses.ts";
 import { DeviceViews, NETWORK_IN_PATH } from "./views.ts";
@@ -64,7 +65,7 @@ const enable = clusterRoute({
     const found = new Found(await leader.read(), call);
     const { id: networkId } = found.must(found.network(call.param, NETWORK_IN_PATH).object);
     const { node, publicHost, port, range, cover, newKey } = call.body;
-    const body = {
+    const asked = {
       networkId,
       keys: leader.newWireGuardKeys(),
       ...(node !== undefined &&
@@ -75,6 +76,8 @@ const enable = clusterRoute({
       ...(cover && { cover }),
       ...(newKey && { newKey }),
     };
+    const { fields } = await adviseSubnets(call, { kind: "devices.enable", body: asked });
+    const body = { ...asked, ...fields };
     if (call.context.answered === undefined) await preflight(call, body);
     const blocks = await blocksLeftBehind(leader, body);
     const oldPort = leader.peek().state.devices.get(networkId)?.gateway.port;

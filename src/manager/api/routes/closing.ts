@@ -24,7 +24,7 @@ export interface Closing {
   readonly prefixesFor?: (nodeId: Id) => readonly ClosingPrefix[];
 }
 
-/** What hosts may close for a new network. The pool belongs to the cluster, so the leader asks no host about a subnet in it. */
+/** What hosts may close for a new network. A subnet inside the pool is never refused: see `subnets/advice.ts`. */
 export function closingOf(
   { subnet, addedSubnets = [], kubernetes }: Pick<
     CommandBodies["network.create"],

@@ -55,6 +55,7 @@ import {
   newOptionsOf,
   withNodeIds,
 } from "../spec/network_request.ts";
+import { adviseSubnets } from "../subnets/advice.ts";
 import { requireHarmlessSkip, switchoverWarnings } from "../switchover/risks.ts";
 import { askedBy } from "../written_back.ts";
 import { closingOf, closingOfGrowth, listClosingPrefixes, requireUnused } from "./closing.ts";
@@ -109,12 +110,18 @@ const createNetwork = clusterRoute({
       command: { kind: "network.create", body },
       prefixes: closingOf(body, state.settings.addressPool),
     });
+    const advice = await adviseSubnets(call, { kind: "network.create", body });
     const outcome = await control.leader().createNetwork({
       ...originOf(call),
-      network: { ...body, ...encryption },
+      network: { ...body, ...advice.fields, ...encryption },
     });
     const network = valueOf("network.create", doneOf(outcome, { found, fieldOf: fieldOfCreation }));
-    return { ...answerOf(network, state), location: `/v1/networks/${network.id}` };
+    const warnings = advice.warningsFor(network);
+    return {
+      body: { ...viewOf(network, state, []), ...(warnings.length > 0 && { warnings }) },
+      revision: network.revision,
+      location: `/v1/networks/${network.id}`,
+    };
   },
 });
 
@@ -259,19 +266,22 @@ const updateNetwork = clusterRoute({
         ...(patch.cancelEncryption && { cancelEncryption: true }),
         ...changesOf(withNodeIds({ ...intervalIn(patch), ...patch }, found)),
       };
-      const body = found.mergesInState ? { ...update, ...found.revisionAsked() } : {
+      const asked = found.mergesInState ? { ...update, ...found.revisionAsked() } : {
         ...mergeNetworkUpdate(object ?? { labels: {}, allowedNodes: "any" }, update),
         ...found.revisionFor(object),
       };
       await requireUnused(call, {
-        command: { kind: "network.update", body },
+        command: { kind: "network.update", body: asked },
         prefixes: closingOfGrowth(view.state, object, patch.addedSubnets),
       });
+      const advice = await adviseSubnets(call, { kind: "network.update", body: asked });
+      const body = { ...asked, ...advice.fields };
       const names = { found, fieldOf: idFromPath };
       const value = patch.encrypted && (!object?.keys || object.switchover?.isCancelled)
         ? doneOf(await call.context.control.leader().encryptNetwork(originOf(call), body), names)
         : await submit(call, { kind: "network.update", body }, names);
       const network = valueOf("network.update", value);
+      warnings.push(...advice.warningsFor(network));
       return {
         body: { ...liveViewOf(network, view), ...(warnings.length > 0 && { warnings }) },
         revision: network.revision,

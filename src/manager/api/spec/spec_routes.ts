@@ -23,6 +23,7 @@ import {
 } from "../routes/closing.ts";
 import { mayBeShared, refuseTakeover, sharingWarning } from "./set_warnings.ts";
 import { putOf, specOf } from "./spec_form.ts";
+import { adviseSubnets } from "../subnets/advice.ts";
 import { switchoverWarnings } from "../switchover/risks.ts";
 import { warningsOf } from "./spec_warnings.ts";
 
@@ -107,7 +108,7 @@ const putSpec = clusterRoute({
       );
     }
     const tag = network === undefined ? 0 : state.tagOf(network, "spec");
-    const put: NetworkPut = {
+    const asked: NetworkPut = {
       ...putOf(call.body, found),
       newId: newId ?? control.newId(),
       ...(set !== undefined && { set }),
@@ -117,7 +118,9 @@ const putSpec = clusterRoute({
       ...existenceAsked(call.request, tag),
       ...found.tagAsked(),
     };
-    if (network && force !== "true") refuseTakeover(network, put);
+    if (network && force !== "true") refuseTakeover(network, asked);
+    const advice = await adviseSubnets(call, { kind: "network.put", body: asked });
+    const put = { ...asked, ...advice.fields };
     const closing = closingBy(state, put);
     const growth = { prefixes: closingOfGrowth(state, network, put.addedSubnets) };
     const tried = dryRun === "true" || closing.prefixes.length + growth.prefixes.length > 0 ||
@@ -135,7 +138,9 @@ const putSpec = clusterRoute({
       "network.put",
       doneOf(outcome, { found, fieldOf }),
     );
+    const written = isDryRun ? tried.network : state.networkByName(name);
     const warnings = [
+      ...advice.warningsFor(written).map((message) => ({ field: "/subnet", message })),
       ...sharing === null ? [] : [{ field: "/name", message: sharing }],
       ...risks.map((message) => ({ field: "/encrypted", message })),
       ...isDryRun && tried.network ? warningsOf(state, tried.network, put) : [],

@@ -90,6 +90,8 @@ export class TestControl implements Control, LeaderControl {
   counts: NetworkCounts = { allowed: {}, refused: [], refusedCount: 0, uncounted: [] };
   /** What the hosts would lose. */
   survey: (prefixesFor: (nodeId: Id) => readonly ClosingPrefix[]) => readonly HostUse[] = () => [];
+  /** What the hosts use in and around a subnet of a pool. */
+  usesAround: (subnet: string) => readonly HostUse[] = () => [];
   /** Secrets that were drawn. */
   readonly secrets: string[] = [];
   readonly managerId: Id;
@@ -381,6 +383,10 @@ export class TestControl implements Control, LeaderControl {
     prefixesFor: (nodeId: Id) => readonly ClosingPrefix[],
   ): Promise<readonly HostUse[]> {
     return Promise.resolve(this.survey(prefixesFor));
+  }
+
+  beginSubnetSurvey(): (subnet: string) => Promise<readonly HostUse[]> {
+    return (subnet) => Promise.resolve(this.usesAround(subnet));
   }
 
   answered(nodeId: Id, kind: QuestionKind, report: ReportOf<QuestionKind>): void {

@@ -13,7 +13,7 @@ import {
   pattern,
   text,
 } from "../check.ts";
-import { subnet } from "../networks/subnet.ts";
+import { avoid, subnet } from "../networks/subnet.ts";
 import { rejectValue } from "../rejected.ts";
 import { id, name, overlayAddress, prefix, revision, time } from "../validate.ts";
 
@@ -83,6 +83,7 @@ export const deviceBodies: {
     ...condition,
     nodeId: id,
     newKey: flag,
+    avoid,
     expire: array(named.name, 1, Infinity),
   }),
   "devices.disable": object({ networkId: id }, { ...condition, force: flag }),

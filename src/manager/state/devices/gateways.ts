@@ -1,5 +1,5 @@
 /** Enables and disables devices on a network. */
-import { type Id, isSameJson, present } from "../../../base/mod.ts";
+import { Cidr, type Id, isSameJson, present } from "../../../base/mod.ts";
 import type { CommandBodies, DeviceGateway, Network, Node } from "../../../model/mod.ts";
 import { DEVICES, Level } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
@@ -144,7 +144,7 @@ export function planGateway(tables: Tables, body: Enable): EnablePlan {
 function newGateway(
   tables: Tables,
   network: Network,
-  { publicHost, range, keys, nodeId }: Enable,
+  { publicHost, range, keys, nodeId, avoid }: Enable,
 ): DeviceGateway {
   if (publicHost === undefined) {
     rejectValue(
@@ -162,7 +162,7 @@ function newGateway(
     networkId: network.id,
     publicHost,
     port,
-    range: range === undefined ? automaticRange(tables) : checkedRange(tables, range),
+    range: range === undefined ? automaticRange(tables, avoid) : checkedRange(tables, range),
     cover: [],
     keys,
     endpointId: "",
@@ -179,18 +179,19 @@ function checkedRange(tables: Tables, range: string): string {
   return chosenSubnet(tables, range, "/range");
 }
 
-function automaticRange(tables: Tables): string {
+/** The lowest free device range. @throws {Rejected} */
+export function automaticRange(tables: Tables, avoid: readonly string[] = []): string {
   const pool = ipv4Prefix(DEVICES.pool);
   for (let offset = 0; offset < prefixSize(pool.length); offset += prefixSize(RANGE_LENGTH)) {
+    const range = formatIpv4Prefix({ start: pool.start + offset, length: RANGE_LENGTH });
+    if (avoid.some((prefix) => Cidr.parse(prefix).overlaps(Cidr.parse(range)))) continue;
     try {
-      return checkedRange(
-        tables,
-        formatIpv4Prefix({ start: pool.start + offset, length: RANGE_LENGTH }),
-      );
+      return checkedRange(tables, range);
     } catch (error) {
       if (!(error instanceof Rejected)) throw error;
     }
   }
+  if (avoid.length > 0) return automaticRange(tables);
   reject(
     "pool-exhausted",
     `No /${RANGE_LENGTH} of ${DEVICES.pool} is free. Choose a device range with --range`,

@@ -10,7 +10,7 @@ import { lowestFreeSubnet } from "./ipam.ts";
 import {
   formatIpv4Prefix,
   type Ipv4Prefix,
-  type PrefixIndex,
+  PrefixIndex,
   prefixSize,
   toIpv4Prefix,
 } from "./prefix_index.ts";
@@ -19,7 +19,11 @@ import {
 export const MAX_ADDED_SUBNETS = 15;
 
 /** The lowest free subnet of the pool. That of a pod network has about one address for each prefix of its pod range. */
-export function automaticSubnet(tables: Tables, kubernetes: KubernetesRanges | undefined): string {
+export function automaticSubnet(
+  tables: Tables,
+  kubernetes: KubernetesRanges | undefined,
+  avoid: readonly string[] = [],
+): string {
   const { addressPool, subnetPrefixLength: usual } = tables.requireCluster().settings;
   const pool = toIpv4Prefix(Cidr.parse(addressPool));
   const nodes = kubernetes === undefined ? 1 : podPrefixesOf(kubernetes.podRange).count;
@@ -37,23 +41,29 @@ export function automaticSubnet(tables: Tables, kubernetes: KubernetesRanges | u
     length: subnetPrefixLength,
     from: found?.start ?? pool.start + prefixSize(pool.length),
   };
-  return formatIpv4Prefix(found ?? subnetOverRoutes(tables, pool, subnetPrefixLength));
+  const avoided = indexOf(avoid);
+  if (found === null) {
+    return formatIpv4Prefix(subnetOverRoutes(tables, pool, subnetPrefixLength, avoided));
+  }
+  // The saved position must not pass an avoided subnet: a manager that has just restarted would find it.
+  const taken = [tables.subnets, tables.hostPrefixes, avoided];
+  return formatIpv4Prefix(lowestFreeSubnet(pool, subnetPrefixLength, taken, found.start) ?? found);
 }
 
 /** The added subnets of a network after a command. @throws {Rejected} when a new one is not free */
 export function addedSubnetsAfter(
   tables: Tables,
   network: Pick<Network, "name" | "subnet" | "addedSubnets">,
-  { addedSubnets: asked = [], grow }: Pick<
+  { addedSubnets: asked = [], grow, avoid }: Pick<
     CommandBodies["network.update"],
-    "addedSubnets" | "grow"
+    "addedSubnets" | "grow" | "avoid"
   >,
 ): readonly string[] {
   const [all, field] = [[...subnetsOf(network)], "/addedSubnets"];
   for (
     const subnet of [
       ...new Set(asked).difference(new Set(network.addedSubnets)),
-      ...grow ? [nextSubnet(tables, network)] : [],
+      ...grow ? [nextSubnet(tables, network, avoid)] : [],
     ]
   ) {
     const own = all.find((one) => Cidr.parse(one).overlaps(Cidr.parse(subnet)));
@@ -69,26 +79,42 @@ export function addedSubnetsAfter(
 }
 
 /** At least doubles a network, so that few subnets are enough. A pool without that room gives its largest part. */
-function nextSubnet(tables: Tables, network: WithSubnets): string {
+export function nextSubnet(
+  tables: Tables,
+  network: WithSubnets,
+  avoid: readonly string[] = [],
+): string {
   const { addressPool, subnetPrefixLength: usual } = tables.requireCluster().settings;
   const pool = toIpv4Prefix(Cidr.parse(addressPool));
-  for (
-    let length = Math.max(pool.length, Math.min(usual, Math.clz32(capacityOf(network))));
-    length <= usual;
-    length++
-  ) {
-    const found = lowestFreeSubnet(pool, length, [tables.subnets, tables.hostPrefixes], pool.start);
-    if (found !== null) return formatIpv4Prefix(found);
+  const shortest = Math.max(pool.length, Math.min(usual, Math.clz32(capacityOf(network))));
+  const [taken, avoided] = [[tables.subnets, tables.hostPrefixes], indexOf(avoid)];
+  for (const obstacles of [[...taken, avoided], taken]) {
+    for (let length = shortest; length <= usual; length++) {
+      const found = lowestFreeSubnet(pool, length, obstacles, pool.start);
+      if (found !== null) return formatIpv4Prefix(found);
+    }
   }
-  return formatIpv4Prefix(subnetOverRoutes(tables, pool, Math.max(pool.length, usual)));
+  return formatIpv4Prefix(subnetOverRoutes(tables, pool, Math.max(pool.length, usual), avoided));
+}
+
+function indexOf(prefixes: readonly string[]): PrefixIndex {
+  const index = new PrefixIndex();
+  for (const prefix of prefixes) index.add(toIpv4Prefix(Cidr.parse(prefix)), "");
+  return index;
 }
 
 /** A subnet that overlaps only routes which are not binding. */
-function subnetOverRoutes(tables: Tables, pool: Ipv4Prefix, length: number): Ipv4Prefix {
+function subnetOverRoutes(
+  tables: Tables,
+  pool: Ipv4Prefix,
+  length: number,
+  avoided: PrefixIndex,
+): Ipv4Prefix {
   const { settings } = tables.requireCluster();
   const { addressPool } = settings;
   const binding = bindingPrefixes(tables.nodes.values(), settings);
-  const found = lowestFreeSubnet(pool, length, [tables.subnets, binding], pool.start);
+  const found = lowestFreeSubnet(pool, length, [tables.subnets, binding, avoided], pool.start) ??
+    lowestFreeSubnet(pool, length, [tables.subnets, binding], pool.start);
   if (found !== null) return found;
   const unused = lowestFreeSubnet(pool, length, [tables.subnets], pool.start);
   const obstacle = unused === null ? null : obstacleOf(tables, binding, unused);

@@ -41,7 +41,7 @@ export const createNetwork = (
   requireMembers(tables, body);
   const { kubernetes } = body;
   const subnet = body.subnet === undefined
-    ? automaticSubnet(tables, kubernetes)
+    ? automaticSubnet(tables, kubernetes, body.avoid)
     : chosenSubnet(tables, body.subnet);
   if (kubernetes !== undefined) requireFreeRanges(tables, kubernetes, subnet);
   const options = optionsAfter(

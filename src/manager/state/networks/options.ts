@@ -58,7 +58,7 @@ export const optionChangeChecks = {
 export function optionsAfter(
   tables: Tables,
   before: NetworkOptions & Pick<Network, "name" | "subnet" | "kubernetes">,
-  body: Pick<CommandBodies["network.update"], "grow" | "ipv6" | keyof NetworkOptions>,
+  body: Pick<CommandBodies["network.update"], "grow" | "avoid" | "ipv6" | keyof NetworkOptions>,
 ): NetworkOptions {
   const changes = optionChangesOf(body);
   const getsBorder = !hasBorder(before) && hasBorder(changes) && tables.level >= Level.spokes;

@@ -1,5 +1,6 @@
 import { Cidr } from "../../../base/mod.ts";
-import type { Check } from "../check.ts";
+import { MAX_AVOIDED } from "../../../protocol/mod.ts";
+import { array, type Check } from "../check.ts";
 import { rejectValue } from "../rejected.ts";
 import { prefix } from "../validate.ts";
 
@@ -34,6 +35,16 @@ export function subnet(shortest: number, longest: number): Check<string> {
     return checked.toString();
   };
 }
+
+/** The prefixes that an automatic subnet avoids. */
+export const avoid: Check<readonly string[]> = array(
+  (value, at) => {
+    const checked = prefix(value, at);
+    return checked.includes(":") ? rejectValue(at, "This must be an IPv4 prefix") : checked;
+  },
+  1,
+  MAX_AVOIDED,
+);
 
 /** Where workloads can have IPv6 addresses: global unicast (RFC 4291) and unique local (RFC 4193). */
 const USABLE_6 = [Cidr.parse("2000::/3"), Cidr.parse("fd00::/8")];

@@ -4,7 +4,7 @@ import type { NetworkPut, SettingName, SpecLists } from "../../../model/mod.ts";
 import { MAX_ROUTES, MAX_RULES, MAX_SERVICES, MAX_STANDBYS } from "../../../protocol/mod.ts";
 import { array, type Check, flag, nullable, object } from "../check.ts";
 import { optionChangeChecks } from "../networks/options.ts";
-import { subnet } from "../networks/subnet.ts";
+import { avoid, subnet } from "../networks/subnet.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import { kubernetesRanges, routePrefix } from "../routes/checks.ts";
 import { terms } from "../rules/checks.ts";
@@ -71,6 +71,7 @@ const fields = {
 
 const anyPut = object({ name: endpointName, newId: id }, {
   ...fields,
+  avoid,
   secret: key32,
   set: name,
   exclusive: flag,

@@ -142,6 +142,7 @@ const create = command("create", {
       : agent.createNetwork(request, { force }));
     print(ports, format, network, (columns) =>
       formatNetwork(network, new Map(), columns));
+    for (const warning of network.warnings ?? []) note(ports, warning);
     for (const warning of labelWarnings(network, labels)) note(ports, warning);
     if (kubernetes) note(ports, `On each Kubernetes node, run: agent kubernetes enable ${name}`);
     if (encrypted && !internal) {

@@ -198,6 +198,10 @@ export const update = command("update", {
     ) {
       warnOfRules(ports, (await agent.rules(view.id)).items.flatMap(({ warnings }) => warnings));
     }
+    for (const warning of changed.warnings ?? []) {
+      // The others were printed before the change.
+      if (changed.addedSubnets?.some((subnet) => warning.startsWith(subnet))) note(ports, warning);
+    }
     if (hasGrown) await warnOfGrowth(ports, agent, view, options);
     return EXIT_CODES.ok;
   },

@@ -265,6 +265,8 @@ async function planPuts({ ports, agent, path, file, force, namesakes }: Job): Pr
     const all = [...namesake ? [{ field: "/name", message: namesake }] : [], ...warnings];
     const placed = ({ field, message }: (typeof all)[number]): string =>
       `${placeOf(path, file.lineOf(`/networks/${at}${field}`))}: ${message}`;
+    // `warnOfSwitchover` prints those about encryption, before the change.
+    const shown = all.filter(({ field }) => field !== "/encrypted").map(placed);
     steps.push({
       sharing: all.filter(({ field }) => field === "/name").map(placed),
       difference: {
@@ -272,10 +274,14 @@ async function planPuts({ ports, agent, path, file, force, namesakes }: Job): Pr
         action,
         changes,
         kept,
-        // `warnOfSwitchover` prints those about encryption, before the change.
-        warnings: all.filter(({ field }) => field !== "/encrypted").map(placed),
+        warnings: shown,
       },
-      run: () => agent.putNetworkSpec(spec, options, { ifRevision: tag }).catch(withLine),
+      run: async () => {
+        const done = await agent.putNetworkSpec(spec, options, { ifRevision: tag }).catch(withLine);
+        // An automatic subnet can differ from that of the dry run.
+        const late = done.warnings?.filter(({ field }) => field === "/subnet").map(placed) ?? [];
+        shown.push(...late.filter((warning) => !shown.includes(warning)));
+      },
     });
     noteProgress(ports, "Checked", steps.length, networks.length);
   }
