@@ -14,7 +14,7 @@
  */
 import { type Clock, Slicer } from "../base/mod.ts";
 import type { Host } from "./access/mod.ts";
-import { BorderPart } from "./border/mod.ts";
+import { type AskDocker, BorderPart, DockerSendersPart } from "./border/mod.ts";
 import { BurstPart } from "./bursts/mod.ts";
 import { ECHO_TABLE } from "./check/mod.ts";
 import type { FarSide } from "./far/mod.ts";
@@ -73,6 +73,12 @@ const PHASES = [
 /** The parts of each phase, in their order. */
 type Phases = Readonly<Record<typeof PHASES[number], readonly KernelPart[]>>;
 
+/** What a {@linkcode HostKernel} learns from other parts of the agent. */
+interface KernelSources {
+  readonly gatewayProbe?: Promise<string>;
+  readonly askDocker?: AskDocker;
+}
+
 /** The overlay networks in one host's kernel, as a list of parts. */
 export class HostKernel {
   readonly slicer: Slicer;
@@ -98,7 +104,7 @@ export class HostKernel {
     keys: KeyRing,
     names: NameService | null,
     onWork: () => void,
-    gatewayProbe?: Promise<string>,
+    { gatewayProbe, askDocker = () => Promise.resolve(new Map()) }: KernelSources = {},
   ) {
     const slicer = this.slicer = new Slicer(clock);
     const expect = (name: string) => this.#expect(name);
@@ -149,6 +155,7 @@ export class HostKernel {
     const subnets = this.subnets = new SubnetPart({ ...ofHost, connection, support, family: 4 });
     const subnets6 = new SubnetPart({ ...ofHost, connection, support, family: 6 });
     const hostNamespace = new HostNamespace({ ...ofHost, connection, clock });
+    const dockerSenders = new DockerSendersPart({ ...ofHost, clock, askDocker });
     const hostRules = new HostNamespacePart(hostNamespace, { host, support, subnets });
     const interfaces = new HostInterfacePart({
       ...ofHost,
@@ -171,7 +178,7 @@ export class HostKernel {
     });
     const rules = new RulesPart({ host, sandboxes, slicer, support, onNews: onChange });
     this.rules = rules;
-    const border = this.border = new BorderPart({ ...ofHost, clock });
+    const border = this.border = new BorderPart({ ...ofHost, clock, senders: dockerSenders });
     const services = new ServicesPart({ host, sandboxes, slicer, names, onNews: onChange });
     this.services = services;
     const farMembers = new FarMembersPart(farSide, { ...ofHost, support });
@@ -193,7 +200,9 @@ export class HostKernel {
         subnets6,
         subnets6.table,
         interfaces.beforeTable,
+        dockerSenders.finder,
         hostRules,
+        dockerSenders,
         interfaces.afterTable,
         interfaces.arpTable,
         tracking,

@@ -51,6 +51,7 @@ export {
   SANDBOX_PREFIX,
   sandboxName,
 } from "./round/mod.ts";
+export type { AskDocker } from "./border/mod.ts";
 export { buildDesired, deviceEndpointsOf } from "./build/mod.ts";
 export type {
   FrameChannel,

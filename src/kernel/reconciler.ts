@@ -9,7 +9,7 @@ import {
 } from "../base/mod.ts";
 import type { DrainOrder, Fault, ReplicaUse, RuleCounts } from "../model/mod.ts";
 import type { Host } from "./access/mod.ts";
-import type { BorderFile, NameGate } from "./border/mod.ts";
+import type { AskDocker, BorderFile, NameGate } from "./border/mod.ts";
 import { HostKernel } from "./host_kernel.ts";
 import { type KeyRing, NO_KEYS } from "./ipsec/mod.ts";
 import type { NameService } from "./parts/mod.ts";
@@ -34,6 +34,8 @@ export interface ReconcilerOptions {
   readonly names?: NameService;
   /** A call of `probeGateway` that was begun already; absent: the first round begins one. */
   readonly gatewayProbe?: Promise<string>;
+  /** Finds the addresses of containers on Docker's bridge. Absent: none is ever found. */
+  readonly askDocker?: AskDocker;
   /** Gets problems and repairs. */
   readonly logger: Logger;
   /** Called, from the event loop, each time the result has changed. */
@@ -103,9 +105,9 @@ export class Reconciler {
     this.#clock = options.clock;
     this.#logger = options.logger;
     this.#onResult = options.onResult ?? (() => {});
-    const { host, clock, keys, names = null, gatewayProbe } = options;
+    const { host, clock, keys, names = null } = options;
     const onWork = () => this.#wake();
-    this.#kernel = new HostKernel(host, clock, keys ?? NO_KEYS, names, onWork, gatewayProbe);
+    this.#kernel = new HostKernel(host, clock, keys ?? NO_KEYS, names, onWork, options);
   }
 
   /** The newest result. */

@@ -82,6 +82,10 @@ export interface FaultArguments {
   "no-echo": "reason";
   /** The kernel has not loaded `br_netfilter`, so containers reach each other on the bridge that is the subject. */
   "bridge-unfiltered": never;
+  /** The kernel refuses the table that checks the senders on `docker_gwbridge`. */
+  "docker-senders-unchecked": "reason";
+  /** dockerd has not told the addresses that the container that is the subject has on `docker_gwbridge`. */
+  "container-unverified": never;
   /** The host has pods, and its kernel has not loaded `br_netfilter`. */
   "no-bridge-netfilter": never;
   /** The host's kernel has no IPv6, so its workloads on these networks have only IPv4. */

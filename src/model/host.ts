@@ -408,3 +408,11 @@ export interface OfflineOutlook {
   /** What would not work. */
   readonly risks: readonly OfflineRisk[];
 }
+
+/** What Docker has given a container on its bridge `docker_gwbridge`. */
+export interface BridgeAddresses {
+  /** In lower case: `02:42:ac:12:00:02`. */
+  readonly mac: string;
+  /** Without prefix lengths. The bridge has IPv6 only if an administrator has created it so. */
+  readonly ips: readonly string[];
+}

@@ -187,6 +187,26 @@ export const PACKET_FAULTS = {
       command: `${ssh}modprobe br_netfilter`,
     }),
   },
+  "docker-senders-unchecked": {
+    notice: ({ host, reason }) => ({
+      subject: "kernel",
+      tone: "bad",
+      title: `Docker containers on ${host} can take each other's traffic`,
+      text: `The kernel cannot check source addresses on docker_gwbridge (${reason}). The check ` +
+        "needs a kernel built with CONFIG_NF_TABLES_BRIDGE. Until then, run untrusted " +
+        "containers with --cap-drop NET_RAW and without NET_ADMIN.",
+    }),
+  },
+  "container-unverified": {
+    notice: ({ host, subject, ssh }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `The source addresses of ${subject} on ${host} are not fully checked`,
+      text: "dockerd has not reported the container's address on docker_gwbridge. Check that " +
+        "dockerd is running. If it does not list the container there, restart the container.",
+      command: `${ssh}docker network inspect docker_gwbridge`,
+    }),
+  },
   "no-bridge-netfilter": {
     notice: ({ host, ssh }) => ({
       subject: "kernel",

@@ -1,6 +1,7 @@
 import { Cidr, type Id } from "../../base/mod.ts";
 import type { KeyRing } from "../../kernel/ipsec/mod.ts";
 import {
+  type AskDocker,
   buildDesired,
   type Desired,
   deviceEndpointsOf,
@@ -58,13 +59,14 @@ export class ReconciledOverlay implements Overlay {
   readonly #beforeTunnels: ((paths: readonly string[]) => void) | undefined;
   readonly #origins = new WeakMap<Desired, Origin>();
   readonly #lacksIpv6: boolean;
+  #askDocker: AskDocker = () => Promise.resolve(new Map());
   #status = NOTHING;
   /** The result that the status was made from. Each status causes a report. */
   #taken: ReconcileResult | null = null;
 
   /** Creates the reconciler. Calls `onStatus` with each new status. */
   constructor(
-    options: Omit<ReconcilerOptions, "onResult" | "keys" | "names"> & {
+    options: Omit<ReconcilerOptions, "onResult" | "keys" | "names" | "askDocker"> & {
       readonly keys: KeyRing;
       /** Gets the names of each projection. */
       readonly names?: LastingNames;
@@ -89,7 +91,11 @@ export class ReconciledOverlay implements Overlay {
     this.#beforeChange = options.beforeChange;
     this.#beforeTunnels = options.beforeTunnels;
     this.#lacksIpv6 = !hasIpv6(options.host);
-    this.#reconciler = new Reconciler({ ...options, onResult: (result) => this.#take(result) });
+    this.#reconciler = new Reconciler({
+      ...options,
+      askDocker: (paths) => this.#askDocker(paths),
+      onResult: (result) => this.#take(result),
+    });
     this.#names?.useGate(this.#reconciler.nameGate);
     if (this.#names) this.#reconciler.useBorderFile(this.#names.borderFile);
     if (options.files) this.devices.useFile(new JsonFile(options.files, DEVICES_FILE));
@@ -139,6 +145,11 @@ export class ReconciledOverlay implements Overlay {
   /** What the rules of a network have counted here. */
   ruleCounts(networkId: Id): Promise<RuleCounts | null> {
     return this.#reconciler.ruleCounts(networkId);
+  }
+
+  /** Has the sender check ask this for the addresses of containers on Docker's bridge. */
+  useDocker(ask: AskDocker): void {
+    this.#askDocker = ask;
   }
 
   /** As `Reconciler.hideSubnet`. */

@@ -1,7 +1,7 @@
 import { Cidr, type Clock, type Id, IpAddress, messageOf } from "../../base/mod.ts";
-import type { AttachmentInterface, EndpointNames } from "../../model/mod.ts";
+import type { AttachmentInterface, BridgeAddresses, EndpointNames } from "../../model/mod.ts";
 import type { ContainerView } from "./container_view.ts";
-import { type DockerNetwork, engine, hasRestartPolicy } from "./engine.ts";
+import { dockerdRuns, type DockerNetwork, engine, hasRestartPolicy } from "./engine.ts";
 import type { FirstNetworks } from "./compose/first_networks.ts";
 import { CONTAINER_PREFIX, dockerAttachments, type DockerHost, hasCode } from "./host.ts";
 import { endpointNames } from "./identity.ts";
@@ -11,6 +11,8 @@ import type { RestartingContainer } from "./restarting.ts";
 
 /** How long an attachment waits for its container. dockerd repeats a call for at most 30 s. */
 const JOIN_MS = 60_000;
+/** Docker's network for egress and published ports. Its bridge has the same name. */
+const GATEWAY_NETWORK = "docker_gwbridge";
 
 /** An endpoint as dockerd has it. */
 interface Member {
@@ -132,6 +134,33 @@ export class Containers {
       throw error;
     }
   }
+}
+
+/**
+ * The addresses on `docker_gwbridge` of the containers whose namespaces are at these paths. It inspects only networks: dockerd
+ * does not answer about a container that is starting, and leaves this bridge out of that answer.
+ */
+export async function findBridgeAddresses(
+  host: Pick<DockerHost, "attachments" | "network">,
+  paths: readonly string[],
+): Promise<ReadonlyMap<string, BridgeAddresses>> {
+  const found = new Map<string, BridgeAddresses>();
+  if (!dockerdRuns()) return found;
+  const wanted = new Set<string | null>(paths);
+  const attachments = dockerAttachments(host).filter(({ netns }) => wanted.has(netns));
+  const [members, bridge] = await Promise.all([
+    findMembers(host, attachments.flatMap(({ interfaces }) => interfaces)),
+    engine.network(GATEWAY_NETWORK),
+  ]);
+  for (const { container, netns } of attachments) {
+    const port = bridge?.Containers?.[members.get(container ?? "")?.containerId ?? ""];
+    if (netns === null || !port?.MacAddress) continue;
+    const ips = [port.IPv4Address, port.IPv6Address].flatMap((one) =>
+      one ? [one.replace(/\/.*/, "")] : []
+    );
+    if (ips.length > 0) found.set(netns, { mac: port.MacAddress.toLowerCase(), ips });
+  }
+  return found;
 }
 
 /** Null: dockerd does not tell the names yet. */

@@ -11,7 +11,7 @@ import {
 import { systemClock } from "../../lib/sys/mod.ts";
 import type { DockerStatus } from "../../model/mod.ts";
 import { hasBorder } from "../../protocol/mod.ts";
-import { inTime } from "../dataplane/mod.ts";
+import { inTime, type ReconciledOverlay } from "../dataplane/mod.ts";
 import {
   type DockerMasquerade,
   type HostAgent,
@@ -20,6 +20,7 @@ import {
   type Overlay,
 } from "../mod.ts";
 import type { ContainerView } from "./container_view.ts";
+import { findBridgeAddresses } from "./containers.ts";
 import { FIRST_NETWORKS_FILE } from "./compose/first_networks.ts";
 import type { ContainerResolvers, DockerHost, NewNetwork } from "./host.ts";
 import { DockerPlugin, type DockerPluginOptions, removeFromDocker } from "./plugin.ts";
@@ -37,7 +38,10 @@ const trial = z.object({ subnet: z.string(), subnet6: z.string().exactOptional()
 /** What a {@linkcode DockerSetting} works with. */
 export interface DockerSettingOptions {
   readonly agent: HostAgent;
-  readonly overlay: Pick<Overlay, "settled"> & Pick<DockerHost, "hideSubnet">;
+  readonly overlay:
+    & Pick<Overlay, "settled">
+    & Pick<DockerHost, "hideSubnet">
+    & Pick<ReconciledOverlay, "useDocker">;
   readonly files: NodeFiles;
   readonly masquerade: DockerMasquerade;
   readonly resolvers: ContainerResolvers;
@@ -69,6 +73,7 @@ export class DockerSetting {
       clock: systemClock,
       logger,
     };
+    overlay.useDocker((paths) => findBridgeAddresses(this.#options.host, paths));
     const saved = files.read(FILE);
     if (saved === null) return;
     try {

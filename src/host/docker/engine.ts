@@ -12,6 +12,14 @@ const PID_FILE = "/run/docker.pid";
 const ANSWER_MS = 30_000;
 
 const texts = z.record(z.string(), z.string()).nullish();
+const member = z.object({
+  Name: z.string(),
+  EndpointID: z.string(),
+  MacAddress: z.string().nullish(),
+  /** These two have a prefix length, or are empty. */
+  IPv4Address: z.string().nullish(),
+  IPv6Address: z.string().nullish(),
+});
 const network = z.object({
   Id: z.string(),
   Created: z.string().optional(),
@@ -34,8 +42,7 @@ const network = z.object({
     ).nullish(),
   }),
   /** By the id of the container. Lists of networks leave them out. */
-  Containers: z.record(z.string(), z.object({ Name: z.string(), EndpointID: z.string() }))
-    .nullish(),
+  Containers: z.record(z.string(), member).nullish(),
 });
 const names = z.array(z.string()).nullish();
 const endpoint = z.object({

@@ -122,6 +122,12 @@ export const HOOKS = {
     toPort: filter("output", RAW), // bridge
     stampTo: filter("postrouting", LAST, "stamp_to"), // bridge
   },
+  /** `agent_docker`. It checks senders before the bridge learns from a frame, and before the border sees it. */
+  docker: {
+    fromPort: filter("prerouting", BEFORE_DEFRAG - 1), // bridge
+    pastBridge: filter("prerouting", BEFORE_DEFRAG - 1), // inet
+    toPort: filter("postrouting", RAW), // bridge
+  },
   /** It also has the host's `vxlanInput`, `guardIn` and `guardOut`. These come after them, so `agent_guard` counts the cleartext of each network. */
   far: {
     ingress: closed("input", LAST + 1, "ingress"),

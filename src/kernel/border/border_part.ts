@@ -14,6 +14,7 @@ import type { Desired, DesiredEndpoint, GuardedWorkload, KernelPart, Round } fro
 import { type CountingStarts, CountingTimes } from "./counting_times.ts";
 import { BorderCounts, type CountedKind, sumOfCounts } from "./counts.ts";
 import { isDenying, isOfDocker, NO_BORDER } from "./desired.ts";
+import type { AssignedAddresses } from "./docker_bridge.ts";
 import { PORTS_TABLE, SENDERS } from "./docker_tables.ts";
 import { HostLans } from "./host_lans.ts";
 import type { LiveBorder } from "./live_border.ts";
@@ -29,6 +30,8 @@ export interface BorderPartOptions {
   readonly namespace: Namespace;
   readonly clock: Clock;
   readonly slicer: Slicer;
+  /** Knows what Docker has assigned. It has a round follow each of its findings. */
+  readonly senders: AssignedAddresses;
   /** Begins a round. */
   readonly onNews: () => void;
 }
@@ -94,7 +97,7 @@ export class BorderPart implements KernelPart {
       onNews: () => this.#wantRound(),
     };
     this.#gateway = new GatewayPlace(ofPlace);
-    this.#docker = new DockerPlace(ofPlace, () => this.#followDocker());
+    this.#docker = new DockerPlace(ofPlace, options.senders, () => this.#followDocker());
     this.names = new BorderNames({
       clock,
       names,

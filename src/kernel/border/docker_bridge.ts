@@ -34,6 +34,7 @@ import { FlushGuard, type GuardedPort } from "./flush_guard.ts";
 import type { LiveBorder } from "./live_border.ts";
 import type { Subject } from "./lookups.ts";
 import { OtherBridges } from "./other_bridges.ts";
+import type { DockerSendersPart } from "./senders_part.ts";
 import type { BorderScene } from "./table.ts";
 
 /** Docker's containers that have an endpoint. */
@@ -43,6 +44,9 @@ export interface DockerContainers {
   /** The others. No network gives them a right to a port on the bridge. */
   readonly internal: readonly WorkloadTarget[];
 }
+
+/** Knows which addresses Docker gave the container at a port. */
+export type AssignedAddresses = Pick<DockerSendersPart, "addressesAt">;
 
 /** The alias of a port that was taken down for good. `ip link` shows it. */
 const CUT_OFF = "cut off by agent: the host has left its cluster";
@@ -66,6 +70,7 @@ export function describeCutOffPorts(host: Host): string | null {
 /** Finds Docker's containers on `docker_gwbridge`, and on its other bridges. The kernel says whose a port is, so dockerd need not answer. */
 export class DockerBridge {
   readonly #host: Host;
+  readonly #assigned: AssignedAddresses;
   readonly #connection: Connection;
   readonly #cancelWatch: Cancel;
   /** By container: whether dockerd's resolver is closed there. */
@@ -83,10 +88,12 @@ export class DockerBridge {
   constructor(
     { host, clock }: { readonly host: Host; readonly clock: Clock },
     namespace: Namespace,
+    assigned: AssignedAddresses,
     onNews: () => void,
   ) {
     this.#beside = new OtherBridges(clock);
     this.#host = host;
+    this.#assigned = assigned;
     this.#connection = new Connection(host.openTransport(namespace));
     this.#flushGuard = new FlushGuard(this.#connection);
     const listener = { onDatagram: onNews, onOverrun: onNews };
@@ -291,7 +298,10 @@ export class DockerBridge {
     }
   }
 
-  /** A port keeps its first address, and no second port gets that. So a container gains nothing by changing its own. */
+  /**
+   * Docker's word counts. Until it comes, and on other bridges, a port keeps the first address that its container had, and no
+   * second port gets that. So a container gains nothing by changing its own.
+   */
   #sendersOf(
     found: readonly { readonly one: GuardedWorkload; readonly ports: readonly Link[] }[],
     before: readonly NftKey[],
@@ -300,6 +310,11 @@ export class DockerBridge {
     const senders = new Map(
       before.filter(([name]) => present.has(`${name}`)).map((one) => [`${one[0]}`, one]),
     );
+    for (const name of present) {
+      const assigned = this.#assigned.addressesAt(name);
+      const address = assigned?.addresses.find(({ family }) => family === 4);
+      if (assigned && address) senders.set(name, [name, assigned.mac, address]);
+    }
     for (const { one: { target }, ports } of found) {
       for (const port of ports.filter(({ name }) => !senders.has(name))) {
         const sender = inTarget(this.#host, target, (inside) => readSender(inside, port));

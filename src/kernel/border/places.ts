@@ -6,7 +6,7 @@ import { type DesiredGateway, GATEWAY, LINK_LOCAL, LINK_LOCAL6 } from "../gatewa
 import { formatTarget } from "../networks/mod.ts";
 import type { Desired, GuardedWorkload } from "../round/mod.ts";
 import { isDenying, isOfDocker, NO_BORDER, routedAddressesOf } from "./desired.ts";
-import { DockerBridge, type DockerContainers } from "./docker_bridge.ts";
+import { type AssignedAddresses, DockerBridge, type DockerContainers } from "./docker_bridge.ts";
 import { LiveBorder, type LiveBorderOptions } from "./live_border.ts";
 import { BORDER_TABLE, type BorderScene, subjectSet } from "./table.ts";
 
@@ -192,12 +192,14 @@ export class DockerPlace extends BorderPlace {
   readonly title = "host";
   /** What has failed beside the tables: dockerd's resolver in some containers, or the flush guard. */
   otherFailures: readonly string[] = [];
+  readonly #assigned: AssignedAddresses;
   readonly #onLinks: () => void;
   #bridge: DockerBridge | null = null;
 
   /** @param onLinks called when a container may have got its port */
-  constructor(options: LiveBorderOptions, onLinks: () => void) {
+  constructor(options: LiveBorderOptions, assigned: AssignedAddresses, onLinks: () => void) {
     super(options);
+    this.#assigned = assigned;
     this.#onLinks = onLinks;
   }
 
@@ -259,7 +261,12 @@ export class DockerPlace extends BorderPlace {
   }
 
   #bridgeOf({ namespace }: LiveBorder): DockerBridge {
-    return this.#bridge ??= new DockerBridge(this.options, namespace, this.#onLinks);
+    return this.#bridge ??= new DockerBridge(
+      this.options,
+      namespace,
+      this.#assigned,
+      this.#onLinks,
+    );
   }
 }
 

@@ -18,7 +18,7 @@ export { GuardSupport, supportedSender } from "./guard_support.ts";
 export { HostTable, type HostTableOptions } from "./host_table.ts";
 export { PIECES_TABLE } from "./pieces.ts";
 export { ARP_TABLE, planArpTable } from "./plan_arp.ts";
-export { ICMPV6 } from "./port_ipv6.ts";
+export { ICMPV6, IPV6_CHAIN, ipv6Chains } from "./port_ipv6.ts";
 export {
   formatSender,
   ICMP_ERRORS,

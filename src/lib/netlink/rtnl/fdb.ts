@@ -46,6 +46,8 @@ export interface NewFdbEntry extends FdbKey {
    * whose frames go to the host: an entry that forwards to a port is "static".
    */
   readonly state: "permanent" | "static";
+  /** In a bridge: learning does not move it to a different port, as it does even with a static entry. */
+  readonly isSticky?: true;
 }
 
 /** An FDB entry. */
@@ -106,7 +108,7 @@ function setEntry(verb: string, flag: number, entry: NewFdbEntry): Request {
     describe: () => `${verb} ${describeEntry(entry)}`,
     type: c.RTM_NEWNEIGH,
     flags: NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE | flag,
-    payload: encodeEntry(entry, state),
+    payload: encodeEntry(entry, state, entry.isSticky ? c.NTF_STICKY : 0),
   };
 }
 
@@ -169,9 +171,9 @@ export function getFdbIdleMs(key: FdbKey): Query<number> {
   };
 }
 
-function encodeEntry(key: FdbKey, state: number): Uint8Array {
+function encodeEntry(key: FdbKey, state: number, moreFlags = 0): Uint8Array {
   checkIfindex(key.index);
-  const flags = key.table === "self" ? c.NTF_SELF : c.NTF_MASTER;
+  const flags = (key.table === "self" ? c.NTF_SELF : c.NTF_MASTER) | moreFlags;
   const writer = new AttributeWriter(
     encodeNdmsg({ family: AF_BRIDGE, index: key.index, state, flags }),
   );
