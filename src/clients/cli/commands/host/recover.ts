@@ -10,6 +10,16 @@ import { note } from "../../print.ts";
 import { type Begin, beginOptions, noteHowItRuns, sayTo, stay } from "./begin.ts";
 import { readUnlockKey, whenStarted } from "./unlock.ts";
 
+/** What else lost writes can undo. `src/agent/lifecycle_test.ts` checks that the warnings leave out no restriction. */
+const OTHER_RESTRICTIONS = [
+  "The same goes for:",
+  "  - withdrawals, and changes of release keys",
+  "  - root CA rotations, and replaced keys of hosts and device tunnels",
+  "  - revoked tokens that require approval",
+  "  - removed networks, routes, services and DNS records",
+  "  - changes to allowed hosts, node labels, spokes, exclusive sets, autolock and settings",
+].join("\n");
+
 /** Refuses options that do not apply together with `option`. @throws {CommandError} */
 export function requireNone(option: string, given: Readonly<Record<string, unknown>>): void {
   const wrong = Object.entries(given).find(([, value]) => value !== undefined && value !== false);
@@ -126,7 +136,16 @@ export async function recoverHere(
   const membership = await lifecycle.recover(
     { stateDir, runDir, advertise, vtep, start, service, mode: dryRun ? "look" : "recover" },
     sayTo(ports),
-    (report) => ports.process.stdout.write(reportOf(report, format, dryRun ? "look" : "done")),
+    (report) => {
+      ports.process.stdout.write(reportOf(report, format, dryRun ? "look" : "done"));
+      // The only manager has missed nothing.
+      if (report.discarded.managers.length === 0) return;
+      note(
+        ports,
+        "If this manager had fallen behind, a recovery undoes the rule changes, bans and host " +
+          `removals that it missed. Repeat them afterwards.\n${OTHER_RESTRICTIONS}`,
+      );
+    },
     () => {
       const key = readUnlockKey(ports);
       // The recovered agent starts locked. If it does not start, the recovery reports that.
@@ -153,7 +172,8 @@ export async function restoreHere(
   );
   note(
     ports,
-    "The restore undoes all rule changes, bans and host removals made after the backup. Repeat them now.",
+    "The restore undoes all rule changes, bans and host removals made after the backup. " +
+      `Repeat them now.\n${OTHER_RESTRICTIONS}`,
   );
   note(
     ports,
