@@ -63,7 +63,7 @@ export const QUESTIONS: { readonly [Kind in QuestionKind]: QuestionWay<Kind> } =
     frame: StreamFrame.survey,
     path: "/v1/self/uses",
     reportMs: 8_000,
-    // Only managers and operators cause these, and each waits for the answers.
+    // Each cause waits for the answer: a manager, an operator, or the leader as it stores a block..
     whileBehind: "send",
     idOf: ({ orderId }) => orderId,
   },
@@ -78,7 +78,7 @@ export const QUESTIONS: { readonly [Kind in QuestionKind]: QuestionWay<Kind> } =
     frame: StreamFrame.trace,
     path: "/v1/self/sightings",
     reportMs: 3_000,
-    // Only managers and operators cause these, and each waits for the answer.
+    // Each cause waits for the answer: a manager, an operator, or the leader as it stores a block.
     whileBehind: "send",
     idOf: ({ orderId }) => orderId,
   },
@@ -86,7 +86,7 @@ export const QUESTIONS: { readonly [Kind in QuestionKind]: QuestionWay<Kind> } =
     frame: StreamFrame.devices,
     path: "/v1/self/devices",
     reportMs: 8_000,
-    // Only managers and operators cause these, and each waits for the answer.
+    // Each cause waits for the answer: a manager, an operator, or the leader as it stores a block.
     whileBehind: "send",
     idOf: ({ orderId }) => orderId,
   },
@@ -94,7 +94,7 @@ export const QUESTIONS: { readonly [Kind in QuestionKind]: QuestionWay<Kind> } =
     frame: StreamFrame.log,
     path: "/v1/self/log",
     reportMs: 8_000,
-    // Only managers and operators cause these, and each waits for the answer.
+    // Each cause waits for the answer: a manager, an operator, or the leader as it stores a block.
     whileBehind: "send",
     idOf: ({ orderId }) => orderId,
   },
