@@ -150,6 +150,7 @@ export class HostAgent {
     this.#stream = this.#openStream();
     this.#faultSources = new FaultSources(clock);
     this.addFaults(() => this.workloads.faults());
+    this.addFaults(() => this.#renewal.faults());
     this.addFaults(() => unopenedPortFaults(this.interfaces.list(), this.#desired.leader.value));
     this.#condition = new HostCondition(options, {
       contact: this.#contact,

@@ -44,6 +44,8 @@ export interface FaultArguments {
   "peers-silent": "reason";
   /** The host cannot read or write the file with its last projection. */
   "projection-not-kept": "reason";
+  /** Several tries in a row to renew the host's certificate have failed. `until`: when the present one expires. */
+  "renewal-failed": "reason" | "until";
   /** The leader has not taken what the host says of itself. */
   "objection": "reason";
   /** The host encrypts with AES-GCM, and its CPU has no instructions for that. */

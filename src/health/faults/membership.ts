@@ -8,6 +8,7 @@ const OF_WRONG_ADDRESS: readonly FaultCode[] = [
   "reports-refused",
   "no-contact",
   "objection",
+  "renewal-failed",
   "host-incomplete",
   "network-incomplete",
   "endpoint-incomplete",
@@ -28,11 +29,11 @@ export const MEMBERSHIP_FAULTS = {
   // Managers
 
   "no-contact": {
-    hides: ["objection"],
+    hides: ["objection", "renewal-failed"],
     notice: ({ host, reason }) => noContact(host, reason === "" ? null : reason),
   },
   "interface-down": {
-    hides: ["no-contact", "objection"],
+    hides: ["no-contact", "objection", "renewal-failed"],
     notice: ({ host, reason }) => noContact(host, reason),
   },
   "proxy": {
@@ -121,6 +122,15 @@ export const MEMBERSHIP_FAULTS = {
       tone: "bad",
       title: `The leader reports a problem with ${host}`,
       text: sentence(reason),
+    }),
+  },
+  "renewal-failed": {
+    notice: ({ host, reason, until }) => ({
+      subject: "certificates",
+      tone: "warn",
+      title: `${host} cannot renew its certificate`,
+      text: `${sentence(reason)} The current certificate is valid until ${until}. ` +
+        "The agent keeps trying, and needs a writable state directory.",
     }),
   },
   "copied": {

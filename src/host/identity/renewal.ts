@@ -7,6 +7,7 @@ import {
   equalBytes,
   isObject,
   messageOf,
+  plainTime,
   type Random,
   RepeatingTask,
 } from "../../base/mod.ts";
@@ -19,7 +20,12 @@ import {
   verifyPeer,
 } from "../../lib/ca/mod.ts";
 import type { TlsIdentity } from "../../lib/tls/mod.ts";
-import type { ClockSkew, CredentialsOrder, ReportedCredentials } from "../../model/mod.ts";
+import type {
+  ClockSkew,
+  CredentialsOrder,
+  KnownFault,
+  ReportedCredentials,
+} from "../../model/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
 import type { MembershipAnswer } from "../leader/projection_stream.ts";
 import {
@@ -34,6 +40,10 @@ import { reclaim, type RestoredLeader } from "./reclaim.ts";
 /** Maximum number of roots that unconfirmed leaders can pile up. */
 const MAX_ROOTS = 64;
 const RETRY_PAUSES = { firstMs: 1_000, longestMs: 60_000 };
+/** Minimum number of failures in a row that make a fault. Fewer are normal while the leader changes. */
+const FAILURES_OF_FAULT = 3;
+/** How long the fault outlasts the last failure. A leader may stop asking for a renewal, and then none follows. */
+const FAULT_KEPT_MS = 600_000;
 /**
  * How often to compare the certificate's dates with the wall clock. The clock may be set at any time, and no
  * timer notices that.
@@ -74,6 +84,11 @@ export class Renewal {
   #isLeader = false;
   /** Whether the last certificate was due when it came, by this host's clock. */
   #cameDue = false;
+  /** Whether the leader has asked to replace the present certificate. */
+  #isOrdered = false;
+  /** The failures since the last success. */
+  #failures: { readonly count: number; readonly reason: string; readonly atMs: number } | null =
+    null;
   #running: Promise<MembershipAnswer> | null = null;
 
   /** Schedules the next renewal of the certificate on disk. */
@@ -94,6 +109,16 @@ export class Renewal {
     return this.#credentials;
   }
 
+  /** A renewal that is needed, and keeps failing. */
+  faults(): readonly KnownFault[] {
+    if (this.#failures === null || !(this.#isOrdered || this.#isDue)) return [];
+    const { count, reason, atMs } = this.#failures;
+    const isRecent = this.#options.clock.monotonicMs() - atMs < FAULT_KEPT_MS;
+    if (count < FAILURES_OF_FAULT || !isRecent) return [];
+    const until = plainTime(this.notAfterMs);
+    return [{ code: "renewal-failed", subject: null, arguments: { reason, until } }];
+  }
+
   /** Does what the leader has answered to a report of `reported`. The leader repeats it until it is done. */
   obey(order: CredentialsOrder, reported: ReportedCredentials | undefined): void {
     const { store, clock, logger, onRoots } = this.#options;
@@ -111,6 +136,7 @@ export class Renewal {
     } catch (error) {
       logger.warn("The leader's root CAs were not accepted", { reason: messageOf(error) });
     }
+    this.#isOrdered = order.renew;
     if (order.renew && clock.monotonicMs() >= this.#retryAtMs) void this.renew();
   }
 
@@ -186,7 +212,7 @@ export class Renewal {
   }
 
   async #renew(): Promise<MembershipAnswer> {
-    const { logger } = this.#options;
+    const { logger, clock } = this.#options;
     try {
       const membership = await this.#replaceCertificate();
       if (membership === "removed") {
@@ -205,8 +231,11 @@ export class Renewal {
       }
       return membership;
     } catch (error) {
+      const reason = messageOf(error);
+      const count = (this.#failures?.count ?? 0) + 1;
+      this.#failures = { count, reason, atMs: clock.monotonicMs() };
       logger.warn("The certificate was not renewed; trying again", {
-        reason: messageOf(error),
+        reason,
         retryMs: this.#pauses.ms,
       });
       this.#retry();
@@ -243,6 +272,8 @@ export class Renewal {
     const trust = this.#verify(certificate, roots);
     store.writeTls(privateKey, certificate, roots);
     this.#plan();
+    this.#failures = null;
+    this.#isOrdered = false;
     this.#cameDue = this.#isDueAt(clock.nowMs());
     const identity = { privateKeyPem: privateKey, certificatePem: certificateToPem(certificate) };
     if (!this.#looks.isClosed) onRenewed(identity, trust);

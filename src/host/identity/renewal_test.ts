@@ -52,6 +52,23 @@ Deno.test("a certificate is renewed between 50 and 80 % of its life", sanitized,
   assert.equal(host.identity.readPending(), null);
 });
 
+Deno.test("a renewal that keeps failing is a fault until it succeeds", sanitized, async () => {
+  await using manager = await JoinableManager.start();
+  const clock = new HandClock();
+  const host = await manager.join("one", { clock });
+  await host.agent.ready;
+  const isReported = () =>
+    host.agent.status().hostFaults.some(({ code }) => code === "renewal-failed");
+  const { intercept, csrs } = losing();
+  manager.intercept = intercept;
+  clock.jump(72 * DAY_MS);
+  await crank(clock, isReported);
+  assert(csrs.length >= 3, "a single failure is no fault");
+  manager.intercept = straight;
+  await crank(clock, () => !isReported());
+  assert.equal(host.identity.readPending(), null);
+});
+
 /** A real clock, except that the test sets the date and fires the timers of 20 s and more. */
 function longClock() {
   const timers = new Set<() => void>();
