@@ -9,7 +9,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance | stripPort }} is unreachable"
-          description: "Its agent has not been seen for 2 minutes. If the host is still running, its traffic is unaffected, but it receives no updates."
+          description: "Its agent has not been seen for 2 minutes, so it receives no updates. Encrypted traffic with the rest of the cluster ends when the keys expire, by default 24 to 36 hours after the last contact."
           command: "ssh {{ $labels.instance | stripPort }} agent status"
       - alert: AgentNoContact
         expr: agent_connected == 0
@@ -53,6 +53,24 @@ groups:
           summary: "The certificate of {{ $labels.instance | stripPort }} expires in {{ $value | humanizeDuration }}"
           description: "The host renews the certificate automatically when it reaches the leader."
           command: "ssh {{ $labels.instance | stripPort }} agent status"
+      - alert: AgentLoginEnds
+        expr: max without (instance) (agent_operator_expiry_timestamp_seconds) - time() > 0 < 604800
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Access for the operator {{ $labels.operator }} expires in {{ $value | humanizeDuration }}"
+          description: "The login and the operator's join tokens will stop working. Extend the access as root on a manager, or remove the operator if it is no longer needed."
+          command: "agent operator extend {{ $labels.operator }}"
+      - alert: AgentTokenEnds
+        expr: max without (instance) (agent_token_expiry_timestamp_seconds) - time() > 0 < 604800
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "The join token {{ $labels.token }} expires in {{ $value | humanizeDuration }}"
+          description: "New hosts will be unable to join with it. Extend the token as root on a manager, or remove it if it is no longer needed."
+          command: "agent token extend {{ $labels.token }}"
       - alert: AgentCleartextStopped
         expr: increase(agent_refused_packets_total{reason="guard-egress"}[1h]) > 0
         for: 0s
@@ -87,7 +105,7 @@ groups:
           severity: critical
         annotations:
           summary: "Hosts in spoke {{ $labels.site }} are unreachable: {{ $value }}"
-          description: "If they are still running, their traffic is unaffected, but they receive no updates."
+          description: "They receive no updates. Encrypted traffic with the rest of the cluster ends when the keys expire, by default 24 to 36 hours after the last contact."
           command: "agent site inspect {{ $labels.site }}"
       - alert: AgentLineDegraded
         expr: max without (instance) (last_over_time(agent_site_line_degraded[2m])) == 1

@@ -111,3 +111,23 @@ tests:
         eval_time: 12m
         exp_samples:
           - { labels: '{alertname="AgentLineDegraded",site="shop3"}', value: 1 }
+
+  - name: a login or token alerts in its last week, and not before or after
+    interval: 1m
+    input_series:
+      - series: agent_operator_expiry_timestamp_seconds{operator="prometheus",instance="host1"}
+        values: "86400x90"
+      - series: agent_operator_expiry_timestamp_seconds{operator="alice",instance="host1"}
+        values: "864000x90"
+      - series: agent_token_expiry_timestamp_seconds{token="image",instance="host1"}
+        values: "86400x40 stale"
+      - series: agent_token_expiry_timestamp_seconds{token="image",instance="host2"}
+        values: "_x41 86400x49"
+      - series: agent_token_expiry_timestamp_seconds{token="expired",instance="host1"}
+        values: "60x90"
+    promql_expr_test:
+      - expr: count by (alertname, operator, token) (ALERTS{alertstate="firing"})
+        eval_time: 90m
+        exp_samples:
+          - { labels: '{alertname="AgentLoginEnds",operator="prometheus"}', value: 1 }
+          - { labels: '{alertname="AgentTokenEnds",token="image"}', value: 1 }

@@ -1,3 +1,4 @@
+import { ACCESS_WARNING_MS } from "./expiry/access_notices.ts";
 import { CERTIFICATE_WARNING_MS } from "./cluster_notices.ts";
 import type { Notice } from "./notice.ts";
 import * as say from "./wording.ts";
@@ -25,6 +26,12 @@ export function alerts(): readonly Alert[] {
   const seconds = CERTIFICATE_WARNING_MS / 1000;
   const dropped = (side: string) =>
     `increase(agent_refused_packets_total{reason="guard-${side}"}[1h]) > 0`;
+  // The series moves with the leader.
+  const endsSoon = (what: string) =>
+    `max without (instance) (agent_${what}_expiry_timestamp_seconds) - time() > 0 < ${
+      ACCESS_WARNING_MS / 1000
+    }`;
+  const timeLeft = "{{ $value | humanizeDuration }}";
   // node_exporter stays up when the agent is down or locked.
   const ended =
     "up == 1 and on (job, instance) (last_over_time(agent_ready[1d]) unless agent_ready)";
@@ -49,8 +56,10 @@ export function alerts(): readonly Alert[] {
       // A certificate with a short life is always near its end, but it changes.
       `${expiry} - time() < ${seconds} and changes(${expiry}[${seconds}s]) == 0`,
       "1h",
-      say.certificateEnds(HOST, "{{ $value | humanizeDuration }}"),
+      say.certificateEnds(HOST, timeLeft),
     ],
+    ["LoginEnds", endsSoon("operator"), "1h", say.loginEnds("{{ $labels.operator }}", timeLeft)],
+    ["TokenEnds", endsSoon("token"), "1h", say.tokenEnds("{{ $labels.token }}", timeLeft)],
     ["CleartextStopped", dropped("egress"), "0s", say.cleartextStopped(HOST, NETWORK)],
     ["CleartextReceived", dropped("ingress"), "0s", say.cleartextReceived(HOST, NETWORK)],
     [

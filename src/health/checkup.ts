@@ -50,6 +50,7 @@ const SUMMARIES: readonly [HealthSubject, (observation: Observation) => string |
       .flatMap((end) => end === undefined ? [] : Date.parse(end));
     return ends.length === 0 ? undefined : `Valid for ${plainDuration(Math.min(...ends) - nowMs)}`;
   }],
+  ["access", () => undefined],
   ["clock", (seen) => hearsLeader(seen) ? "No clock skew from the leader detected" : undefined],
   ["disk", ({ host }) =>
     host?.resources?.directories
@@ -76,7 +77,7 @@ const SUMMARIES: readonly [HealthSubject, (observation: Observation) => string |
   ["devices", deviceSummary],
 ];
 
-/** A line for each subject, always in the same order. Spokes and devices have one only where they exist. */
+/** A line for each subject, always in the same order. Spokes and devices have one only where they exist, and access only with a notice. */
 export function checkupOf(observation: Observation): readonly CheckupLine[] {
   const all = noticesOf(observation);
   // A wrong address hides the host's other notices, so their absence proves nothing.
@@ -85,6 +86,7 @@ export function checkupOf(observation: Observation): readonly CheckupLine[] {
     : { ...observation, host: undefined };
   const hasSpokes = observation.nodes?.some(({ isSpoke }) => isSpoke) || !!observation.waitingHosts;
   const isShown: Partial<Record<HealthSubject, boolean>> = {
+    access: all.some(({ subject }) => subject === "access"),
     spokes: hasSpokes,
     devices: !!observation.devices?.length || all.some(({ subject }) => subject === "devices"),
   };

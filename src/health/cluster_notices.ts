@@ -1,6 +1,8 @@
 import { plainDuration, plainTime, present } from "../base/mod.ts";
 import { reportedFaults, siteOf } from "../protocol/mod.ts";
 import type { NodeView } from "../protocol/schema/mod.ts";
+import { accessNotices } from "./expiry/access_notices.ts";
+import { trafficOutlook } from "./expiry/cut_off.ts";
 import { deviceNotices } from "./device_notices.ts";
 import { faultNotices } from "./fault_notices.ts";
 import { packetNotices } from "./host_notices.ts";
@@ -52,6 +54,7 @@ export function* clusterNotices(observation: Observation): Iterable<Notice> {
   yield* keyNotices(observation);
   for (const network of observation.networks ?? []) yield* networkNotices(network);
   yield* authorityNotices(observation);
+  yield* accessNotices(observation);
   yield* upgradeNotices(nodes);
   for (const notice of offBoxNotices(observation)) yield { ...notice, subject: "spokes" };
 }
@@ -76,7 +79,8 @@ function* offBoxNotices(observation: Observation): Iterable<Notice> {
   if (awaited.length > 0) yield say.rotationWaits(awaited.map(({ hostname }) => hostname));
 }
 
-function* nodeNotices(node: NodeView, { nowMs, cluster, host }: Observation): Iterable<Notice> {
+function* nodeNotices(node: NodeView, observation: Observation): Iterable<Notice> {
+  const { nowMs, cluster, host } = observation;
   const { hostname, lastSeenAt, certificates: [certificate] } = node;
   if (node.alive) {
     // The observer's own status is newer than its last report.
@@ -90,7 +94,10 @@ function* nodeNotices(node: NodeView, { nowMs, cluster, host }: Observation): It
     const silentMs = lastSeenAt === null ? null : nowMs - Date.parse(lastSeenAt);
     const reconnectMs = RECONNECT_MS + (node.reportIntervalMs ?? 0);
     if (silentMs !== null && silentMs < reconnectMs) yield say.justSilent(hostname);
-    else yield say.silentHost(hostname, silentMs === null ? null : plainDuration(silentMs));
+    else {
+      const duration = silentMs === null ? null : plainDuration(silentMs);
+      yield say.silentHost(hostname, duration, trafficOutlook(node, observation));
+    }
   }
   if (certificate === undefined || cluster === undefined) return;
   const notAfterMs = Date.parse(certificate.notAfter);

@@ -7,11 +7,13 @@ import type {
   ManagersView,
   NetworkView,
   NodeView,
+  OperatorView,
   RolloutView,
   RouteView,
   RuleCountsView,
   ServiceView,
   SiteSummary,
+  TokenView,
   WithdrawalView,
 } from "../protocol/schema/mod.ts";
 
@@ -51,6 +53,10 @@ export interface Observation {
   readonly earlierRollouts?: readonly RolloutView[] | undefined;
   /** The withdrawn releases. */
   readonly withdrawals?: readonly WithdrawalView[] | undefined;
+  /** All operators. */
+  readonly operators?: readonly OperatorView[] | undefined;
+  /** All join tokens. */
+  readonly tokens?: readonly TokenView[] | undefined;
   /** All networks. */
   readonly networks?: readonly NetworkView[] | undefined;
   /** The routes of all networks. */
@@ -77,6 +83,7 @@ export type HealthSubject =
   | "workloads"
   | "keys"
   | "certificates"
+  | "access"
   | "clock"
   | "disk"
   | "limits"

@@ -83,7 +83,8 @@ function* endpointNotices(
       subject: "workloads",
       tone: "warn",
       title: `${name} reaches ${prefixes} through ${hostname}, which is unreachable`,
-      text: "If the host is still running, its traffic is unaffected. For automatic failover, " +
+      text:
+        "The route works only while the host is running and has valid keys. For automatic failover, " +
         "add a standby router with `agent route add --standby`.",
       command: `agent route ls ${name}`,
     };

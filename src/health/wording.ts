@@ -109,13 +109,21 @@ export const noSpareManager = (): Notice => ({
 
 // Hosts
 
-export const silentHost = (host: string, duration: string | null): Notice => ({
+/** For unreachable hosts whose keys are not known. */
+export const KEYS_EXPIRE = "Encrypted traffic with the rest of the cluster ends when the keys " +
+  "expire, by default 24 to 36 hours after the last contact.";
+
+export const silentHost = (
+  host: string,
+  duration: string | null,
+  outlook = KEYS_EXPIRE,
+): Notice => ({
   subject: "hosts",
   tone: "bad",
   title: `${host} is unreachable`,
   text: "Its agent has not been seen " +
-    `${duration === null ? "since the leader was elected" : `for ${duration}`}. If the host is ` +
-    "still running, its traffic is unaffected, but it receives no updates.",
+    `${duration === null ? "since the leader was elected" : `for ${duration}`}, so it ` +
+    `receives no updates. ${outlook}`,
   command: `ssh ${host} agent status`,
 });
 
@@ -144,8 +152,7 @@ export const silentSpokes = (hosts: number, sites: readonly string[]): Notice =>
   subject: "hosts",
   tone: "bad",
   title: `${hosts} spoke hosts are unreachable`,
-  text: `They are in ${listed(sites)}. If they are still running, their traffic is unaffected, ` +
-    "but they receive no updates.",
+  text: `They are in ${listed(sites)}, and receive no updates. ${KEYS_EXPIRE}`,
   command: "agent site ls",
 });
 
@@ -153,7 +160,7 @@ export const spokeDown = (site: string, hosts: string): Notice => ({
   subject: "spokes",
   tone: "bad",
   title: `Hosts in spoke ${site} are unreachable: ${hosts}`,
-  text: "If they are still running, their traffic is unaffected, but they receive no updates.",
+  text: `They receive no updates. ${KEYS_EXPIRE}`,
   command: `agent site inspect ${site}`,
 });
 
@@ -335,6 +342,58 @@ export const certificateEnded = (host: string, time: string): Notice => ({
   title: `The certificate of ${host} has expired`,
   text: `The certificate was valid until ${time}. The host renews it automatically when it ` +
     "reaches the leader. If the leader refuses, run `agent doctor` on that host to see why.",
+});
+
+// Access
+
+export const loginEnds = (operator: string, duration: string): Notice => ({
+  subject: "access",
+  tone: "warn",
+  title: `Access for the operator ${operator} expires in ${duration}`,
+  text: "The login and the operator's join tokens will stop working. Extend the access as root " +
+    "on a manager, or remove the operator if it is no longer needed.",
+  command: `agent operator extend ${operator}`,
+});
+
+export const loginEnded = (operator: string, time: string): Notice => ({
+  ...loginEnds(operator, ""),
+  title: `Access for the operator ${operator} has expired`,
+  text: `It was valid until ${time}. Extend the access as root on a manager, or remove the ` +
+    "operator if it is no longer needed.",
+});
+
+export const tokenEnds = (token: string, duration: string): Notice => ({
+  subject: "access",
+  tone: "warn",
+  title: `The join token ${token} expires in ${duration}`,
+  text: "New hosts will be unable to join with it. Extend the token as root on a manager, or " +
+    "remove it if it is no longer needed.",
+  command: `agent token extend ${token}`,
+});
+
+export const tokenEnded = (token: string, time: string): Notice => ({
+  ...tokenEnds(token, ""),
+  title: `The join token ${token} has expired`,
+  text: `No host has been able to join with it since ${time}. Extend the token as root on a ` +
+    "manager, or remove it if it is no longer needed.",
+});
+
+export const tokenRunsOut = (token: string, left: number, granted: number): Notice => ({
+  subject: "access",
+  tone: "warn",
+  title: `The join token ${token} has ${left} of ${granted} uses left`,
+  text: "Each new host needs one use. Add more as root on a manager, or remove the token once " +
+    "all its hosts have joined.",
+  command: `agent token extend ${token} --uses ${granted}`,
+});
+
+export const tokenRevoked = (token: string): Notice => ({
+  subject: "access",
+  tone: "warn",
+  title: `The join token ${token} was revoked when the root CA was replaced`,
+  text: "New hosts cannot join with it. Put a new token into the images or scaling groups that " +
+    "use it, then remove this one.",
+  command: `agent token rm ${token}`,
 });
 
 // Clock

@@ -111,12 +111,16 @@ export interface Token extends TokenGrants {
   readonly role: "manager" | "worker";
   /** When it was made. */
   readonly created: Moment;
-  /** Age from which on it is no longer accepted. */
+  /** When its lifetime was last extended. */
+  readonly extended?: Moment;
+  /** How long it is accepted, from the later of the two. */
   readonly lifetimeMs: number;
   /** The operator that made it, and with which it ends; absent: root on a manager did. */
   readonly operatorId?: Id;
   /** How many more nodes may join with it. */
   readonly usesLeft: number;
+  /** What `usesLeft` was last set to. Only long-lived tokens have it, from level 14 on. */
+  readonly usesGranted?: number;
   /** Number of the root that it pins; absent: 0. */
   readonly rootNumber?: number;
   /** A token with approval outlasts a root. `rootNumber` then follows, and this is the root that its text pins. */

@@ -151,6 +151,12 @@ export interface CommandBodies
     /** Number of the root that it pins; absent: 0. */
     readonly rootNumber?: number;
   };
+  /** Both values are minimums that count from now. Without either, the token gets its last lifetime again. */
+  readonly "token.extend": {
+    readonly id: Id;
+    readonly lifetimeMs?: number;
+    readonly uses?: number;
+  };
   /** Nodes that joined with it remain members. */
   readonly "token.delete": { readonly id: Id; readonly ifRevision?: number };
   /**
@@ -303,6 +309,8 @@ export interface CommandBodies
   readonly "operator.create": NewOperator & { readonly secretHash: string };
   /** Records the operator's key. The leader has checked its token, which is good for one key and one day. */
   readonly "operator.login": { readonly id: Id; readonly spkiHash: string };
+  /** Its rights last at least this long from now; absent: its last lifetime. Its tokens with approval that ended with them follow. */
+  readonly "operator.extend": { readonly id: Id; readonly lifetimeMs?: number };
   /** The join tokens that it has made are deleted, too. */
   readonly "operator.delete": { readonly id: Id; readonly ifRevision?: number };
   /** Rejected while the network has other endpoints than spares. Its routes and rules are deleted, too. */

@@ -16,7 +16,9 @@ export interface Operator {
   readonly spkiHash: string | null;
   /** When it was added. */
   readonly created: Moment;
-  /** How long its rights last from then, 1 s … 10 years. */
+  /** When its rights were last extended. */
+  readonly extended?: Moment;
+  /** How long its rights last from the later of the two, 1 s … 10 years. */
   readonly lifetimeMs: number;
   /** Revision of its last change. */
   readonly revision: number;

@@ -87,3 +87,6 @@ export function publishedPortOf(asked: PublishRequest): PublishedPort {
   const { mode = "host", protocol = "tcp", hostAddress, hostPort, port } = asked;
   return { mode, protocol, hostAddress: publishedAt(hostAddress), hostPort, port };
 }
+
+/** Maximum lifetime of a login or token that is meant to expire. Nothing warns of its end. */
+export const SHORT_LIVED_MS: number = 14 * DAY_MS;

@@ -55,6 +55,7 @@ export {
   MIN_IPV6_MTU_BYTES,
   MULTICAST_PACKETS_PER_SECOND,
   publishedPortOf,
+  SHORT_LIVED_MS,
   UNTRIED,
 } from "./defaults.ts";
 export { type Encapsulation, overlayMtuBytes, underlayMtuBytesFor } from "./encapsulation.ts";

@@ -10,7 +10,7 @@ import { type ClusterHost, RUN_DIR } from "../lab/cluster/cluster.ts";
 const PATHS = [
   ...["self", "attachments", "cluster", "ca/status", "managers", "nodes", "networks"],
   ...["endpoints", "routes", "services", "checks", "traffic", "paths", "events"],
-  ...["sites", "waiting-hosts", "upgrade"],
+  ...["sites", "waiting-hosts", "upgrade", "operators", "tokens"],
 ];
 const TIMESTAMP = /\d{4}-\d\d-\d\dT[\d:.]+Z/g;
 

@@ -1,5 +1,6 @@
 import { checkupOf, type Observation } from "../../health/mod.ts";
 import type { HostStatus } from "../../model/mod.ts";
+import { ofAccess } from "./access_families.ts";
 import { ofDevices } from "./device_families.ts";
 import { family, type Sample } from "./exposition.ts";
 import { MAX_NETWORKS, type Measurements } from "./measurements.ts";
@@ -26,6 +27,7 @@ export function formatMetrics(measurements: Measurements): string {
     ...ofCluster(observation),
     ...ofSites(observation),
     ...ofDevices(observation),
+    ...ofAccess(observation),
     ...ofRollout(observation),
   ].join("");
 }

@@ -10,7 +10,12 @@ import {
   rotateRoot,
 } from "./authority/authority.ts";
 import { setAutolock } from "./authority/autolock.ts";
-import { createOperator, deleteOperator, logInOperator } from "./authority/operators.ts";
+import {
+  createOperator,
+  deleteOperator,
+  extendOperator,
+  logInOperator,
+} from "./authority/operators.ts";
 import { checkBody, isCommandKind } from "./bodies.ts";
 import { createCluster, updateCluster } from "./cluster.ts";
 import type { Decide } from "./decision.ts";
@@ -31,7 +36,7 @@ import { createNetwork, deleteNetwork, updateNetwork } from "./networks/networks
 import { takeStep } from "./networks/switchover.ts";
 import { setContacts } from "./nodes/contacts.ts";
 import { certifyNode, describeNode, joinNode, removeNode, updateNode } from "./nodes/nodes.ts";
-import { createToken, deleteToken } from "./nodes/tokens.ts";
+import { createToken, deleteToken, extendToken } from "./nodes/tokens.ts";
 import { jsonOf } from "./outcome.ts";
 import { deleteRecord, setRecord } from "./records/records.ts";
 import { recoverCluster } from "./recover.ts";
@@ -61,6 +66,7 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "cluster.raise": raiseLevel,
   "cluster.update": updateCluster,
   "token.create": createToken,
+  "token.extend": extendToken,
   "token.delete": deleteToken,
   "node.join": joinNode,
   "node.certify": certifyNode,
@@ -101,6 +107,7 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "autolock.set": setAutolock,
   "operator.create": createOperator,
   "operator.login": logInOperator,
+  "operator.extend": extendOperator,
   "operator.delete": deleteOperator,
   "route.add": conditional("routes", addRoute),
   "route.delete": conditional("routes", deleteRoute),

@@ -103,6 +103,10 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
     replacesNode: id,
     removeAfterMs: integer(...DURATIONS_MS.removeAfter),
   }),
+  "token.extend": object({ id }, {
+    lifetimeMs: integer(...DURATIONS_MS.lifetime),
+    uses: integer(1, 100_000),
+  }),
   "token.delete": identified,
   "node.join": object({ secretHash: sha256Text, node: joiningNode }, {
     displaces: array(id, 1, MAX_DELETED),
@@ -203,6 +207,7 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
     lifetimeMs: integer(...DURATIONS_MS.lifetime),
   }, {}),
   "operator.login": object({ id, spkiHash: sha256Text }, {}),
+  "operator.extend": object({ id }, { lifetimeMs: integer(...DURATIONS_MS.lifetime) }),
   "operator.delete": identified,
   "network.delete": identified,
   "route.add": withTag(newRoute),

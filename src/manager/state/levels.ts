@@ -248,6 +248,8 @@ const AVOIDANCE = {
   isIn: ({ avoid }: Avoidance) => avoid !== undefined,
 };
 
+const EXTENSION = [{ level: Level.tenants, what: "An extension", isIn: () => true }];
+
 const ROLLOUT = [{ level: Level.fleets, what: "A rollout", isIn: () => true }];
 const EARLIER_ROLLOUT: Feature = { level: Level.unattended, what: "An earlier rollout" };
 const TRANSIT = [{ level: Level.sites, what: "A transit key", isIn: () => true }];
@@ -300,6 +302,8 @@ const COMMAND_FEATURES: {
         (isSpoke === true && site === undefined) || needsApproval !== undefined,
     },
   ],
+  "token.extend": EXTENSION,
+  "operator.extend": EXTENSION,
   "rollout.start": [
     ...ROLLOUT,
     { level: Level.unattended, what: "A window", isIn: ({ window }) => window !== undefined },

@@ -29,6 +29,8 @@ export interface CommandValues
   readonly "cluster.update": { readonly settings: Settings; readonly settingsRevision: number };
   /** With the hash of the secret, which no client may see. */
   readonly "token.create": Token;
+  /** With the hash of the secret. */
+  readonly "token.extend": Token;
   /** The deleted token. */
   readonly "token.delete": { readonly id: Id };
   /** The node and the certificate on record: when repeated, not those of the command. */
@@ -105,6 +107,8 @@ export interface CommandValues
   readonly "operator.create": Operator;
   /** With its key. */
   readonly "operator.login": Operator;
+  /** With its new lifetime. */
+  readonly "operator.extend": Operator;
   /** The deleted operator. */
   readonly "operator.delete": { readonly id: Id };
   /** The setting. */

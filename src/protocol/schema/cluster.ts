@@ -229,10 +229,30 @@ export const tokenRequest = named(
 );
 export type TokenRequest = z.output<typeof tokenRequest>;
 
+export const tokenExtension = named(
+  "TokenExtension",
+  shape({
+    lifetimeMs: [
+      duration("lifetime").optional(),
+      "Minimum time from now until the token expires (default: its last lifetime, or unchanged " +
+      "if `uses` is set). An operator's token expires with that operator's access at the latest.",
+    ],
+    uses: [
+      z.int().min(1).max(100_000).optional(),
+      "Minimum number of nodes that can still join with this token.",
+    ],
+  }),
+);
+export type TokenExtension = z.output<typeof tokenExtension>;
+
 const tokenFields = {
   id: common.id,
   role: [role, "Role of the nodes that join with this token."],
   usesLeft: [wholeNumber, "Number of nodes that can still join with this token."],
+  usesGranted: [
+    wholeNumber.optional(),
+    "The value of `usesLeft` when it was last set. Omitted for short-lived and older tokens.",
+  ],
   ...tokenGrants,
   replacesNode: [
     common.id[0].optional(),
@@ -243,6 +263,10 @@ const tokenFields = {
     "True if the token can no longer be used because its root CA was replaced. Omitted otherwise.",
   ],
   createdAt: common.createdAt,
+  extendedAt: [
+    timestamp.optional(),
+    "When the lifetime was last extended. Omitted if it never was.",
+  ],
   expiresAt: [timestamp, "When the token expires."],
   revision: common.revision,
 } as const;

@@ -19,6 +19,17 @@ export const operatorRequest = named(
 );
 export type OperatorRequest = z.output<typeof operatorRequest>;
 
+export const operatorExtension = named(
+  "OperatorExtension",
+  shape({
+    lifetimeMs: [
+      duration("lifetime").optional(),
+      "Minimum time from now until access expires (default: the operator's last lifetime).",
+    ],
+  }),
+);
+export type OperatorExtension = z.output<typeof operatorExtension>;
+
 const fields = {
   id,
   name,
@@ -37,6 +48,14 @@ export const operatorView = named(
   "Operator",
   modelShape("Operator", {
     ...fields,
+    extendedAt: [
+      timestamp.optional(),
+      "When the access was last extended. Omitted if it never was.",
+    ],
+    neverLoggedIn: [
+      z.literal(true).optional(),
+      "True if the login token expired unused, so the access cannot be extended. Omitted otherwise.",
+    ],
     devices: [
       z.array(
         shape({

@@ -46,6 +46,7 @@ import type {
   NodePatch,
   NodeView,
   OperatorCreated,
+  OperatorExtension,
   OperatorRequest,
   OperatorView,
   PathsView,
@@ -73,6 +74,7 @@ import type {
   SiteView,
   SpecChange,
   TokenCreated,
+  TokenExtension,
   TokenRequest,
   TokenView,
   TrafficView,
@@ -591,6 +593,11 @@ export class AgentClient extends ApiCaller {
     return this.get(`/v1/tokens/${encodeURIComponent(token)}`);
   }
 
+  /** `POST /v1/tokens/{token}/extend` */
+  extendToken(token: string, body: TokenExtension): Promise<TokenView> {
+    return this.send("POST", `/v1/tokens/${encodeURIComponent(token)}/extend`, body);
+  }
+
   /** `DELETE /v1/tokens/{token}` */
   async deleteToken(token: string): Promise<void> {
     await this.delete(`/v1/tokens/${encodeURIComponent(token)}`);
@@ -667,6 +674,11 @@ export class AgentClient extends ApiCaller {
   /** All pages of `GET /v1/operators`. */
   operators(): Promise<OperatorView[]> {
     return this.list("/v1/operators");
+  }
+
+  /** `POST /v1/operators/{operator}/extend` */
+  extendOperator(name: string, body: OperatorExtension): Promise<OperatorView> {
+    return this.send("POST", `/v1/operators/${encodeURIComponent(name)}/extend`, body);
   }
 
   /** `DELETE /v1/operators/{operator}` */

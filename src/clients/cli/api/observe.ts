@@ -50,10 +50,18 @@ async function observeCluster(agent: AgentClient): Promise<Omit<Observation, "no
     nodes,
     networks,
     ...((cluster.level ?? 0) >= Level.fleets && await observeFleet(agent)),
+    ...((cluster.level ?? 0) >= Level.tenants && await observeAccess(agent)),
     ...(hasServices && { services: await agent.services() }),
     ...(hasRoutes && { routes: await agent.routes() }),
     ...(networks.some(({ devices }) => devices) && { devices: await observeDevices(agent) }),
   };
+}
+
+async function observeAccess(
+  agent: AgentClient,
+): Promise<Pick<Observation, "operators" | "tokens">> {
+  const [operators, tokens] = await Promise.all([agent.operators(), agent.tokens()]);
+  return { operators, tokens };
 }
 
 async function observeDevices(agent: AgentClient): Promise<readonly SeenDevices[]> {

@@ -1,4 +1,4 @@
-import { host, vault, WELL } from "../../../health/testing/observation.ts";
+import { after, DAY_MS, host, vault, WELL } from "../../../health/testing/observation.ts";
 import type { Measurements } from "../measurements.ts";
 
 const COUNTS = { sentPackets: 1, sentBytes: 100, receivedPackets: 2, receivedBytes: 200 };
@@ -12,12 +12,16 @@ export const LINE = {
   path: "direct",
 } as const;
 
+const YEAR = { createdAt: after(0), expiresAt: after(365 * DAY_MS), revision: 1 };
+
 /** A leader on an encrypted network: it has every family. */
 export const OF_LEADER: Measurements = {
   observation: {
     ...WELL,
     nodes: WELL.nodes?.map((node) => ({ ...node, line: LINE })),
     networks: [vault(0, ["id2"])],
+    operators: [{ id: "op1", name: "prometheus", role: "viewer", state: "active", ...YEAR }],
+    tokens: [{ id: "image", role: "worker", usesLeft: 300, needsApproval: true, ...YEAR }],
     host: host({
       role: "manager",
       agentVersion: 'a "b"\\\n',

@@ -1,16 +1,17 @@
+import type { Id } from "../../../base/mod.ts";
 import type { Moment, Operator } from "../../../model/mod.ts";
 import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
-import { dateMs, DEFAULT_LIFETIMES_MS } from "../../../protocol/mod.ts";
+import { DEFAULT_LIFETIMES_MS } from "../../../protocol/mod.ts";
 import type { OperatorView } from "../../../protocol/schema/mod.ts";
 import {
   loginReply,
   loginRequest,
   operatorCreated,
+  operatorExtension,
   operatorRequest,
   operatorView,
 } from "../../../protocol/schema/operator.ts";
 import {
-  formatTime,
   noQuery,
   nothing,
   pageOf as pageSchema,
@@ -25,6 +26,7 @@ import {
   originOf,
   submit,
 } from "../cluster_context.ts";
+import { lifetimeView } from "../lifetime_view.ts";
 import { pageOf } from "../page.ts";
 
 const createOperator = clusterRoute({
@@ -86,6 +88,27 @@ const listOperators = clusterRoute({
   },
 });
 
+const extendOperator = clusterRoute({
+  method: "POST",
+  path: "/v1/operators/{operator}/extend",
+  operationId: "extendOperator",
+  summary: "Extend an operator's access, even after it has expired. The existing login stays valid",
+  access: "manager",
+  status: 200,
+  problems: ["not-found", "token-expired", "upgrade-needed"],
+  body: operatorExtension,
+  query: noQuery,
+  reply: operatorView,
+  handle: async (call) => {
+    const found = new Found(await call.context.control.leader().read(), call);
+    const { lifetimeMs } = call.body;
+    const body = { id: idIn(found, call.param), ...(lifetimeMs !== undefined && { lifetimeMs }) };
+    const done = await submit(call, { kind: "operator.extend", body }, { found });
+    const operator = valueOf("operator.extend", done);
+    return { body: viewOf(operator, found.view.state.now), revision: operator.revision };
+  },
+});
+
 const deleteOperator = clusterRoute({
   method: "DELETE",
   path: "/v1/operators/{operator}",
@@ -101,9 +124,7 @@ const deleteOperator = clusterRoute({
   reply: nothing,
   handle: async (call) => {
     const found = new Found(await call.context.control.leader().read(), call);
-    const { operators } = found.view.state;
-    const named = operators.values().find(({ name }) => name === call.param);
-    const { id } = named ?? found.byId("operator", operators, call.param);
+    const id = idIn(found, call.param);
     await submit(call, { kind: "operator.delete", body: { id, ...found.revisionAsked() } }, {
       found,
     });
@@ -141,21 +162,28 @@ const login = clusterRoute({
 export const operatorRoutes: readonly Route<ClusterContext>[] = [
   createOperator,
   listOperators,
+  extendOperator,
   deleteOperator,
   login,
 ];
 
+function idIn(found: Found, nameOrId: string): Id {
+  const { operators } = found.view.state;
+  const named = operators.values().find(({ name }) => name === nameOrId);
+  return (named ?? found.byId("operator", operators, nameOrId)).id;
+}
+
 function viewOf(operator: Operator, now: Moment): OperatorView {
-  const { id, name, role, spkiHash, lifetimeMs, revision } = operator;
-  const createdAtMs = dateMs(operator.created, now);
+  const { id, name, role, spkiHash, revision } = operator;
+  const hasExpired = operatorRemainingMs(operator, now) <= 0;
   const living = spkiHash === null ? "invited" : "active";
   return {
     id,
     name,
     role,
-    state: operatorRemainingMs(operator, now) > 0 ? living : "expired",
-    createdAt: formatTime(createdAtMs),
-    expiresAt: formatTime(createdAtMs + lifetimeMs),
+    state: hasExpired ? "expired" : living,
+    ...(hasExpired && spkiHash === null && { neverLoggedIn: true }),
+    ...lifetimeView(operator, now),
     revision,
   };
 }

@@ -5,11 +5,15 @@ import {
   problemOfRejection,
   type Route,
 } from "../../../protocol/http/mod.ts";
-import { dateMs, DEFAULT_LIFETIMES_MS, DEFAULT_REMOVE_AFTER_MS } from "../../../protocol/mod.ts";
-import { tokenCreated, tokenRequest, tokenView } from "../../../protocol/schema/cluster.ts";
+import { DEFAULT_LIFETIMES_MS, DEFAULT_REMOVE_AFTER_MS } from "../../../protocol/mod.ts";
+import {
+  tokenCreated,
+  tokenExtension,
+  tokenRequest,
+  tokenView,
+} from "../../../protocol/schema/cluster.ts";
 import type { TokenView } from "../../../protocol/schema/mod.ts";
 import {
-  formatTime,
   noQuery,
   nothing,
   pageOf as pageSchema,
@@ -27,6 +31,7 @@ import {
   submit,
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
+import { lifetimeView } from "../lifetime_view.ts";
 import { pageOf } from "../page.ts";
 
 /** A box may lie in a store for years before its first boot. */
@@ -134,6 +139,33 @@ const getToken = clusterRoute({
   },
 });
 
+const extendToken = clusterRoute({
+  method: "POST",
+  path: "/v1/tokens/{token}/extend",
+  operationId: "extendToken",
+  summary: "Give a join token more time or more uses, even after it has expired. " +
+    "A revoked token cannot be extended",
+  access: "manager",
+  status: 200,
+  problems: ["not-found", "token-dead", "token-expired", "upgrade-needed"],
+  body: tokenExtension,
+  query: noQuery,
+  reply: tokenView,
+  handle: async (call) => {
+    const view = await call.context.control.leader().read();
+    const found = new Found(view, call);
+    const { lifetimeMs, uses } = call.body;
+    const body = {
+      id: found.byId("token", view.state.tokens, call.param).id,
+      ...(lifetimeMs !== undefined && { lifetimeMs }),
+      ...(uses !== undefined && { uses }),
+    };
+    const done = await submit(call, { kind: "token.extend", body }, { found });
+    const token = valueOf("token.extend", done);
+    return { body: viewOf(token, view.state.now), revision: token.revision };
+  },
+});
+
 const deleteToken = clusterRoute({
   method: "DELETE",
   path: "/v1/tokens/{token}",
@@ -163,6 +195,7 @@ export const tokenRoutes: readonly Route<ClusterContext>[] = [
   createToken,
   listTokens,
   getToken,
+  extendToken,
   deleteToken,
 ];
 
@@ -172,12 +205,12 @@ function presentViewOf(token: Token, { now, rootHistory }: View["state"]): Token
 
 /** The token without the hash of its secret, which no client may see. */
 function viewOf(token: Token, now: Moment): TokenView {
-  const { id, role, usesLeft, lifetimeMs, labels, site, isSpoke, replacesNode, revision } = token;
-  const createdAtMs = dateMs(token.created, now);
+  const { id, role, usesLeft, usesGranted, labels, site, isSpoke, replacesNode, revision } = token;
   return {
     id,
     role,
     usesLeft,
+    usesGranted,
     labels,
     site,
     isSpoke,
@@ -185,8 +218,7 @@ function viewOf(token: Token, now: Moment): TokenView {
     ...(token.removeAfterMs !== undefined &&
       { isEphemeral: true, removeAfterMs: token.removeAfterMs }),
     replacesNode,
-    createdAt: formatTime(createdAtMs),
-    expiresAt: formatTime(createdAtMs + lifetimeMs),
+    ...lifetimeView(token, now),
     revision,
   };
 }

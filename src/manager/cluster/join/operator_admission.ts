@@ -67,7 +67,7 @@ export class OperatorAdmission implements OperatorControl {
     const lifetimeMs = operatorRemainingMs(operator, this.#log.now());
     if (lifetimeMs < MIN_LIFETIME_MS) {
       const message = `Access for ${name} has expired. ` +
-        `On a manager, run \`agent operator rm ${name}\`, then add the operator again`;
+        `To restore it, run on a manager: agent operator extend ${name}`;
       throw new RejectedError({ code: "token-expired", message });
     }
     const { certificate } = await this.#issuer.issueNode(state, {

@@ -4,19 +4,22 @@ import { ageMs } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
+import { extendedBy, remainingMs } from "./lifetimes.ts";
+import { isTokenDead } from "./root_history.ts";
 
 /** How long a login token can be used. */
 const TOKEN_LIFETIME_MS = 24 * 60 * 60 * 1000;
 /** Maximum number of operators. It is small, so they have no index. */
 const MAX_OPERATORS = 1000;
+/** Maximum difference between two ends that count as the same. The two clocks of an age drift apart. */
+export const SAME_END_MS = 60_000;
 
 /** How long an operator still has its rights, or can log in if it has not yet; 0 or less: that is over. */
-export function operatorRemainingMs(
-  { spkiHash, lifetimeMs, created }: Operator,
-  now: Moment,
-): number {
-  return Math.min(lifetimeMs, spkiHash === null ? TOKEN_LIFETIME_MS : Infinity) -
-    ageMs(created, now);
+export function operatorRemainingMs(operator: Operator, now: Moment): number {
+  const invitationMs = operator.spkiHash === null
+    ? TOKEN_LIFETIME_MS - ageMs(operator.created, now)
+    : Infinity;
+  return Math.min(remainingMs(operator, now), invitationMs);
 }
 
 export const createOperator: Decide<"operator.create"> = (tables, body) => {
@@ -72,6 +75,34 @@ export const logInOperator: Decide<"operator.login"> = (tables, { id, spkiHash }
   return {
     commit: (revision) => {
       const updated: Operator = { ...operator, spkiHash, revision };
+      tables.operators.set(id, updated);
+      return { value: updated, touched: {} };
+    },
+  };
+};
+
+export const extendOperator: Decide<"operator.extend"> = (tables, { id, lifetimeMs }) => {
+  const [operator, { now }] = [findOperator(tables, id), tables];
+  const leftMs = operatorRemainingMs(operator, now);
+  if (operator.spkiHash === null && leftMs <= 0) {
+    reject(
+      "token-expired",
+      `${operator.name} has never logged in, and the login token has expired. ` +
+        `Run \`agent operator rm ${operator.name}\`, then add the operator again`,
+    );
+  }
+  const extended = extendedBy(operator, lifetimeMs ?? operator.lifetimeMs, now);
+  if (extended === operator) return { value: operator };
+  return {
+    commit: (revision) => {
+      const { rootHistory } = tables.requireCluster();
+      for (const token of tables.tokens.values()) {
+        // Such a token is in images, and admits nobody by itself.
+        const follows = token.operatorId === id && token.needsApproval === true &&
+          remainingMs(token, now) > leftMs - SAME_END_MS && !isTokenDead(token, rootHistory);
+        if (follows) tables.putToken({ ...extendedBy(token, extended.lifetimeMs, now), revision });
+      }
+      const updated: Operator = { ...extended, revision };
       tables.operators.set(id, updated);
       return { value: updated, touched: {} };
     },

@@ -1,7 +1,8 @@
 import type { Id } from "../../../base/mod.ts";
 import type { CommandBodies, Moment, Rejection, RootHistory, Token } from "../../../model/mod.ts";
-import { ageMs } from "../../../protocol/mod.ts";
-import { findOperator, operatorRemainingMs } from "../authority/operators.ts";
+import { Level, SHORT_LIVED_MS } from "../../../protocol/mod.ts";
+import { extendedBy, remainingMs } from "../authority/lifetimes.ts";
+import { findOperator, operatorRemainingMs, SAME_END_MS } from "../authority/operators.ts";
 import { isTokenDead } from "../authority/root_history.ts";
 import type { Decide } from "../decision.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
@@ -13,6 +14,8 @@ import { findReplaceable } from "./replacement.ts";
 
 /** How long an expired token is kept, so that a host that tries it learns that it has expired. */
 const EXPIRED_KEPT_MS = 7 * 24 * 60 * 60 * 1000;
+/** The same for a long-lived token, which can still be extended. Images that contain it may be out of reach. */
+const LONG_LIVED_KEPT_MS = 365 * 24 * 60 * 60 * 1000;
 
 export const createToken: Decide<"token.create"> = (tables, body) => {
   if (tables.tokens.has(body.id)) rejectValue("/id", "A token with this ID already exists");
@@ -29,8 +32,7 @@ export const createToken: Decide<"token.create"> = (tables, body) => {
   return {
     commit: (revision) => {
       for (const old of tables.tokens.values()) {
-        const keptUntilMs = old.created.steadyMs + old.lifetimeMs + EXPIRED_KEPT_MS;
-        if (keptUntilMs < tables.steadyMs) tables.deleteToken(old);
+        if (keptUntilMs(tables, old) < tables.steadyMs) tables.deleteToken(old);
       }
       const token: Token = {
         id: body.id,
@@ -46,6 +48,8 @@ export const createToken: Decide<"token.create"> = (tables, body) => {
         ...(replacesNode !== undefined && { replacesNode }),
         ...(removeAfterMs !== undefined && { removeAfterMs }),
         usesLeft: body.uses,
+        ...(tables.level >= Level.tenants && body.lifetimeMs > SHORT_LIVED_MS &&
+          { usesGranted: body.uses }),
         revision,
         ...(body.rootNumber !== undefined && { rootNumber: body.rootNumber }),
       };
@@ -58,11 +62,39 @@ export const createToken: Decide<"token.create"> = (tables, body) => {
   };
 };
 
-export const deleteToken: Decide<"token.delete"> = (tables, body) => {
-  const token = tables.tokens.get(body.id);
-  if (token === undefined) {
-    reject("not-found", `There is no token ${body.id}`, { field: "/id" });
+export const extendToken: Decide<"token.extend"> = (tables, { id, lifetimeMs, uses }) => {
+  const token = findToken(tables, id);
+  if (isTokenDead(token, tables.requireCluster().rootHistory)) {
+    reject(
+      "token-dead",
+      "The token is revoked, because the cluster's root CA was replaced, so it cannot be " +
+        "extended. Create a new one: agent token create",
+    );
   }
+  if (uses !== undefined && token.replacesNode !== undefined) {
+    rejectValue("/uses", "A token that replaces a node can be used by only one host");
+  }
+  const wantedMs = lifetimeMs ?? (uses === undefined ? token.lifetimeMs : null);
+  const extended = wantedMs === null
+    ? token
+    : extendedBy(token, withinRights(tables, token, wantedMs), tables.now);
+  const addsUses = uses !== undefined && uses > token.usesLeft;
+  if (extended === token && !addsUses) return { value: token };
+  return {
+    commit: (revision) => {
+      const updated: Token = {
+        ...extended,
+        ...(addsUses && { usesLeft: uses, usesGranted: uses }),
+        revision,
+      };
+      tables.putToken(updated);
+      return { value: updated, touched: {} };
+    },
+  };
+};
+
+export const deleteToken: Decide<"token.delete"> = (tables, body) => {
+  const token = findToken(tables, body.id);
   requireRevision(token.revision, body.ifRevision);
   return {
     commit: () => {
@@ -77,11 +109,36 @@ export function refusalOfToken(token: Token, now: Moment, history: RootHistory):
   const refusal = (code: Rejection["code"], why: string): Rejection => (
     { code, message: `The token ${why}. Create a new one on a manager: agent token create` }
   );
-  if (ageMs(token.created, now) >= token.lifetimeMs) return refusal("token-expired", "has expired");
+  if (remainingMs(token, now) <= 0) return refusal("token-expired", "has expired");
   if (token.usesLeft <= 0) return refusal("token-used-up", "is used up");
   return isTokenDead(token, history)
     ? refusal("token-dead", "is revoked, because the cluster's root CA was replaced")
     : null;
+}
+
+function findToken(tables: Tables, id: Id): Token {
+  return tables.tokens.get(id) ?? reject("not-found", `There is no token ${id}`, { field: "/id" });
+}
+
+/** The steady time until which a token stays in the state. */
+function keptUntilMs({ level }: Tables, { created, extended, lifetimeMs }: Token): number {
+  const endMs = (extended ?? created).steadyMs + lifetimeMs;
+  const isLongLived = level >= Level.tenants && endMs - created.steadyMs > SHORT_LIVED_MS;
+  return endMs + (isLongLived ? LONG_LIVED_KEPT_MS : EXPIRED_KEPT_MS);
+}
+
+/** A lifetime that ends no later than the rights of the token's operator. @throws {Rejected} when that would gain nothing */
+function withinRights(tables: Tables, token: Token, wantedMs: number): number {
+  if (token.operatorId === undefined) return wantedMs;
+  const operator = findOperator(tables, token.operatorId);
+  const limitMs = operatorRemainingMs(operator, tables.now);
+  if (wantedMs <= limitMs) return wantedMs;
+  if (limitMs > Math.max(0, remainingMs(token, tables.now)) + SAME_END_MS) return limitMs;
+  reject(
+    "token-expired",
+    `The token cannot outlast the access of ${operator.name}, who created it. ` +
+      `First run: agent operator extend ${operator.name}`,
+  );
 }
 
 function requireReplacement(tables: Tables, id: Id, body: CommandBodies["token.create"]): void {

@@ -158,6 +158,8 @@ export const token: Check<Token> = object({
   needsApproval: flag,
   removeAfterMs: time,
   pinnedRoot: revision,
+  extended: moment,
+  usesGranted: integer(1, 100_000),
   replacesNode: id,
 });
 
@@ -170,7 +172,7 @@ export const operator: Check<Operator> = object({
   created: moment,
   lifetimeMs: integer(0, ANY),
   revision,
-}, {});
+}, { extended: moment });
 
 /** `apply` has made this answer, so its content is not checked again. */
 const outcome: Check<Outcome> = (value, at) => {

@@ -41,6 +41,10 @@ export const GENERATORS = {
   "token.create": ({ fresh, site, host }) => [
     `token ${fresh} ||site=${site}|spoke=${site}|enrols=yes|replaces=${host}`,
   ],
+  "token.extend": ({ pick, fresh }) => [
+    ["token.create"],
+    { id: idOf(fresh), ...pick({ lifetimeMs: 30 * 86_400_000 }, { uses: 50 }) },
+  ],
   "token.delete": ({ fresh }) => [["token.create"], `revoke ${fresh}`],
   "node.join": ({ fresh, site }) => [
     ["token.create"],
@@ -122,6 +126,10 @@ export const GENERATORS = {
   "operator.login": ({ pick, fresh }) => [
     ["operator.create"],
     { id: idOf(fresh), spkiHash: hashOf(pick(fresh, "k1")) },
+  ],
+  "operator.extend": ({ fresh }) => [
+    ["operator.login"],
+    { id: idOf(fresh), lifetimeMs: 7_200_000 },
   ],
   "operator.delete": ({ fresh }) => [["operator.create"], { id: idOf(fresh) }],
 

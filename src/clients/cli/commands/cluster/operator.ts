@@ -64,6 +64,36 @@ const ls = command("ls", {
   },
 });
 
+const extend = command("extend", {
+  brief: "Extend an operator's access, without a new login.",
+  description:
+    "Works even after the access has expired, and never shortens it. The operator's --approve " +
+    "tokens that would have expired with the access are extended too. Requires root on a manager.",
+  examples: ["agent operator extend alice", "agent operator extend prometheus --expires 365d"],
+  parameters: {
+    ...client,
+    name: argument(reference("OPERATOR"), "Operator name or ID."),
+    lifetimeMs: option(
+      "--expires",
+      duration,
+      "Time from now until access expires (default: the same duration as last time).",
+    ),
+  },
+  run: async (ports, { runDir, format, name, lifetimeMs }) => {
+    const agent = await clusterClient(ports, runDir);
+    const view = await agent.extendOperator(name, { lifetimeMs });
+    print(ports, format, view, () => `Access for ${view.name} expires at ${view.expiresAt}.\n`);
+    if (view.state === "active") {
+      note(
+        ports,
+        "If another program, such as Prometheus, reads the login's files, run `agent login` " +
+          "on its machine to renew them.",
+      );
+    }
+    return EXIT_CODES.ok;
+  },
+});
+
 const rm = command("rm", {
   brief: "Remove operators immediately, and revoke the join tokens they created.",
   examples: ["agent operator rm alice"],
@@ -85,5 +115,5 @@ const rm = command("rm", {
 export const operator = group("operator", {
   brief: "Give people and programs cluster access without root on a host.",
   examples: ["agent operator add alice"],
-  commands: [add, ls, rm],
+  commands: [add, ls, extend, rm],
 });

@@ -7,7 +7,7 @@ import {
 import type { TokenView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
-import { command, flag, group, option, severalArguments } from "../../command.ts";
+import { argument, command, flag, group, option, severalArguments } from "../../command.ts";
 import { formatDurationMs } from "../../duration.ts";
 import { CommandError, RefusedError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
@@ -176,6 +176,45 @@ const ls = command("ls", {
   },
 });
 
+const extend = command("extend", {
+  brief: "Give a join token more time or more uses.",
+  description:
+    "The token itself does not change, so images that contain it keep working. You can extend " +
+    "an expired token, but not a revoked one. Never reduces the time or the uses that are left. " +
+    "Requires root on a manager.",
+  examples: [
+    "agent token extend 4rv3kz2mpoc5h7aq6utn2wbxye --lifetime 365d",
+    "agent token extend 4rv3kz2mpoc5h7aq6utn2wbxye --uses 100",
+  ],
+  parameters: {
+    ...client,
+    token: argument(reference("TOKEN"), "Token ID or full token."),
+    lifetimeMs: option(
+      "--lifetime",
+      duration,
+      "How long the token is valid from now (default: the same duration as last time, " +
+        "or unchanged with --uses).",
+    ),
+    uses: option("--uses", integer("N", 1), "Number of hosts that can join from now on."),
+  },
+  run: async (ports, { runDir, format, token, ...request }) => {
+    const agent = await clusterClient(ports, runDir);
+    const before = await agent.token(await idOf(ports, agent, token, "extended"));
+    const after = await agent.extendToken(before.id, request);
+    const { id, usesLeft, expiresAt } = after;
+    print(
+      ports,
+      format,
+      after,
+      () => `Token ${id} expires at ${expiresAt}. Uses left: ${usesLeft}.\n`,
+    );
+    for (const warning of extensionWarnings(before, after, request.lifetimeMs)) {
+      note(ports, warning);
+    }
+    return EXIT_CODES.ok;
+  },
+});
+
 const rm = command("rm", {
   brief: "Revoke join tokens, so that no more hosts can use them.",
   examples: ["agent token rm 4rv3kz2mpoc5h7aq6utn2wbxye"],
@@ -185,7 +224,7 @@ const rm = command("rm", {
   },
   run: async (ports, { runDir, format, tokens }) => {
     const agent = await clusterClient(ports, runDir);
-    const ids = await Promise.all(tokens.map((token) => idOf(ports, agent, token)));
+    const ids = await Promise.all(tokens.map((token) => idOf(ports, agent, token, "revoked")));
     return removeEach(ports, format, ids, (token) => agent.deleteToken(token));
   },
 });
@@ -194,7 +233,7 @@ const rm = command("rm", {
 export const token = group("token", {
   brief: "Manage join tokens.",
   examples: ["agent token create"],
-  commands: [create, ls, rm],
+  commands: [create, ls, extend, rm],
 });
 
 /** Says what site its hosts get, where that may surprise. */
@@ -220,8 +259,34 @@ async function noteSite(ports: Ports, agent: AgentClient, token: TokenView): Pro
   if (hasSpokes && role === "worker") note(ports, hubWarning(site));
 }
 
+/** What may surprise after an extension. */
+function* extensionWarnings(
+  before: TokenView,
+  after: TokenView,
+  wantedMs: number | undefined,
+): Iterable<string> {
+  const leftMs = ({ expiresAt }: TokenView): number => Date.parse(expiresAt) - Date.now();
+  const isUsable = (token: TokenView): boolean => token.usesLeft > 0 && leftMs(token) > 0;
+  if (after.usesLeft === 0) yield "Warning: the token is used up. To allow more hosts, add --uses.";
+  if (leftMs(after) <= 0) yield "Warning: the token has expired. To extend it, add --lifetime.";
+  const grantedMs = Date.parse(after.expiresAt) - Date.parse(after.extendedAt ?? after.createdAt);
+  if (wantedMs !== undefined && grantedMs < wantedMs) {
+    yield "Warning: the token expires earlier than requested, together with the access of the " +
+      "operator who created it.";
+  }
+  // `node rm --revoke-tokens` leaves a token alone if it is not usable at the time.
+  if (!isUsable(before) && isUsable(after) && !after.needsApproval) {
+    yield "Warning: anyone who still has this token can join again, including removed hosts.";
+  }
+}
+
 /** The id of a token that may be given by its text. Only the hash of its secret is sent. */
-async function idOf(ports: Ports, agent: AgentClient, given: string): Promise<string> {
+async function idOf(
+  ports: Ports,
+  agent: AgentClient,
+  given: string,
+  action: "revoked" | "extended",
+): Promise<string> {
   if (!given.includes("AGT")) return given;
   ports.process.hideArgument(given);
   const { hashSecret, parseToken } = await import("../../../../lib/ca/mod.ts");
@@ -235,7 +300,7 @@ async function idOf(ports: Ports, agent: AgentClient, given: string): Promise<st
       : messageOf(cause);
     throw new CommandError(
       EXIT_CODES.failed,
-      `${reason}. Nothing was revoked. Run \`agent token ls\` to list token IDs`,
+      `${reason}. Nothing was ${action}. Run \`agent token ls\` to list token IDs`,
     );
   }
 }
