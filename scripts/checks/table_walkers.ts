@@ -51,6 +51,7 @@ export const walkers: Readonly<Record<string, readonly [walks: number, why: stri
   "src/manager/cluster/nodes/readiness/absences.ts": [1, "a new leader, or a new format level"],
   "src/manager/state/cluster_state.ts": [2, ON_REQUEST],
   "src/manager/state/networks/allowed.ts": [2, RARE],
+  "src/manager/state/networks/choose_address.ts": [1, OF_ONE_HOST],
   "src/manager/state/networks/endpoint_set.ts": [1, "it makes the table"],
   "src/manager/state/networks/endpoints.ts": [1, OF_ONE_HOST],
   "src/manager/state/networks/kept_places.ts": [1, "a subnet that has no free address"],

@@ -40,7 +40,10 @@ export function* networkNotices(network: NetworkView): Iterable<Notice> {
       subject: "limits",
       tone: "warn",
       title: `${addresses.used} of ${addresses.total} addresses on ${name} are in use`,
-      text: "When the addresses run out, new workloads cannot start. " +
+      text: (addresses.kept === undefined
+        ? "When the addresses run out, new workloads cannot start. "
+        : `Stopped workloads hold ${addresses.kept} of them. A spoke cannot take those from ` +
+          "other hosts, so its new workloads cannot start once the addresses run out. ") +
         "You can expand the network while it is in use." +
         (network.ipRange === undefined
           ? ""

@@ -404,7 +404,14 @@ export const networkView = named(
     ],
     addresses: [
       shape({
-        used: [wholeNumber, "Addresses used by running endpoints, spares and services."],
+        used: [
+          wholeNumber,
+          "Addresses used by running endpoints, spares and services, plus `kept`.",
+        ],
+        kept: [
+          wholeNumber.optional(),
+          "Addresses held by kept endpoints. Counted only if the network allows spokes, which cannot take them from other hosts.",
+        ],
         total: [
           wholeNumber,
           "Addresses available for automatic allocation. In the first subnet, only those in `ipRange` count.",

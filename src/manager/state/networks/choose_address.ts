@@ -1,10 +1,11 @@
 /** Chooses the addresses of new endpoints. A host of a spoke gets none that a different host may still use. */
 import { type MacText, parseMac, present } from "../../../base/mod.ts";
 import type { Endpoint, Network, NewEndpoint, Node } from "../../../model/mod.ts";
-import { defaultMac, knowEachOther, spokeOf } from "../../../protocol/mod.ts";
+import { defaultMac, knowEachOther, Level, spokeOf } from "../../../protocol/mod.ts";
 import { reject } from "../rejected.ts";
 import { addressesLeftTo } from "../spokes/quota.ts";
 import { ipv4Number, type NetworkIndex, type Tables } from "../tables.ts";
+import { isCrowdedForSpokes } from "./address_usage.ts";
 import type { NameDraft } from "./endpoint_names.ts";
 import { requireUsableAddress } from "./free_address.ts";
 import {
@@ -112,8 +113,26 @@ function firstFree(places: readonly Endpoint[], { ips }: Draft): number | undefi
 }
 
 /**
+ * The address of the host's own oldest kept place, if the free ones are needed for spokes. It stays on its host, so it is never
+ * in use twice. A spare takes none: it is only a reserve itself.
+ */
+function reusedEarly(tables: Tables, { asked, node, draft }: Planned): number | undefined {
+  const { network, index } = draft;
+  if (tables.level < Level.tenants || asked.isSpare || !index.keptOnNodes.get(node.id)) {
+    return undefined;
+  }
+  if (!isCrowdedForSpokes(tables, network)) return undefined;
+  const spans = automaticSpans(network);
+  const own = tables.nodeIndex(node.id).endpoints.ordered().filter((place) =>
+    place.networkId === network.id && !isNotKept(place) && isWithin(spans, ipv4Number(place.ip))
+  );
+  return firstFree(own.sort((one, other) => one.revision - other.revision), draft);
+}
+
+/**
  * The lowest free address that no name waits for. Without one: the oldest former address, then an abandoned one, a revoked one,
- * and a kept place. A host of a spoke that has used up its quota begins with its kept places.
+ * and a kept place. A host of a spoke that has used up its quota begins with its kept places, and so does any host on a
+ * crowded network that allows spokes.
  */
 function automaticAddress(tables: Tables, one: Planned, all: readonly Planned[]): number {
   const { node, draft, field } = one;
@@ -127,7 +146,9 @@ function automaticAddress(tables: Tables, one: Planned, all: readonly Planned[])
       draft,
     );
   const added = all.filter((other) => other.node === node && other.draft === draft).length;
-  const own = addressesLeftTo(tables, node, network, added) < 0 ? ofKeptPlace() : undefined;
+  const own = addressesLeftTo(tables, node, network, added) < 0
+    ? ofKeptPlace()
+    : reusedEarly(tables, one);
   if (own !== undefined) {
     ips.add(own);
     return own;

@@ -157,3 +157,46 @@ Deno.test("a stop deletes the endpoint beyond the limit, and with work-alone=off
   stop(host1, "a");
   assert.deepEqual([kept().length, c.state.endpoints.size], [MAX_KEPT_PLACES, MAX_KEPT_PLACES]);
 });
+
+/** A /28 whose hub has run 15 short jobs, each under a new name. `box` is in a spoke. */
+function afterJobs({ level = Level.tenants, allow = "host1,box" } = {}) {
+  const c = new StateConversation();
+  for (
+    const line of [
+      `init host1 level=${level}`,
+      "token token spoke=shop7",
+      `join box site=shop7 level=${level}`,
+      `network shop subnet=10.9.0.0/28 allow=${allow}`,
+    ]
+  ) assert.match(c.say(line), / \| rev \d+/, line);
+  const add = (name, nodeId) => {
+    const endpoints = [{ id: idOf(name), networkId: shop, nodeId, name }];
+    const { outcome } = c.apply({ kind: "endpoints.create", body: { endpoints, byWorker: false } });
+    return outcome.ok ? outcome.value.endpoints[0].ip : outcome.rejection.code;
+  };
+  const ips = Array.from({ length: 15 }, (_, run) => {
+    const ip = add(`job${run}`, host1);
+    const body = { nodeId: host1, stopped: [idOf(`job${run}`)], released: [] };
+    c.apply({ kind: "places.report", body });
+    return ip;
+  });
+  return { c, add, ips, shortage: () => c.state.addressShortageOf(c.state.networks.get(shop)) };
+}
+
+Deno.test("finished jobs leave a quarter of the addresses to spokes, by reusing the oldest", () => {
+  const { add, ips, shortage } = afterJobs();
+  assert.deepEqual(ips.slice(10), ips.slice(0, 5));
+  assert.equal(shortage(), undefined);
+  assert.equal(add("till", idOf("box")), "10.9.0.12");
+});
+
+Deno.test("a network that allows no spoke keeps its places until it is full, without a warning", () => {
+  const { c, shortage } = afterJobs({ allow: "host1" });
+  assert.deepEqual([c.state.keptPlacesOf(shop).length, shortage()], [13, undefined]);
+});
+
+Deno.test("below level 14, jobs fill the network as before, and their places count as a shortage", () => {
+  const { add, shortage } = afterJobs({ level: Level.unattended });
+  assert.equal(add("till", idOf("box")), "subnet-exhausted");
+  assert.deepEqual(shortage(), { used: 13, kept: 13, total: 13 });
+});
