@@ -12,7 +12,7 @@ export const pureFiles: readonly RegExp[] = [
   /(^|\/)src\/lib\/(netlink|wireguard)\//,
   /(^|\/)src\/manager\/state\//,
   /(^|\/)src\/manager\/cluster\/rollout\/(decision|waves)\.ts$/,
-  /(^|\/)src\/host\/offline\/(keys\/|statement\/|names\/|merge\/|signed_datagram|kept\/after_boot|pins\/pins)/,
+  /(^|\/)src\/host\/offline\/(keys\/|links\/|statement\/|names\/|merge\/|signed_datagram|kept\/after_boot|pins\/pins)/,
   /(^|\/)src\/host\/workloads\/spares\/(?!host_spares|spare_keeper|spares)/,
   /(^|\/)src\/host\/names\/server\//,
   /(^|\/)src\/host\/trace\/(packets|table|passages|net_files)\.ts$/,

@@ -124,7 +124,7 @@ export class MessageParts<Message extends Divisible> {
       this.#heardFrom(message.from).credit = message.parts === true ? UNANSWERED_MESSAGES : null;
       return true;
     };
-    return { message, isSignedBy };
+    return { ...unverified, isSignedBy };
   }
 
   #takeAnnouncement(datagram: Uint8Array, address: string): Unverified<Message> | null {
@@ -158,9 +158,7 @@ export class MessageParts<Message extends Divisible> {
     sender.awaited = null;
     parts.clear();
     const message = this.#options.decode(encodeUtf8(texts.join("")))?.message;
-    return message?.from === awaited.message.from
-      ? { message, isSignedBy: awaited.isSignedBy }
-      : null;
+    return message?.from === awaited.message.from ? { ...awaited, message } : null;
   }
 
   #heardFrom(nodeId: Id): Sender {

@@ -7,7 +7,7 @@
  * - Its `connection` alone decides whether the host has a leader.
  * - The leader's last word outlasts a restart and a boot (`kept`).
  * - The protocols between peers are pure, and `peer_exchange.ts` drives them all: `statement` for addresses and
- *   places, `keys` for boot keys and epochs, and `names` for peers of release 0.3.0.
+ *   places, `keys` for boot keys and epochs, `links` for missed renewals, and `names` for peers of release 0.3.0.
  *
  * ```ts
  * import type { Projection } from "../../model/mod.ts";

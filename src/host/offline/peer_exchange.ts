@@ -31,6 +31,7 @@ import { KeyExchange } from "./keys/key_exchange.ts";
 import { exchangedKeysOf } from "./keys/peers.ts";
 import { isStatement, type Statement } from "./keys/statements.ts";
 import { WornKeys } from "./keys/worn_keys.ts";
+import { LinkExchange } from "./links/link_exchange.ts";
 import type { OwnMove } from "./merge/addresses.ts";
 import type { PeersWord } from "./merge/merge.ts";
 import { NameExchange } from "./names/name_exchange.ts";
@@ -83,6 +84,7 @@ export class PeerExchange {
   readonly #keysFile: StatementsFile<Statement>;
   readonly #namesFile: StatementsFile<SpareNames>;
   readonly #line: PeerLine;
+  readonly #links: LinkExchange;
   readonly #ticks: RepeatingTask;
   readonly #worn: WornKeys;
   /** These confirm what was heard, so they leave when the kernel has that. */
@@ -107,6 +109,14 @@ export class PeerExchange {
     this.#pairingsFile = open(PAIRINGS_FILE, "pairings", (value) => typeof value === "string");
     this.#namesFile = open(SPARE_NAMES_FILE, "names", isSpareNames);
     this.#line = new PeerLine(options, (datagram, source) => this.#receive(datagram, source));
+    this.#links = new LinkExchange({
+      clock,
+      signer: this.#line,
+      links: () => options.identity.readKeyLinks(),
+      peerOf: (nodeId) => this.#hosts?.peerOf(nodeId) ?? this.#keys?.peers.get(nodeId),
+      addressOf: (peer) => this.#sourceOf(peer)?.address ?? null,
+      send: (...all) => this.#line.send(...all),
+    });
     this.#worn = new WornKeys(clock);
     this.#ticks = new RepeatingTask(clock, () => this.#tick());
   }
@@ -177,6 +187,7 @@ export class PeerExchange {
       ...faultIf("peers-silent", silent.slice(0, MAX_NAMED).join(", ") + more || null),
       ...exchangeFaults(merged, this.#keys?.closedPairs() ?? [], {
         peers: this.#keys?.peers ?? NOTHING,
+        isUnrecognized: (peer) => this.#links.isUnrecognized(peer),
         isKeyCommitted: bootKey !== null && bootKey === bootKeys.publicKey,
       }),
     ];
@@ -233,6 +244,7 @@ export class PeerExchange {
       this.#keys = new KeyExchange({
         ...this.#options,
         signer: this.#line,
+        laterKeys: this.#links,
         statements: this.#keysFile.read(incarnation),
         store: (statements) => this.#keysFile.write(incarnation, statements),
         installed: () => overlay.status,
@@ -257,6 +269,7 @@ export class PeerExchange {
       this.#names = new NameExchange({
         ...this.#options,
         signer: this.#line,
+        laterKeys: this.#links,
         heard: this.#namesFile.read(incarnation),
         store: (heard) => this.#namesFile.write(incarnation, heard),
         send: (datagram, peer) => this.#unsent.push([datagram, peer, "projected"]),
@@ -281,6 +294,7 @@ export class PeerExchange {
     this.#hosts = new StatementExchange({
       ...this.#options,
       signer: this.#line,
+      laterKeys: this.#links,
       statements: this.#hostsFile.read(incarnation),
       store: (statements) => this.#hostsFile.write(incarnation, statements),
       send: (...all) => this.#unsent.push(all),
@@ -321,6 +335,10 @@ export class PeerExchange {
 
   #receive(datagram: Uint8Array, source: DatagramSource): void {
     this.#run(() => {
+      const { leader: { value: projection }, addresses } = this.#options;
+      if (projection === null) return;
+      const address = addresses.vtepAddress ?? projection.node.vtepAddress;
+      this.#links.receive(datagram, source, { projection, address });
       this.#hosts?.receive(datagram, source);
       this.#keys?.receive(datagram, source.address);
       this.#names?.receive(datagram, source.address);

@@ -8,7 +8,7 @@
  * other messages, TLS handshakes, requests for certificates and links.
  */
 import { type Bytes, type Clock, decodeUtf8, encodeUtf8, type Id, Pace } from "../../base/mod.ts";
-import { isProofOf, type NodeSigner } from "../../lib/ca/mod.ts";
+import { isProofOf, keysOfFullProof, type NodeSigner } from "../../lib/ca/mod.ts";
 import type { Projection } from "../../model/mod.ts";
 import type { DatagramSource } from "../ports.ts";
 
@@ -46,6 +46,14 @@ export interface Unverified<Message> {
   readonly message: Message;
   /** Whether this node key, or a successor of it, has signed the message. It costs up to a millisecond. */
   isSignedBy(nodeKey: string, realm: Realm): boolean;
+  /** As {@linkcode keysOfFullProof}. */
+  shownKeys(): readonly string[] | null;
+}
+
+/** The keys that peers have made since those of the projection. */
+export interface LaterKeys {
+  /** The key of this peer against which a datagram has to be checked: the projection's, or a proven successor. */
+  keyFor(peer: SigningPeer, unverified: Pick<Unverified<unknown>, "shownKeys">): string;
 }
 
 /** The datagram of a message. */
@@ -73,6 +81,7 @@ export function decodeSigned<Message>(
     return {
       message,
       isSignedBy: (nodeKey, realm) => isProofOf(proof, signedPart(line, realm), nodeKey),
+      shownKeys: () => keysOfFullProof(proof),
     };
   } catch {
     return null;
@@ -95,8 +104,10 @@ export interface DatagramOrigin {
  */
 export class SenderCheck {
   readonly #checks: Pace;
+  readonly #laterKeys: LaterKeys | undefined;
 
-  constructor(clock: Pick<Clock, "monotonicMs">) {
+  constructor(clock: Pick<Clock, "monotonicMs">, laterKeys?: LaterKeys) {
+    this.#laterKeys = laterKeys;
     this.#checks = new Pace(clock, (CHECKS.burst - 1) * CHECKS.costMs);
   }
 
@@ -106,21 +117,34 @@ export class SenderCheck {
    * @param origin absent: the datagram comes from the peer's address
    */
   isSignedBy(
-    { nodeId, nodeKey }: SigningPeer,
-    { message, isSignedBy }: Unverified<Addressed>,
+    peer: SigningPeer,
+    unverified: Unverified<Addressed>,
     projection: Projection,
     origin?: DatagramOrigin,
+  ): boolean {
+    if (unverified.message.to !== projection.node.id) return false;
+    return this.withinBudget(peer, origin, () => {
+      const key = this.#laterKeys?.keyFor(peer, unverified) ?? peer.nodeKey;
+      return unverified.isSignedBy(key, projection);
+    });
+  }
+
+  /** Runs costly work that a datagram causes, unless its budget is used up. The work says whether the datagram was genuine. */
+  withinBudget(
+    { nodeId }: SigningPeer,
+    origin: DatagramOrigin | undefined,
+    work: () => boolean,
   ): boolean {
     const isExpected = origin === undefined || origin.isExpected;
     const budget = isExpected ? nodeId : `${nodeId} ${origin.isAnswer ? "answers" : "others"}`;
     const share = isExpected ? null : `${budget} ${origin.address}`;
-    if (message.to !== projection.node.id || this.#checks.waitMs(budget) > 0) return false;
+    if (this.#checks.waitMs(budget) > 0) return false;
     if (share !== null && this.#checks.waitMs(share) > 0) return false;
-    const isSigned = isSignedBy(nodeKey, projection);
+    const isGenuine = work();
     // Only a check that is made is counted, so forged addresses take a bounded amount of memory.
     this.#checks.charge(budget, CHECKS.costMs);
-    if (share !== null) this.#checks.charge(share, isSigned ? SHARE.goodMs : SHARE.badMs);
-    return isSigned;
+    if (share !== null) this.#checks.charge(share, isGenuine ? SHARE.goodMs : SHARE.badMs);
+    return isGenuine;
   }
 }
 

@@ -58,6 +58,27 @@ export function isLaterKey(links: readonly string[], from: string, to: string): 
   return reached.has(to);
 }
 
+/** The hash of the key that has signed a link, and of the one that it names. Nothing is verified. */
+export function keysOfLink(link: string): { readonly from: string; readonly to: string } {
+  const [key = "", to = ""] = link.split(".");
+  return { from: encodeBase64url(sha256(bytesOf(key))), to };
+}
+
+/** Of a host's own links, those that lead from this key to its newest one. None if the key is not among its earlier ones. */
+export function linksAfter(links: readonly string[], key: string): readonly string[] {
+  const path: string[] = [];
+  let wanted: string | undefined;
+  // Backwards, to leave out a key that the host has signed but never used.
+  for (const link of links.toReversed()) {
+    const { from, to } = keysOfLink(link);
+    if (to !== (wanted ?? to)) continue;
+    path.unshift(link);
+    if (from === key) return path;
+    wanted = from;
+  }
+  return [];
+}
+
 /**
  * What a host's last link names when it asks for a certificate of this key without showing one. The key's own hash
  * would not do: a former leader has the CSRs and links of ordinary renewals, and could send them again.

@@ -60,7 +60,13 @@ export {
   pemToPrivateKey,
   privateKeyToPem,
 } from "./encoding/pem.ts";
-export { isProofOf, type NodeKeys, type NodeSigner, nodeSigner } from "./node_signer.ts";
+export {
+  isProofOf,
+  keysOfFullProof,
+  type NodeKeys,
+  type NodeSigner,
+  nodeSigner,
+} from "./node_signer.ts";
 export { BACKDATE_MS, renewalTime, type RenewalTimeOptions } from "./renewal.ts";
 export {
   clusterIdOfRoot,
@@ -72,6 +78,8 @@ export {
 export {
   claimOfKey,
   isLaterKey,
+  keysOfLink,
+  linksAfter,
   MAX_KEY_LINKS,
   mayLackLinks,
   signNextKey,

@@ -2,9 +2,9 @@
 import { createPrivateKey, createPublicKey, sign } from "node:crypto";
 import { decodeBase64url, encodeBase64url, sha256 } from "../../base/mod.ts";
 import { isSignedBy } from "./encoding/signature.ts";
-import { isLaterKey, signNextKey } from "./key_succession.ts";
+import { isLaterKey, keysOfLink, signNextKey } from "./key_succession.ts";
 
-/** Maximum number of links in a proof. With them, a message still fits into one packet. */
+/** Maximum number of links in a proof. With them, a message still fits into one packet. Older hosts refuse more. */
 const MAX_LINKS = 2;
 
 /** Signs as a node. */
@@ -46,4 +46,14 @@ export function isProofOf(proof: string, bytes: Uint8Array, spkiHash: string): b
   } catch {
     return false;
   }
+}
+
+/**
+ * The hashes of the keys from which a proof claims to lead to its signer, oldest first. Null unless it has as many links as it
+ * can, so that its host may have further ones. Nothing is verified. Never throws.
+ */
+export function keysOfFullProof(proof: string): readonly string[] | null {
+  const links = proof.split(" ").slice(2);
+  if (links.length !== MAX_LINKS) return null;
+  return [...new Set(links.map(keysOfLink).flatMap(({ from, to }) => [from, to]))];
 }

@@ -10,9 +10,16 @@ import { afterBoot } from "../../../src/host/offline/kept/after_boot.ts";
 import { keepsGrants } from "../../../src/host/offline/kept/grants.ts";
 import { type InstalledSas, KeyExchange } from "../../../src/host/offline/keys/key_exchange.ts";
 import { type Statements, withStatements } from "../../../src/host/offline/keys/statements.ts";
+import { LinkExchange } from "../../../src/host/offline/links/link_exchange.ts";
 import { buildIpsec } from "../../../src/kernel/build/build_ipsec.ts";
 import type { DesiredEncryption, DesiredEpoch } from "../../../src/kernel/ipsec/mod.ts";
-import { checkCsr, createKeyAndCsr, type NodeSigner, nodeSigner } from "../../../src/lib/ca/mod.ts";
+import {
+  checkCsr,
+  createKeyAndCsr,
+  type NodeSigner,
+  nodeSigner,
+  signNextKey,
+} from "../../../src/lib/ca/mod.ts";
 import {
   type BootKeyPair,
   bootKeyPair,
@@ -68,6 +75,10 @@ export class Host {
   readonly vtepAddress: string;
   readonly nodeKey = newNodeKey();
   signer: NodeSigner = nodeSigner({ current: this.nodeKey.privateKey, pending: null, links: [] });
+  /** The private key of its certificate, and the links that lead to it. */
+  identity = { current: this.nodeKey.privateKey, links: [] };
+  /** Null: it runs release 0.7.0. */
+  links: LinkExchange | null;
   memory: Memory;
   disk: Projection | null = null;
   /** Whether the run directory refuses writes. */
@@ -89,6 +100,27 @@ export class Host {
     this.index = index;
     this.vtepAddress = `192.0.2.${index}`;
     this.memory = this.#newMemory();
+    this.links = this.#newLinks();
+  }
+
+  /** Replaces the node's key. Returns the new one's hash. */
+  renew(): string {
+    const { privateKey, hash } = newNodeKey();
+    const { current, links } = this.identity;
+    this.identity = { current: privateKey, links: [...links, signNextKey(current, hash)] };
+    this.signer = nodeSigner({ ...this.identity, pending: null });
+    return hash;
+  }
+
+  #newLinks(): LinkExchange {
+    return new LinkExchange({
+      clock: this.#world,
+      signer: { prove: (bytes) => this.signer.prove(bytes) },
+      links: () => this.identity.links,
+      peerOf: (nodeId) => this.exchange?.peers.get(nodeId),
+      addressOf: ({ address }) => address,
+      send: (datagram, _, { address }) => this.#world.send(datagram, this.vtepAddress, address),
+    });
   }
 
   get projection(): Projection | null {
@@ -124,6 +156,7 @@ export class Host {
 
   restartAgent(): void {
     this.exchange = this.#projection = null;
+    this.links &&= this.#newLinks();
     this.#installed = { encryption: new Map() };
     this.isAnswered = this.#isChecked = false;
     this.#lostAtMs = this.#world.monotonicMs();
@@ -151,6 +184,8 @@ export class Host {
   }
 
   receive(datagram: Bytes, source: string): void {
+    const situation = { projection: this.#projection, address: this.vtepAddress };
+    if (this.exchange !== null) this.links?.receive(datagram, { address: source }, situation);
     this.exchange?.receive(datagram, source);
     this.#tickAtMs = Math.min(
       this.#tickAtMs,
@@ -199,6 +234,7 @@ export class Host {
       clock: world,
       random: world.random,
       signer: { prove: (bytes) => this.signer.prove(bytes) },
+      laterKeys: this.links ?? undefined,
       statements: this.memory.statements,
       store: (statements) => !this.isFull && Boolean(this.memory.statements = statements),
       pairings: this.memory.pairings,

@@ -18,6 +18,12 @@ const WORDS: Readonly<Record<ClosedPair["reason"], (peer: ClosedPair["peer"]) =>
     "back to a snapshot, reboot it.",
 };
 
+function unrecognized({ address }: ClosedPair["peer"]): string {
+  return `${address} responds with a key that this host does not recognize, probably because it ` +
+    "has renewed its certificate several times. Connect this host to a leader, or " +
+    "upgrade that host if it runs a version before 0.8.0.";
+}
+
 /**
  * A fault for each network on which a host without a leader lacks keys, with the first reason. Pure.
  *
@@ -27,14 +33,17 @@ const WORDS: Readonly<Record<ClosedPair["reason"], (peer: ClosedPair["peer"]) =>
 export function exchangeFaults(
   projection: Projection,
   closed: readonly ClosedPair[],
-  { peers, isKeyCommitted }: {
+  { peers, isKeyCommitted, isUnrecognized }: {
     readonly peers: Pick<ReadonlyMap<string, unknown>, "has">;
     readonly isKeyCommitted: boolean;
+    readonly isUnrecognized?: (peer: ClosedPair["peer"]) => boolean;
   },
 ): readonly KnownFault[] {
   const reasons = new Map<string, string>();
   for (const { network, peer, reason } of closed) {
-    if (!reasons.has(network) && !peer.isFar) reasons.set(network, WORDS[reason](peer));
+    if (reasons.has(network) || peer.isFar) continue;
+    const isStranger = reason === "silent" && isUnrecognized?.(peer);
+    reasons.set(network, isStranger ? unrecognized(peer) : WORDS[reason](peer));
   }
   const closedFar = new Map(closed.map((one) => [`${one.peer.nodeId} ${one.network}`, one]));
   const reachOf = reachIn(projection);

@@ -44,7 +44,7 @@ import {
   type SharedNetwork,
 } from "./peers.ts";
 import { MessageParts } from "../message_parts.ts";
-import { SenderCheck } from "../signed_datagram.ts";
+import { type LaterKeys, SenderCheck } from "../signed_datagram.ts";
 import {
   borrowedOn,
   isInDoubt,
@@ -79,6 +79,7 @@ export interface KeyExchangeOptions {
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly random: Random;
   readonly signer: NodeSigner;
+  readonly laterKeys?: LaterKeys;
   /** What an earlier process has stored in this boot and this incarnation. */
   readonly statements: Statements;
   /** Stores them for the next process; false: that has failed. The kernel gets no key that the next process would lack. */
@@ -149,7 +150,7 @@ export class KeyExchange {
     this.#statements = options.statements;
     this.#pairings = new Map(options.pairings);
     this.#situation = situation;
-    this.#senders = new SenderCheck(options.clock);
+    this.#senders = new SenderCheck(options.clock, options.laterKeys);
     this.#parts = new MessageParts({
       kind: "keys",
       clock: options.clock,

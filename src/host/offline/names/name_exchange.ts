@@ -24,7 +24,7 @@ import {
 import type { NodeSigner } from "../../../lib/ca/mod.ts";
 import type { Projection } from "../../../model/mod.ts";
 import { DEFAULT_SETTINGS, reachIn } from "../../../protocol/mod.ts";
-import { SenderCheck, type SigningPeer } from "../signed_datagram.ts";
+import { type LaterKeys, SenderCheck, type SigningPeer } from "../signed_datagram.ts";
 import { signersOf } from "../statement/peers.ts";
 import { decodeNames, encodeNames, type NamesTold, type NamesWanted } from "./name_message.ts";
 import { namesOf, type Spare, type SpareNames } from "../../workloads/spares/spare.ts";
@@ -50,6 +50,7 @@ export interface NameExchangeOptions {
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly random: Random;
   readonly signer: NodeSigner;
+  readonly laterKeys?: LaterKeys;
   /** What an earlier process has stored in this boot and this incarnation, by peer. */
   readonly heard: ReadonlyMap<Id, SpareNames>;
   /** Stores them for the next process; false: that has failed. */
@@ -94,7 +95,7 @@ export class NameExchange {
   /** Sends nothing before the first tick. */
   constructor(options: NameExchangeOptions, situation: NameSituation) {
     this.#options = options;
-    this.#senders = new SenderCheck(options.clock);
+    this.#senders = new SenderCheck(options.clock, options.laterKeys);
     this.#heard = options.heard;
     this.#situation = situation;
     this.#peers = namePeersOf(situation.projection);

@@ -42,7 +42,7 @@ import type { DatagramSource, PlaceUses } from "../../ports.ts";
 import type { Spare } from "../../workloads/spares/spare.ts";
 import type { OwnMove } from "../merge/addresses.ts";
 import { MessageParts } from "../message_parts.ts";
-import { type PeerTarget, SenderCheck } from "../signed_datagram.ts";
+import { type LaterKeys, type PeerTarget, SenderCheck } from "../signed_datagram.ts";
 import {
   decodeStatement,
   encodeStatement,
@@ -85,6 +85,7 @@ export interface StatementExchangeOptions {
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly random: Random;
   readonly signer: NodeSigner;
+  readonly laterKeys?: LaterKeys;
   /** What an earlier process has stored in this boot and this incarnation. */
   readonly statements: HostStatements;
   /** Stores them for the next process; false: that has failed. */
@@ -129,7 +130,7 @@ export class StatementExchange {
   constructor(options: StatementExchangeOptions, situation: StatementSituation) {
     const { clock, random } = this.#options = options;
     this.#session = bootKeyPair(new SecretBytes(random.bytes(PUBLIC_KEY_BYTES)));
-    this.#senders = new SenderCheck(clock);
+    this.#senders = new SenderCheck(clock, options.laterKeys);
     this.#parts = new MessageParts({
       kind: "statement",
       clock,
@@ -164,6 +165,11 @@ export class StatementExchange {
   get isIdle(): boolean {
     const { isOffline, spares } = this.#situation;
     return !isOffline && this.#talks.size + this.#statements.size === 0 && !spares.some(isKnown);
+  }
+
+  /** Undefined: this node is no peer. */
+  peerOf(nodeId: Id): StatementPeer | undefined {
+    return this.#allPeers.get(nodeId);
   }
 
   /** Where a peer is known to be; null: it is in a different site, and has not answered. */
