@@ -349,6 +349,8 @@ export interface Network extends NetworkOptions {
   readonly keys: NetworkKeys | null;
   /** Absent: it is as plain or as encrypted as it was made. */
   readonly switchover?: Switchover;
+  /** Present from a reduction of `mtuBytes` until all its hosts have confirmed it. */
+  readonly mtuReduction?: MtuReduction;
   /** The newest epoch of its last cancelled switchover. Hosts never install an epoch twice, so the next one starts above it. */
   readonly cancelledEpoch?: number;
   /** Absent: it is no pod network. Chosen when it is made. */
@@ -520,4 +522,12 @@ export interface JoinableNetwork extends
   readonly mtuBytes?: number;
   /** Whether its packets are encrypted between hosts. */
   readonly encrypted: boolean;
+}
+
+/** A lowered MTU that some host may not know yet. Hosts send the new size, and still accept the former one. */
+export interface MtuReduction {
+  /** The largest `mtuBytes` that a host may still use; null: the automatic one. */
+  readonly formerMtuBytes: number | null;
+  /** The revision that each host has to confirm. */
+  readonly revision: number;
 }

@@ -126,6 +126,8 @@ export interface CommandBodies
     readonly confirmed: SwitchoverStep;
     readonly back: readonly Id[];
   };
+  /** All hosts have confirmed the MTU of this revision, so they stop accepting the former one. */
+  readonly "network.confirm-mtu": { readonly id: Id; readonly revision: number };
   /** Always the first command, and never a later one. The node is the first manager. */
   readonly "cluster.create": {
     readonly clusterId: Id;

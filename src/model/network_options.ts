@@ -59,6 +59,7 @@ export type SettingName =
     | "name"
     | "vni"
     | "switchover"
+    | "mtuReduction"
     | "cancelledEpoch"
     | "keys"
     | "nextPodPrefix"

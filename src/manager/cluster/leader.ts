@@ -83,6 +83,7 @@ import { askDeviceHost } from "./nodes/device_questions.ts";
 import { HostQuestions } from "./nodes/host_questions.ts";
 import { IncarnationCheck } from "./nodes/incarnation_check.ts";
 import { LastContacts } from "./nodes/last_contacts.ts";
+import { MtuReductions } from "./nodes/mtu_reductions.ts";
 import { NetworkLists } from "./nodes/network_lists.ts";
 import { NodeReports } from "./nodes/node_reports.ts";
 import { NodeStreams } from "./nodes/node_streams.ts";
@@ -154,6 +155,7 @@ export class Leader implements LeaderControl {
   readonly #levelRaise: LevelRaise;
   readonly #rollouts: Rollouts;
   readonly #switchovers: Switchovers;
+  readonly #mtuReductions: MtuReductions;
   /** In the order in which they were made. */
   readonly #parts: LeaderPart[] = [];
 
@@ -199,7 +201,10 @@ export class Leader implements LeaderControl {
         installed: (form) => this.#keys.installed(form),
         serving: () => this.#readiness.serving,
         absent: (networkId, spoke) => this.#readiness.piecesFor(networkId, spoke),
-        onMade: (nodeId, digest) => this.#switchovers.projected(nodeId, digest),
+        onMade: (nodeId, digest) => {
+          this.#switchovers.projected(nodeId, digest);
+          this.#mtuReductions.projected(nodeId, digest);
+        },
         onSent: (nodeId, { digest, goneUpTo }) => this.#keys.sent(nodeId, digest, goneUpTo),
       }),
     );
@@ -244,6 +249,7 @@ export class Leader implements LeaderControl {
       }),
     );
     this.#schedule.begin();
+    this.#mtuReductions = this.#add(new MtuReductions(log, options));
     this.#switchovers = this.#add(
       new Switchovers(log, {
         ...options,
@@ -602,6 +608,7 @@ export class Leader implements LeaderControl {
     if (node.role === "manager") void this.#levelRaise.heard(nodeId, report.facts.featureLevel);
     await this.#keys.take(nodeId, report);
     this.#switchovers.heard(nodeId, report);
+    this.#mtuReductions.heard(nodeId, report);
     this.#traffic.take(nodeId, report, this.#paces.of(nodeId));
     const credentials = report.credentials && await this.#renewals.take(node, report.credentials);
     const upgrade = await this.#rollouts.take(node, report);
@@ -627,6 +634,7 @@ export class Leader implements LeaderControl {
     this.#readiness.begin();
     this.#rotation.look();
     this.#switchovers.changed();
+    this.#mtuReductions.changed();
     for (const applied of results) {
       const { changed } = applied;
       this.#keys.onApplied(applied);

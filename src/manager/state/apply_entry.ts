@@ -35,6 +35,7 @@ import {
 import { createNetwork, deleteNetwork, updateNetwork } from "./networks/networks.ts";
 import { takeStep } from "./networks/switchover.ts";
 import { setContacts } from "./nodes/contacts.ts";
+import { confirmMtu } from "./nodes/mtu_reduction.ts";
 import { certifyNode, describeNode, joinNode, removeNode, updateNode } from "./nodes/nodes.ts";
 import { createToken, deleteToken, extendToken } from "./nodes/tokens.ts";
 import { jsonOf } from "./outcome.ts";
@@ -91,6 +92,7 @@ const deciders: { readonly [Kind in CommandKind]: Decide<Kind> } = {
   "ca.renew": askForRenewal,
   "network.create": createNetwork,
   "network.update": updateNetwork,
+  "network.confirm-mtu": confirmMtu,
   "network.step": takeStep,
   "network.put": putNetwork,
   "network.delete": deleteNetwork,

@@ -175,6 +175,7 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
       ifRevision: revision,
     },
   ),
+  "network.confirm-mtu": object({ id, revision }, {}),
   "network.step": object({ id, confirmed: oneOf(...SWITCHOVER_STEPS), back: nodeIds }, {}),
   "network.put": withTag(networkPut),
   "network.rotate": rotation,

@@ -245,6 +245,14 @@ export class ClusterState {
     return this.#tables.switchovers;
   }
 
+  /** The networks whose lowered MTU waits for confirmations, each with the ids of its hosts. */
+  *mtuReductions(): Iterable<readonly [Network, ReadonlyMap<Id, unknown>]> {
+    for (const id of this.#tables.mtuReductions) {
+      const network = this.networks.get(id);
+      if (network !== undefined) yield [network, this.#tables.networkIndex(id).nodes];
+    }
+  }
+
   /** The hosts that take the steps of a network's switchover. */
   switchoverHostsOf(networkId: Id): SwitchoverHosts {
     return switchoverHostsOf(this.#tables, networkId);

@@ -368,6 +368,7 @@ const COMMAND_FEATURES: {
   "transit.rotate": TRANSIT,
   "transit.retire": TRANSIT,
   "network.create": [POD_RANGE, UNDERSCORE, ...OPTIONS, AVOIDANCE],
+  "network.confirm-mtu": [{ level: Level.tenants, what: "A confirmed MTU", isIn: () => true }],
   "network.step": [{ ...SWITCHOVER, isIn: () => true }],
   "network.update": [
     {

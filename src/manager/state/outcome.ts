@@ -71,6 +71,8 @@ export interface CommandValues
   readonly "network.put": SpecResult;
   /** Nothing. */
   readonly "network.step": Readonly<Record<never, never>>;
+  /** Nothing. */
+  readonly "network.confirm-mtu": Readonly<Record<never, never>>;
   /** With its new epoch. */
   readonly "network.rotate": Network;
   /** Without the retired epochs. */

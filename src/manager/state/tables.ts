@@ -208,6 +208,8 @@ export class Tables {
   readonly sharedNetworks: Set<Id> = new Set();
   /** Networks whose switchover is not done, or has given up on a host. */
   readonly switchovers: Set<Id> = new Set();
+  /** The networks that have an `mtuReduction`. */
+  readonly mtuReductions: Set<Id> = new Set();
   /** Number of endpoints that have an alias. */
   aliasedEndpoints = 0;
   /** Number of endpoints on encrypted networks that have a port of every host. */
@@ -369,6 +371,8 @@ export class Tables {
     }
     const keys = this.networks.get(network.id)?.keys ?? null;
     this.#noteSwitchover(this.networks.get(network.id), network);
+    if (network.mtuReduction) this.mtuReductions.add(network.id);
+    else this.mtuReductions.delete(network.id);
     this.keys.replace(network.id, keys, network.keys);
     for (const id of changedHolders(keys, network.keys)) this.#touch(network.id, id);
     this.networks.set(network.id, network);
@@ -431,6 +435,7 @@ export class Tables {
     this.networks.delete(network.id);
     this.networkByName.delete(network.name);
     this.switchovers.delete(network.id);
+    this.mtuReductions.delete(network.id);
     this.#networkIndex.delete(network.id);
     this.keys.replace(network.id, network.keys, null);
   }

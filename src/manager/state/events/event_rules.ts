@@ -108,6 +108,7 @@ export const EVENT_RULES: {
   },
   "network.create": { action: "created", show: showNetwork },
   "network.update": { action: "changed", show: showNetwork },
+  "network.confirm-mtu": null,
   "network.step": { action: "changed", show: showNetwork },
   "network.put": { action: "applied", show: showSpec },
   "network.delete": { action: "removed", show: showNetwork },

@@ -7,6 +7,7 @@ import { firstKeys } from "../keys/holders.ts";
 import { freeSlot } from "../keys/keys.ts";
 import { enforces, refusing, requireEnforced } from "../restrictions.ts";
 import { mergeNetworkUpdate } from "../patches.ts";
+import { withMtuReduction } from "../nodes/mtu_reduction.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import { requireFreeRanges } from "../routes/pods.ts";
 import type { Tables } from "../tables.ts";
@@ -147,7 +148,7 @@ export const updateNetwork = (
           : tables.networkIndex(network.id).nodes.keys(),
         ...updated.keys === null ? releaseKeys(tables, network, revision) : [],
       ];
-      tables.putNetwork({ ...updated, revision });
+      tables.putNetwork({ ...withMtuReduction(tables, network, updated, revision), revision });
       dropEndpoints(tables, denied);
       if (getsKeys) handOutKeys(tables, updated, body.secret ?? "", revision);
       const next = findNetwork(tables, network.id);

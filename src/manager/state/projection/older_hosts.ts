@@ -216,7 +216,10 @@ const NETWORK: Rows<ProjectedNetwork> = {
     }],
     vni: known,
   }],
-  acceptedMtuBytes: ignored(Level.unattended, "large packets from hosts that lag in a switchover"),
+  acceptedMtuBytes: ignored(
+    Level.unattended,
+    "large packets from hosts that lag behind a lower MTU",
+  ),
   addedSubnets: withheld(Level.fleets),
   guardsBridges: ignored(Level.spokes, "the border on Docker's own bridges"),
   kubernetes: [withheld(Level.routes), { podRange: known, serviceRange: known }],

@@ -44,9 +44,14 @@ function makeNetwork(
   const { step = "done", vni: detourVni, formerMtuBytes = network.mtuBytes } = network.switchover ??
     {};
   const mtuBytes = networkMtuBytes(tables, network, nodes, spoke);
-  const acceptedMtuBytes = isBefore(step, "send")
-    ? networkMtuBytes(tables, { ...network, keys: null, mtuBytes: formerMtuBytes }, nodes, spoke)
-    : mtuBytes;
+  const isPlain = isBefore(step, "send");
+  const former = [
+    ...isPlain ? [formerMtuBytes] : [],
+    ...network.mtuReduction ? [network.mtuReduction.formerMtuBytes] : [],
+  ].map((mtuBytes) => ({ ...network, keys: isPlain ? null : keys, mtuBytes }));
+  const acceptedMtuBytes = Math.max(
+    ...former.map((one) => networkMtuBytes(tables, one, nodes, spoke)),
+  );
   const seen = {
     id,
     name,

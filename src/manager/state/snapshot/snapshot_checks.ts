@@ -117,6 +117,7 @@ export const network: Check<Network> = object({
     givenUp: array(id, 0, 65535),
     near: array(id, 0, 65535),
   }, { formerMtuBytes: nullable(mtuBytes), isCancelled: flag }),
+  mtuReduction: object({ formerMtuBytes: nullable(mtuBytes), revision }, {}),
   cancelledEpoch: integer(1, Number.MAX_SAFE_INTEGER),
   nextPodPrefix: integer(0, 65535),
   ...optionChecks,

@@ -142,6 +142,11 @@ export const GENERATORS = {
     { id, secret: hashOf(fresh), giveUp: pick([], [idOf(host)]) },
     { id, cancelEncryption: true },
   )],
+  "network.confirm-mtu": ({ state, network, networkId: id, ...names }) => [
+    ...pair({ network, ...names }),
+    `change ${network} mtu=1300`,
+    () => ({ id, revision: state.networks.get(id)?.mtuReduction?.revision ?? 1 }),
+  ],
   "network.step": ({ state, pick, networkId: id, fresh, ...names }) => [
     ...pair(names),
     ["network.update", { id, secret: hashOf(fresh) }],

@@ -22,6 +22,7 @@ import { namesOf } from "./endpoint_rows.ts";
 import { noteNothingToCancel, untilSwitchoverEnds, warnOfSwitchover } from "./network_encrypt.ts";
 import { extensionOptions, extensionsOf } from "./network_extensions.ts";
 import { warnOfGrowth } from "./network_growth.ts";
+import { warnOfLowerMtu } from "./network_mtu.ts";
 import { formatNetwork } from "./network_text.ts";
 import { warnOfRules } from "./rule.ts";
 
@@ -161,6 +162,9 @@ export const update = command("update", {
     const agent = await clusterClient(ports, runDir);
     if (encrypted) await warnOfSwitchover(ports, agent, await agent.network(options.network));
     if (cancelEncryption) noteNothingToCancel(ports, await agent.network(options.network));
+    if (typeof mtuBytes === "number") {
+      await warnOfLowerMtu(ports, agent, await agent.network(options.network), mtuBytes);
+    }
     for (const host of giveUp) note(ports, formatSkipWarning(host));
     const changed = await repeatOnConflict(async () => {
       const before = await agent.network(options.network);
