@@ -33,6 +33,8 @@ export interface Settings {
   readonly workAlone?: "on" | "off" | undefined;
   /** IPv4 link-local addresses that pods may reach on every port, at most 16. Absent: none. */
   readonly podLinkLocal?: readonly string[] | undefined;
+  /** Addresses of clouds' metadata services that workloads and pods with egress may reach. Absent: none. */
+  readonly openMetadata?: readonly string[] | undefined;
   /** Maximum number of addresses that a spoke host may have on a network that other sites may use, 1 … 16384. Absent: 32. */
   readonly spokeAddresses?: number | undefined;
   /** With `auto`, a pair of hosts uses ChaCha20-Poly1305 if one of them has no AES instructions. Absent: `aes-gcm`. */

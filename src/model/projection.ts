@@ -318,6 +318,8 @@ export interface Projection {
   readonly revoked?: readonly Id[];
   /** The setting of that name. Absent: it is empty. */
   readonly podLinkLocal?: readonly string[];
+  /** The setting of that name. Absent: it is empty. */
+  readonly openMetadata?: readonly string[];
   /** Present when the setting of that name is `auto`. */
   readonly cipher?: "auto";
   /** Present when tunnels copy the inner DSCP to the outer header. */

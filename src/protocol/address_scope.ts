@@ -1,4 +1,5 @@
 import { Cidr, IpAddress } from "../base/mod.ts";
+import { metadataPrefixes } from "./border/cloud_metadata.ts";
 
 /** RFC 1918, RFC 6598, RFC 4193, loopback and link-local addresses. */
 const PRIVATE: readonly string[] = [
@@ -12,11 +13,24 @@ const RESERVED: readonly string[] = [
   ...["0.0.0.0/8", "192.0.0.0/24", "198.18.0.0/15", "224.0.0.0/3"],
 ];
 
-/** What `outside:public` leaves out on every host. A local translator of NAT64 (RFC 8215) can lead to private addresses. */
-export const NOT_PUBLIC: readonly string[] = [
+/** A local translator of NAT64 (RFC 8215) can lead to private addresses. */
+const NOT_INTERNET: readonly string[] = [
   ...PRIVATE,
   ...["0.0.0.0/8", "192.0.0.0/24", "198.18.0.0/15", "224.0.0.0/3", "64:ff9b:1::/48", "ff00::/8"],
 ];
+
+/** What `outside:public` leaves out on every host. Each prefix costs a rule, so none lies inside another. */
+export const NOT_PUBLIC: readonly string[] = [
+  ...NOT_INTERNET,
+  ...without(metadataPrefixes(), NOT_INTERNET.map((one) => Cidr.parse(one))),
+];
+
+function without(prefixes: readonly string[], covering: readonly Cidr[]): readonly string[] {
+  return prefixes.filter((text) => {
+    const prefix = Cidr.parse(text);
+    return !covering.some((one) => one.overlaps(prefix));
+  });
+}
 
 let parsed: readonly (readonly [Cidr, "private" | "reserved"])[] | undefined;
 

@@ -129,6 +129,7 @@ export const Level = {
    * - A network remembers the sets that list it, and can be exclusive to one.
    * - A device has a deadline in steady time, and the cluster stores the end of its access. A renewal can keep its expiry.
    * - A command can list prefixes that an automatic subnet or device range avoids.
+   * - The cluster has the setting `openMetadata`.
    */
   tenants: 14,
 } as const;

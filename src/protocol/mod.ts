@@ -202,6 +202,7 @@ export {
   spellOutsideName,
   UNKNOWN_ADDRESS,
 } from "./border/ends.ts";
+export { METADATA_ADDRESSES, metadataPrefixes, metadataServices } from "./border/cloud_metadata.ts";
 export { lastingNameOf } from "./border/lasting_name.ts";
 export {
   endMatcherOf,

@@ -117,6 +117,7 @@ Deno.test("no name opens a loopback address or a cloud's metadata", () => {
     "169.254.169.254",
     "::ffff:a9fe:a9fe",
     "fd00:ec2::254",
+    ...["100.100.100.200", "168.63.129.16", "192.0.0.192", "64:ff9b::6464:64c8"],
     "192.168.1.1",
   ];
   assert.deepEqual(all.filter((one) => mayOpenByName(IpAddress.parse(one))), ["192.168.1.1"]);

@@ -1,5 +1,5 @@
 import { Cidr, type Id, IpAddress, type IpFamily } from "../../base/mod.ts";
-import { LINK_LOCAL, METADATA } from "../gateway/mod.ts";
+import { metadataPrefixes } from "../../protocol/mod.ts";
 
 /** Maximum TTL of an answer that opens an address. Workloads are told no longer one. */
 export const MAX_TTL_SECONDS = 3600;
@@ -14,11 +14,11 @@ const MAX_LEADS = { targets: 1024, origins: 16 };
 /** The labels with which the name of an SRV record begins (RFC 2782). */
 const SERVICE = /^_[^.]+\._(tcp|udp)\./;
 
-/** No name opens these: this host, links, groups, and the metadata of Alibaba, Azure, Oracle and other clouds. */
+/** No name opens these: this host, links, groups, and the clouds' metadata services. */
 const NEVER_BY_NAME: readonly Cidr[] = [
   ...["0.0.0.0/8", "127.0.0.0/8", "224.0.0.0/3", "::/64", "fe80::/10", "ff00::/8"],
-  ...["100.100.100.200/32", "168.63.129.16/32", "192.0.0.192/32", ...METADATA],
-].map((one) => Cidr.parse(one)).concat(LINK_LOCAL);
+  ...metadataPrefixes(),
+].map((one) => Cidr.parse(one));
 
 /** An address in an answer of DNS. */
 export interface ResolvedAddress {

@@ -359,3 +359,9 @@ Deno.test("a tunnel's endpoint follows from the projection, and gets no egress",
   assert.deepEqual(pathsOf(endpoints), ["/run/netns/web", "/run/netns/agent-shop.devices"]);
   assert.deepEqual(pathsOf(gateway.workloads), ["/run/netns/web"]);
 });
+
+Deno.test("the gateway gets the opened metadata addresses", () => {
+  const openMetadata = ["100.100.100.200"];
+  const { gateway } = buildDesired({ ...PROJECTION, openMetadata }, [attachment(3, 2)]);
+  assert.deepEqual(gateway.openMetadata, openMetadata);
+});

@@ -89,6 +89,7 @@ export function buildGateway(
       ...buildEncrypted(family, ingress, all.flat(), sealed),
       ...buildMoved(ingress.filter(hasMoved), own, successors),
       vxlanPorts,
+      ...(projection.openMetadata && { openMetadata: projection.openMetadata }),
     };
   };
   const own = inFamily(4);

@@ -20,6 +20,8 @@ export interface DesiredGateway {
   readonly moved?: MovedIngress;
   /** The subnets, and the ranges of this host's pod networks. No packet to them leaves by the gateway. */
   readonly overlayPrefixes: readonly string[];
+  /** The setting of that name, with the addresses of both families. Absent: it is empty. */
+  readonly openMetadata?: readonly string[];
   /** Those whose workloads need rules of their own. Absent: none. */
   readonly networks?: readonly GatewayNetwork[];
   /** UDP ports to which workloads may not send: other hosts would take their packets for those of this host's VXLAN devices. */

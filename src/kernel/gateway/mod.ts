@@ -46,5 +46,6 @@ export { toPorts } from "./port_maps.ts";
 export type { GatewayProblem } from "./families/pass.ts";
 export { type GatewayReport, HostGateway, type HostGatewayOptions } from "./host_gateway.ts";
 export { probeGateway } from "./support.ts";
-export { LINK_LOCAL6, METADATA } from "./families/family.ts";
+export { LINK_LOCAL6 } from "./families/family.ts";
+export { metadataRefusals } from "./rules/metadata_rules.ts";
 export type { MovedIngress } from "./desired.ts";

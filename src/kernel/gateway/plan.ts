@@ -62,6 +62,7 @@ import {
   WORKLOAD_MAC,
 } from "./names.ts";
 import { afterPair, findLink, planPair } from "./pair.ts";
+import { barredPrefixes } from "./rules/metadata_rules.ts";
 import { planWorkloadRoutes } from "./plan_workload_routes.ts";
 import { GATEWAY_LINK_SETTINGS, GATEWAY_SETTINGS } from "./settings.ts";
 import {
@@ -138,8 +139,9 @@ function planCommon(
   const gateway = observed.gateway ?? NOTHING;
   const host = afterPair(gateway, observed.host, LINK_INDEX);
   const uplink = { name: UPLINK, index: LINK_INDEX, peerName: GATEWAY_LINK, peerMac: HOST_MAC };
+  const { barred, exempt } = barredPrefixes(desired);
   const refused = [
-    ...family.barred,
+    ...barred,
     ...desired.overlayPrefixes.map((prefix) => Cidr.parse(prefix)),
   ];
   const barriers = refused.map((destination): NewRoute => ({ destination, type: "unreachable" }));
@@ -148,6 +150,7 @@ function planCommon(
     gateway: family.host.address,
     index: LINK_INDEX,
   };
+  const waysOut = [wayOut, ...exempt.map((destination) => ({ ...wayOut, destination }))];
   const toWorkloads = [...ports].flatMap(([workload, index]) => routesTo(workload, index));
   const index = LINK_INDEX;
   // The scope keeps programs from taking it for an address of the host.
@@ -164,7 +167,7 @@ function planCommon(
     ...planAddress(GATEWAY, gateway, gatewayAddressAt(family, LOOPBACK_INDEX), "lo"),
     ...planRules(observed),
     ...planRoutes(GATEWAY, gateway, barriers),
-    ...removeOthers(gateway, new Set(ports.values()), [...barriers, wayOut, ...toWorkloads]),
+    ...removeOthers(gateway, new Set(ports.values()), [...barriers, ...waysOut, ...toWorkloads]),
     ...planPair(HOST, gateway, observed.host, uplink),
     ...planAddress(GATEWAY, gateway, { index, ...family.uplink }, UPLINK),
     ...(isIpv4
@@ -173,7 +176,7 @@ function planCommon(
     ...planHost(observed),
     ...planLink(GATEWAY, findLink(gateway, observed.host, index), index),
     ...planLink(HOST, host.links.get(index), index, { alias: ALIAS }),
-    ...planRoutes(GATEWAY, gateway, [wayOut]),
+    ...planRoutes(GATEWAY, gateway, waysOut),
     ...planSettings(GATEWAY, gateway, [[family.forwarding, "1"]]),
     ...(isIpv4 ? planSettings(HOST, host, GATEWAY_LINK_SETTINGS) : planIpv6Host(host)),
   ];

@@ -67,6 +67,28 @@ const EMPTY: ObservedGateway = {
   ended: { gateway: [], host: [] },
 };
 
+Deno.test("an opened metadata address gets past the gateway's routes, and its neighbours do not", () => {
+  const routesWith = (more: Partial<DesiredGateway>) =>
+    planGateway({ ...DESIRED, workloads: [], ...more }, EMPTY).common.flatMap(formatStep).join(
+      "\n",
+    );
+  const openMetadata = ["169.254.169.254", "100.100.100.200", "fd20:ce::254", "fd00:ec2::254"];
+  assert.doesNotMatch(routesWith({}), /169\.254\.169\.254|168\.63\.129\.16/);
+  const opened = routesWith({ openMetadata });
+  assert.match(opened, /unreachable .*169\.254\.0\.0\/16/);
+  assert.match(opened, /169\.254\.169\.254.* via 169\.254\.71\.1/);
+  assert.doesNotMatch(opened, /100\.100\.100\.200|fd00/);
+
+  const ipv6 = { family: 6, overlayPrefixes: [] } as const;
+  const [closed6, opened6] = [routesWith(ipv6), routesWith({ ...ipv6, openMetadata })];
+  for (const barrier of [/unreachable .*fd20:ce::254/, /unreachable .*64:ff9b::6464:64c8/]) {
+    assert.match(closed6, barrier);
+    assert.doesNotMatch(opened6, barrier);
+  }
+  assert.match(opened6, /unreachable .*fd00:ec2::\/32/);
+  assert.match(opened6, /fd00:ec2::254.* via fe80::/);
+});
+
 Deno.test("no interface forwards before the routes that refuse overlay addresses", () => {
   const { common, workloads } = planGateway(DESIRED, EMPTY);
   const lines = common.flatMap(formatStep);

@@ -11,6 +11,7 @@ import { IS_ANSWER, IS_TRANSLATED, TO_VXLAN, vxlanPortSet } from "../host_namesp
 import { type DesiredGateway, translated } from "./desired.ts";
 import { familyOf, setIn } from "./families/family.ts";
 import { ipv6GatewayRules, refuse } from "./rules/ipv6_rules.ts";
+import { metadataRefusals } from "./rules/metadata_rules.ts";
 import { networkRules } from "./rules/network_rules.ts";
 import { gatewayPort, UPLINK } from "./names.ts";
 import {
@@ -89,6 +90,7 @@ export function gatewayTable(
           // The kernel does not translate such a packet: it would leave with the workload's address.
           [{ field: packetField.ctState, hasAnyOf: untranslated }, "drop"],
           [fromUplink, IS_TRANSLATED, "accept"],
+          ...(family.version === 4 ? metadataRefusals(desired.openMetadata) : []),
           ...networks.vouching,
           [toUplink, { fields: [family.saddr], in: "with_way_out" }, "accept"],
           ...refuse(family, [{ field: iifname, isNot: UPLINK }], "admin-prohibited"),

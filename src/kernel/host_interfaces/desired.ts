@@ -62,13 +62,14 @@ function buildPods(
 ): HostPods | null {
   const prefix = behind.find(({ isPods }) => isPods)?.prefix;
   if (prefix === undefined || kubernetes === undefined) return null;
-  const { podLinkLocal: linkLocal } = projection;
+  const { podLinkLocal: linkLocal, openMetadata } = projection;
   const realPrefixes = realPrefixesOf(projection, id);
   return {
     prefix,
     ...kubernetes,
     hasWayOut: !internal,
     ...(linkLocal && { linkLocal }),
+    ...(openMetadata && { openMetadata }),
     ...(realPrefixes.length > 0 && { realPrefixes }),
   };
 }

@@ -4,7 +4,7 @@ import { conntrackState, type NftChain, type NftRule, packetField } from "../../
 import { DNS_PORT } from "../../protocol/mod.ts";
 import { GATEWAY_LINK, POD_BRIDGE } from "../access/mod.ts";
 import { ICMP_ERRORS, type SubnetGuard, subtractPrefixes } from "../filters/mod.ts";
-import { LINK_LOCAL, toPorts } from "../gateway/mod.ts";
+import { LINK_LOCAL, metadataRefusals, toPorts } from "../gateway/mod.ts";
 import {
   from,
   FROM_VXLAN,
@@ -42,13 +42,15 @@ interface Side {
 const { ctState, ipDaddr, ipSaddr } = packetField;
 
 /** What pods may send to link-local addresses. Clouds have their name servers there, and nodes their caches for names. */
-export function toLinkLocal({ linkLocal = [] }: HostPods): readonly NftRule[] {
+export function toLinkLocal({ linkLocal = [], openMetadata = [] }: HostPods): readonly NftRule[] {
+  const opened = [...new Set([...linkLocal, ...openMetadata])].map((one) => IpAddress.parse(one))
+    .filter((one) => LINK_LOCAL.contains(one));
   return [
     ...(["udp", "tcp"] as const).map((protocol): NftRule => [
       { field: ipDaddr, is: LINK_LOCAL },
       ...toPorts({ protocol, first: DNS_PORT, last: DNS_PORT }),
     ]),
-    ...linkLocal.map((address): NftRule => [{ field: ipDaddr, is: IpAddress.parse(address) }]),
+    ...opened.map((is): NftRule => [{ field: ipDaddr, is }]),
   ];
 }
 
@@ -120,6 +122,7 @@ function outOf(
       rule,
     ): NftRule => [...rule, "accept"]),
     [{ field: ipDaddr, is: LINK_LOCAL }, REFUSE],
+    ...metadataRefusals(link.pods.openMetadata),
     // Pods keep what their host has a route to, as they do with any route.
     ...subtractPrefixes(real, open).flatMap((is): NftRule[] => [
       [{ field: ipDaddr, is }, IS_TRANSLATED, "accept"],

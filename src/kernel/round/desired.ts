@@ -283,6 +283,8 @@ export interface HostPods {
   readonly hasWayOut: boolean;
   /** The link-local addresses that a manager has opened to them. Absent: none. */
   readonly linkLocal?: readonly string[];
+  /** The setting of that name. Absent: it is empty. */
+  readonly openMetadata?: readonly string[];
   /** The real prefixes of the network's mapped routes in this site. Absent: none. */
   readonly realPrefixes?: readonly string[];
 }

@@ -70,6 +70,7 @@ export const updateCluster: Decide<"cluster.update"> = (tables, body) => {
         settings.copyDscp !== cluster.settings.copyDscp ||
         settings.workAlone !== cluster.settings.workAlone ||
         settings.podLinkLocal !== cluster.settings.podLinkLocal ||
+        settings.openMetadata !== cluster.settings.openMetadata ||
         settings.siteMtuBytes !== cluster.settings.siteMtuBytes;
       return {
         value: { settings, settingsRevision: revision },

@@ -103,6 +103,12 @@ const POD_LINK_LOCAL: FeatureOf<{ readonly settings: Partial<Settings> }> = {
   isIn: ({ settings }) => settings.podLinkLocal !== undefined,
 };
 
+const OPEN_METADATA: FeatureOf<{ readonly settings: Partial<Settings> }> = {
+  level: Level.tenants,
+  what: "The setting open-metadata",
+  isIn: ({ settings }) => settings.openMetadata !== undefined,
+};
+
 const SPOKE_ADDRESSES: FeatureOf<{ readonly settings: Partial<Settings> }> = {
   level: Level.spokes,
   what: "The setting spoke-addresses",
@@ -271,12 +277,21 @@ const COMMAND_FEATURES: {
     SITE_MTU,
     WORK_ALONE,
     POD_LINK_LOCAL,
+    OPEN_METADATA,
     SPOKE_ADDRESSES,
     CIPHER,
     COPY_DSCP,
     CHACHA_OF_NODE,
   ],
-  "cluster.update": [SITE_MTU, WORK_ALONE, POD_LINK_LOCAL, SPOKE_ADDRESSES, CIPHER, COPY_DSCP],
+  "cluster.update": [
+    SITE_MTU,
+    WORK_ALONE,
+    POD_LINK_LOCAL,
+    OPEN_METADATA,
+    SPOKE_ADDRESSES,
+    CIPHER,
+    COPY_DSCP,
+  ],
   "cluster.recover": [
     { ...PLACE, isIn: ({ node }) => hasPlace(node) },
     { ...CHACHA, isIn: ({ node }) => node?.facts.chacha !== undefined },

@@ -1,7 +1,7 @@
 import { Cidr } from "../../base/mod.ts";
 import { SLOTS } from "../../lib/esp/mod.ts";
 import type { Settings } from "../../model/mod.ts";
-import { DEFAULT_SETTINGS, DURATIONS_MS } from "../../protocol/mod.ts";
+import { DEFAULT_SETTINGS, DURATIONS_MS, METADATA_ADDRESSES } from "../../protocol/mod.ts";
 import { array, type Check, integer, object, oneOf, pattern } from "./check.ts";
 import { subnet } from "./networks/subnet.ts";
 import { rejectValue } from "./rejected.ts";
@@ -31,6 +31,7 @@ const fields = {
   siteMtuBytes: integer(712, 65535),
   workAlone: oneOf("on", "off"),
   podLinkLocal: array(linkLocal, 0, 16),
+  openMetadata: array(oneOf(...METADATA_ADDRESSES), 0, METADATA_ADDRESSES.length),
   spokeAddresses: integer(1, 16_384),
   cipher: oneOf("aes-gcm", "auto"),
   copyDscp: oneOf("on", "off"),

@@ -28,6 +28,7 @@ const settingFields = {
   siteMtuBytes: wholeNumber.optional(),
   workAlone: z.enum(["on", "off"]).optional(),
   podLinkLocal: z.array(addressText).optional(),
+  openMetadata: z.array(addressText).optional(),
   spokeAddresses: wholeNumber.optional(),
   cipher: z.enum(["aes-gcm", "auto"]).optional(),
   copyDscp: z.enum(["on", "off"]).optional(),

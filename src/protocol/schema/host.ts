@@ -262,6 +262,7 @@ export const projection = named(
     plainVxlanPort: wholeNumber,
     workAlone: z.literal("off").exactOptional(),
     podLinkLocal: z.array(addressText).exactOptional(),
+    openMetadata: z.array(addressText).exactOptional(),
     cipher: z.literal("auto").exactOptional(),
     copiesDscp: z.literal(true).exactOptional(),
     node: modelShape("Projection.node", {

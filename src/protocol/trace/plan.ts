@@ -9,6 +9,7 @@ import {
   isSameContainer,
   knowEachOther,
   mapAddress,
+  metadataServices,
 } from "../mod.ts";
 import { addressIn, asReplica, type End, findEnds, isRoutedElsewhere, unattached } from "./ends.ts";
 import { bad, endedBy, ok, onHost, onManager, type TraceFinding, unknown } from "./finding.ts";
@@ -118,7 +119,7 @@ function planAddress(
   const asked = serviceOf(request);
   const ofReplica = to.kind === "virtual" ? [] : pair.asked.virtual?.terms.ports ?? [];
   const service = { ...asked, port: findServicePort(ofReplica, asked)?.targetPort ?? asked.port };
-  const obstacle = obstacleOf({ world, from, to, service });
+  const obstacle = metadataObstacle(to, service) ?? obstacleOf({ world, from, to, service });
   if (obstacle !== null) return endedBy(steps, obstacle);
   return {
     world,
@@ -137,6 +138,22 @@ export function serviceOf(
   { port = 0, protocol = "tcp" }: TraceRequest,
 ): AskedConnection["service"] {
   return { protocol: port === 0 ? "icmp" : protocol, port };
+}
+
+/** A trace sends real packets, so it leaves a metadata service alone, even an opened one. */
+function metadataObstacle(
+  to: ProbeEnd,
+  { protocol, port }: AskedConnection["service"],
+): TraceFinding | null {
+  const isMetadata = to.endpoint === undefined &&
+    metadataServices().blocked.some(({ address, tcpPorts }) =>
+      address === `${to.address}` &&
+      (tcpPorts === undefined || (protocol === "tcp" && tcpPorts.some((one) => one === port)))
+    );
+  return !isMetadata ? null : wrongName(
+    `${to.address} is a cloud's metadata service, which cannot be traced. Except in Docker, ` +
+      "workloads reach it only if the setting open-metadata lists it",
+  );
 }
 
 function serviceSteps({ network, virtual }: End, world: TraceWorld): readonly TraceStep[] {

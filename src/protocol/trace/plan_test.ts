@@ -54,6 +54,7 @@ Deno.test("what is wrong without a probe is named", () => {
     "web 10.64.0.9": /^name: No workload on shop has the address/,
     "192.168.7.9 web": /^name: .*cannot be the source of a probe/,
     "web 169.254.169.254": /^name: .*link-local/,
+    "web 100.100.100.200": /^name: .*metadata service.*open-metadata/,
     "web ::ffff:127.0.0.1": /^name: .*loopback/,
     "host2 198.51.100.1": /^name: .*must target one of its networks/,
     "db.shop job": /^network: db and job have no common network/,

@@ -83,6 +83,7 @@ const PROJECTION: Rows<Projection> = {
     tunnels.map(({ networkId, revision }) => `${networkId} ${revision}`),
   realPrefixes: "urgent",
   podLinkLocal: ({ podLinkLocal = [] }) => podLinkLocal,
+  openMetadata: ({ openMetadata = [] }) => openMetadata,
   ingressHosts: ({ ingressHosts }) => ingressHosts.map((one) => `${one.nodeId} ${one.vtepAddress}`),
   sites: ({ sites }) =>
     sites?.hosts.map(({ nodeId, site, isSpoke }) => `${nodeId} ${site} ${isSpoke}`) ?? [],

@@ -145,6 +145,7 @@ Deno.test("a link-local address that pods have lost leaves the disk at once", ()
   const { kept, disk, boot } = hostWith({
     ...projectionWith(["a"]),
     podLinkLocal: ["169.254.20.10"],
+    openMetadata: ["100.100.100.200"],
   });
   kept.keep(projectionWith(["a"]), 7);
   assert.doesNotMatch(disk.text, /169\.254/);

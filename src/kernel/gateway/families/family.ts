@@ -6,7 +6,7 @@ import {
   type NftField,
   type NftSetId,
 } from "../../../lib/netlink/mod.ts";
-import { GATEWAY_PREFIX6 } from "../../../protocol/mod.ts";
+import { GATEWAY_PREFIX6, metadataPrefixes } from "../../../protocol/mod.ts";
 import {
   ANYWHERE,
   GATEWAY_ADDRESS,
@@ -28,7 +28,7 @@ export interface Family {
   readonly headerBytes: number;
   /** Destination of a default route. */
   readonly anywhere: Cidr;
-  /** No packet to these leaves by the gateway. */
+  /** No packet to these leaves by the gateway, unless the setting `openMetadata` has its address. */
   readonly barred: readonly Cidr[];
   /** The gateway, as all workloads see it. */
   readonly gatewayAddress: IpAddress;
@@ -55,16 +55,6 @@ export const IPV4: Family = {
 
 const OWN_PREFIX = Cidr.parse(GATEWAY_PREFIX6);
 
-/** Where clouds answer with credentials: AWS, Google, Oracle, Akamai, Scaleway, and 169.254.0.0/16 behind NAT64. */
-export const METADATA: readonly string[] = [
-  "fd00:ec2::/32",
-  "fd20:ce::254/128",
-  "fd00:c1::a9fe:a9fe/128",
-  "fd00:a9fe:a9fe::1/128",
-  "fd00:42::42/128",
-  "64:ff9b::a9fe:0/112",
-];
-
 export const IPV6: Family = {
   version: 6,
   table: { family: "ip6", name: "agent_gateway" },
@@ -72,7 +62,10 @@ export const IPV6: Family = {
   ...addressField[6],
   headerBytes: 60,
   anywhere: Cidr.parse("::/0"),
-  barred: [OWN_PREFIX, ...METADATA.map((prefix) => Cidr.parse(prefix))],
+  barred: [
+    OWN_PREFIX,
+    ...metadataPrefixes().filter((one) => one.includes(":")).map((one) => Cidr.parse(one)),
+  ],
   gatewayAddress: OWN_PREFIX.at(1n),
   // With a wider scope, programs of the host would take it for one of its addresses.
   host: { address: IpAddress.parse("fe80::a9fe:4701"), prefixLength: 64 },

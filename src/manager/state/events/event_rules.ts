@@ -169,10 +169,14 @@ function showCluster({ cluster }: Tables, fields: Shown["fields"]): Shown | unde
 }
 
 function showSettings(tables: Tables): Shown | undefined {
-  const { podLinkLocal, ...others } = tables.cluster?.settings ?? {};
+  const { podLinkLocal, openMetadata, ...others } = tables.cluster?.settings ?? {};
   return showCluster(
     tables,
-    sorted("", { ...others, podLinkLocal: podLinkLocal?.join() || undefined }),
+    sorted("", {
+      ...others,
+      podLinkLocal: podLinkLocal?.join() || undefined,
+      openMetadata: openMetadata?.join() || undefined,
+    }),
   );
 }
 

@@ -270,6 +270,7 @@ export const OLDER_HOSTS: Rows<Projection> = {
   keepsPlaces: ignored(Level.services, OFFLINE),
   revoked: hidden(Level.services),
   podLinkLocal: ignored(Level.edge, "the setting"),
+  openMetadata: ignored(Level.tenants, "the setting"),
   cipher: [ignored(Level.spokes, "speed"), { auto: known }],
   copiesDscp: ignored(Level.unattended, "the priority of marked packets"),
   node: [known, {

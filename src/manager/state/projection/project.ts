@@ -79,6 +79,7 @@ export function project(
     // Below that level, nobody could turn it off.
     ...(tables.level >= Level.unattended && settings.copyDscp !== "off" && { copiesDscp: true }),
     ...(!!settings.podLinkLocal?.length && { podLinkLocal: settings.podLinkLocal }),
+    ...(!!settings.openMetadata?.length && { openMetadata: settings.openMetadata }),
     node: {
       id: node.id,
       index: node.index,
