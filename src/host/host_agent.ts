@@ -25,6 +25,7 @@ import { Renewal } from "./identity/renewal.ts";
 import { OwnPlace } from "./identity/own_place.ts";
 import { Checker } from "./leader/checker.ts";
 import { Echoes } from "./leader/echo.ts";
+import { reportPortConflicts } from "./report/port_conflicts.ts";
 import { reportReplicaUse } from "./report/replica_use.ts";
 import { witness } from "./leader/witness.ts";
 import { JoinableNetworks, type ListAge } from "./leader/joinable_networks.ts";
@@ -414,6 +415,7 @@ export class HostAgent {
         dial: (header) => this.#contact.dialOrders.take(header),
         count: (header) => void reportRuleCounts(header, ports),
         survey: (header) => void reportUses(header, ports),
+        ports: (header) => void reportPortConflicts(header, ports),
         drain: (header) => void reportReplicaUse(header, ports),
         devices: async (header) => {
           const { answerDeviceOrder } = await import("./devices/device_requests.ts");

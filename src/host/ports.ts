@@ -13,6 +13,7 @@ import type {
   MachineChange,
   NodeAddresses,
   PeerPath,
+  PortOrder,
   ProjectedDevice,
   Projection,
   PublishedPort,
@@ -191,6 +192,8 @@ export interface Overlay {
   plan(): Promise<readonly string[]>;
   /** What the rules of a network have counted here; null: the kernel has none of it. */
   ruleCounts(networkId: Id): Promise<RuleCounts | null>;
+  /** Names the other programs that have a port of the host; absent or null: it is free, or the agent publishes it. */
+  findPortHolder?(port: PortOrder["ports"][number]): string | null;
 }
 
 /** Gets a datagram, and the IP address that it came from. */

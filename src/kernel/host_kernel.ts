@@ -91,6 +91,8 @@ export class HostKernel {
     LazyDevicePart,
     "load" | "noteLeaderTime" | "useFile" | "hasStrayTunnel" | "deleteTunnels"
   >;
+  /** Holds the published ports. */
+  readonly gateway: Pick<HostGateway, "findPortHolder">;
   readonly #parts: readonly KernelPart[];
   readonly #problems = new Problems();
   /** Names of sandboxes that may not be right; "all" means every sandbox that exists or should exist. */
@@ -165,7 +167,7 @@ export class HostKernel {
       subnets,
       subnets6,
     });
-    const gateway: HostGateway = new HostGateway({
+    const gateway: HostGateway = this.gateway = new HostGateway({
       ...ofHost,
       connection,
       clock,

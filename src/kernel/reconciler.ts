@@ -7,7 +7,7 @@ import {
   shortageOf,
   untilBeatMs,
 } from "../base/mod.ts";
-import type { DrainOrder, Fault, ReplicaUse, RuleCounts } from "../model/mod.ts";
+import type { DrainOrder, Fault, PortOrder, ReplicaUse, RuleCounts } from "../model/mod.ts";
 import type { Host } from "./access/mod.ts";
 import type { AskDocker, BorderFile, NameGate } from "./border/mod.ts";
 import { HostKernel } from "./host_kernel.ts";
@@ -174,6 +174,15 @@ export class Reconciler {
   /** As `BorderPart.useFile`. */
   useBorderFile(file: BorderFile): void {
     this.#kernel.border.useFile(file);
+  }
+
+  /** Names the other programs that have a port of the host; null: it is free, or the gateway has it. */
+  findPortHolder({ protocol, hostAddress, hostPort }: PortOrder["ports"][number]): string | null {
+    return this.#kernel.gateway.findPortHolder({
+      protocol,
+      hostAddress: hostAddress ?? null,
+      hostPort,
+    });
   }
 
   /** Whether the kernel still uses the replica with this address; null: it cannot tell now. */

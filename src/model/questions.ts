@@ -4,7 +4,7 @@ import type { DialOrder, DialReport } from "./dial_trial.ts";
 import type { CheckOrder, CheckReport } from "./pair_check.ts";
 import type { SurveyOrder, SurveyReport } from "./prefix_uses.ts";
 import type { CountOrder, CountReport } from "./rules.ts";
-import type { DrainOrder, DrainReport } from "./services.ts";
+import type { DrainOrder, DrainReport, PortOrder, PortReport } from "./services.ts";
 import type { EchoReport, ProbeOrder, ProbeReport } from "./sites.ts";
 import type { TraceOrder, TraceReport } from "./trace.ts";
 
@@ -22,6 +22,8 @@ export interface Questions {
   readonly count: { readonly order: CountOrder; readonly report: CountReport };
   /** What the host would lose if some prefixes were closed. */
   readonly survey: { readonly order: SurveyOrder; readonly report: SurveyReport };
+  /** Whether other programs on the host have some ports. */
+  readonly ports: { readonly order: PortOrder; readonly report: PortReport };
   /** Whether the host still uses a replica. */
   readonly drain: { readonly order: DrainOrder; readonly report: DrainReport };
   /** What becomes of a probe on the host. */

@@ -171,3 +171,37 @@ export interface ServiceCommands {
   /** Replaces the verdicts of these endpoints, for the next leader. They end as a drain does. */
   readonly "verdicts.set": { readonly verdicts: readonly WorkloadVerdict[] };
 }
+
+/** Asks a host whether other programs have the ports that a service is about to publish. */
+export interface PortOrder {
+  /** Its report has the same. */
+  readonly orderId: Id;
+  /** At most 32. */
+  readonly ports: readonly Omit<ServiceIngress, "port">[];
+}
+
+/** One of those ports that is in use. */
+export interface PortConflict {
+  /** Its index in the order, from 0. */
+  readonly index: number;
+  /** The programs that have it, such as `nginx (pid 812)`. */
+  readonly holder: string;
+}
+
+/** `POST /v1/self/ports`: the answer to a {@linkcode PortOrder}. */
+export interface PortReport {
+  /** Version of the format. */
+  readonly v: 1;
+  /** That of the order. */
+  readonly orderId: Id;
+  /** The agent's own published ports are not conflicts. */
+  readonly conflicts: readonly PortConflict[];
+}
+
+/** What all hosts have answered to a {@linkcode PortOrder}. */
+export interface PortSurvey {
+  /** Ordered by hostname. */
+  readonly conflicts: readonly (PortConflict & { readonly hostname: string })[];
+  /** The names of the hosts that did not answer in time. */
+  readonly silent: readonly string[];
+}

@@ -130,6 +130,7 @@ export const Level = {
    * - A device has a deadline in steady time, and the cluster stores the end of its access. A renewal can keep its expiry.
    * - A command can list prefixes that an automatic subnet or device range avoids.
    * - The cluster has the setting `openMetadata`.
+   * - The leader can ask a host whether ports are in use.
    */
   tenants: 14,
 } as const;

@@ -223,6 +223,7 @@ export {
   formatServicePort,
   hasLaterOptions,
   isReplicaOf,
+  MAX_HOLDER_LENGTH,
   MAX_SERVICE_ITEMS,
   MAX_SERVICE_RANGES,
   MAX_SERVICES,

@@ -67,6 +67,14 @@ export const QUESTIONS: { readonly [Kind in QuestionKind]: QuestionWay<Kind> } =
     whileBehind: "send",
     idOf: ({ orderId }) => orderId,
   },
+  ports: {
+    frame: StreamFrame.ports,
+    path: "/v1/self/ports",
+    reportMs: 8_000,
+    // Only managers and operators cause these, and each waits for the answers.
+    whileBehind: "send",
+    idOf: ({ orderId }) => orderId,
+  },
   drain: {
     frame: StreamFrame.drain,
     path: "/v1/self/drains",

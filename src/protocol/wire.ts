@@ -27,6 +27,8 @@ export const StreamFrame = {
   log: 11,
   /** Header {@linkcode DeviceOrder}; no body. Sent once, and only to nodes of the format level `unattended`. */
   devices: 12,
+  /** Header {@linkcode PortOrder}; no body. Sent once, and only to nodes of the format level `tenants`. */
+  ports: 13,
 } as const;
 
 /** Headers between nodes and managers. */

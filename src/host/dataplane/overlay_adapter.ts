@@ -14,6 +14,7 @@ import type {
   DrainOrder,
   KnownFault,
   LocalEndpoint,
+  PortOrder,
   Projection,
   ReplicaUse,
   RuleCounts,
@@ -164,6 +165,11 @@ export class ReconciledOverlay implements Overlay {
     options?: Pick<DrainOrder, "resets">,
   ): Promise<ReplicaUse | null> {
     return this.#reconciler.replicaUse(networkId, ip, options);
+  }
+
+  /** As `Reconciler.findPortHolder`. */
+  findPortHolder(port: PortOrder["ports"][number]): string | null {
+    return this.#reconciler.findPortHolder(port);
   }
 
   /** Figures of the reconciler since the start. */

@@ -37,6 +37,14 @@ export class HeldPorts {
     return this.#refused.has(keyOf(port));
   }
 
+  /** Names the other programs that have a port; null: it is free, or held here. It binds the port for a moment, as holding it would. */
+  findHolder(port: HostPort): string | null {
+    if (this.#held.has(keyOf(port))) return null;
+    const held = this.#host.holdPort(port);
+    if (typeof held === "object") held.close();
+    return held === "taken" ? this.#describeHolder(port) : null;
+  }
+
   #hold(port: HostPort): string | null {
     if (this.#held.has(keyOf(port))) return null;
     const held = this.#host.holdPort(port);

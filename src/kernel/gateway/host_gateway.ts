@@ -154,6 +154,11 @@ export class HostGateway {
     return this.#stale;
   }
 
+  /** As `HeldPorts.findHolder`. */
+  findPortHolder(port: HostPort): string | null {
+    return this.#ports.findHolder(port);
+  }
+
   /** Has the next round read everything again. @param isMeant leaves the other workloads out */
   readAgain(isMeant?: (workload: Id) => boolean): void {
     for (const { settled } of this.#passes.all) {

@@ -34,6 +34,8 @@ import type {
   NodeReport,
   Outcome,
   PeerFault,
+  PortOrder,
+  PortSurvey,
   QuestionKind,
   Quorum,
   ReclaimRequest,
@@ -155,6 +157,8 @@ export interface LeaderControl {
    * seconds at most.
    */
   beginSubnetSurvey(): (subnet: string) => Promise<readonly HostUse[]>;
+  /** Asks hosts whether other programs have these ports, and waits some seconds at most. */
+  surveyPorts(ports: PortOrder["ports"]): Promise<PortSurvey>;
   /** Asks the hosts of its network whether they still use a replica, and waits some seconds at most. */
   findUsers(
     replica: Endpoint,

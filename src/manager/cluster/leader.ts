@@ -31,6 +31,8 @@ import type {
   NodePrincipal,
   NodeReport,
   Outcome,
+  PortOrder,
+  PortSurvey,
   QuestionKind,
   ReclaimRequest,
   ReportOf,
@@ -91,6 +93,7 @@ import { Paces } from "./nodes/paces.ts";
 import { Presence } from "./nodes/presence.ts";
 import { checkNewPublicAddresses } from "./nodes/public_addresses.ts";
 import { fetchLog } from "./nodes/node_log.ts";
+import { surveyPorts } from "./nodes/port_survey.ts";
 import { surveyPrefixes } from "./nodes/prefix_survey.ts";
 import { Readiness } from "./nodes/readiness/readiness.ts";
 import { findUsers } from "./nodes/replica_users.ts";
@@ -524,6 +527,15 @@ export class Leader implements LeaderControl {
 
   beginSubnetSurvey(): (subnet: string) => Promise<readonly HostUse[]> {
     return this.#subnetSurvey.begin();
+  }
+
+  surveyPorts(ports: PortOrder["ports"]): Promise<PortSurvey> {
+    return surveyPorts({
+      random: this.#options.random,
+      nodes: this.#log.state.nodes.values(),
+      isReachable: (nodeId) => this.#isReachable(nodeId),
+      questions: this.#questions,
+    }, ports);
   }
 
   findUsers(replica: Endpoint, options?: Pick<DrainOrder, "resets">): ReturnType<typeof findUsers> {

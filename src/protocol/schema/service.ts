@@ -1,11 +1,12 @@
 import * as z from "zod";
-import type { DrainReport } from "../../model/mod.ts";
+import type { DrainReport, PortReport } from "../../model/mod.ts";
 import {
   CHECK_HOST,
   CHECK_MS,
   CHECK_PATH,
   CHECK_STATES,
   MAX_CHECKS,
+  MAX_HOLDER_LENGTH,
   MAX_SERVICE_ITEMS,
   WORKLOAD_TROUBLES,
 } from "../mod.ts";
@@ -167,6 +168,11 @@ export const serviceView = named(
       "Hosts on the network whose agents do not support services, or some of this " +
       "service's options.",
     ],
+    warnings: [
+      z.array(z.string()).optional(),
+      "Published ports that another program uses on a host. Present only in responses to a " +
+      "`POST`, and omitted if empty.",
+    ],
   }),
 );
 export type ServiceView = z.output<typeof serviceView>;
@@ -250,5 +256,24 @@ export const drainReport: z.ZodType<DrainReport> = named(
     v: [z.literal(1), "Version of the format."],
     orderId: [id, "The ID of the leader's request."],
     use: [use, "Null if the host cannot currently determine this."],
+  }),
+);
+
+export const portReport: z.ZodType<PortReport> = named(
+  "PortReport",
+  shape({
+    v: [z.literal(1), "Version of the format."],
+    orderId: [id, "The ID of the leader's request."],
+    conflicts: [
+      listOf(
+        shape({
+          index: [wholeNumber, "Index of the port in the leader's request."],
+          holder: [z.string().max(MAX_HOLDER_LENGTH), "The programs that use the port."],
+        }),
+        0,
+        MAX_SERVICE_ITEMS,
+      ),
+      "The ports that other programs use.",
+    ],
   }),
 );

@@ -106,7 +106,7 @@ export const specChange = named(
         message: [z.string(), "A human-readable message."],
       })).optional(),
       "Other sets that list the network, traffic that encryption may interrupt and, in a dry run, " +
-      "parts of the request that would currently have no effect. Omitted if empty.",
+      "published ports that are in use and parts of the request that would currently have no effect. Omitted if empty.",
     ],
     subnet: [
       addressText.optional(),

@@ -15,6 +15,9 @@ export const MAX_SERVICES = 2048;
 /** Maximum number of ports, of published ports and of fixed addresses of one service. */
 export const MAX_SERVICE_ITEMS = 32;
 
+/** Maximum length of a host's description of the programs that have a port. */
+export const MAX_HOLDER_LENGTH = 120;
+
 /** Maximum number of different ranges of ports in the services of one network. Each is a rule that all its packets pass. */
 export const MAX_SERVICE_RANGES = 32;
 

@@ -19,7 +19,7 @@ import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
 import { logReport } from "../../../protocol/schema/logs/node_log.ts";
 import { surveyReport } from "../../../protocol/schema/prefix_uses.ts";
 import { countReport } from "../../../protocol/schema/rule.ts";
-import { drainReport } from "../../../protocol/schema/service.ts";
+import { drainReport, portReport } from "../../../protocol/schema/service.ts";
 import { traceReport } from "../../../protocol/schema/trace.ts";
 import { type ClusterContext, clusterRoute } from "../cluster_context.ts";
 
@@ -156,6 +156,11 @@ const answers: Readonly<Record<QuestionKind, Route<ClusterContext>>> = {
     operationId: "reportUses",
     summary: "Report what the calling node would lose access to if the given prefixes were blocked",
     body: surveyReport,
+  }),
+  ports: answerRoute("ports", {
+    operationId: "reportPorts",
+    summary: "Report which of the given ports other programs use on the calling node",
+    body: portReport,
   }),
   drain: answerRoute("drain", {
     operationId: "reportDrain",

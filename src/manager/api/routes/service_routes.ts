@@ -42,6 +42,7 @@ import {
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
 import { pageOf, type PageQuery } from "../page.ts";
+import { portWarnings } from "../spec/port_warnings.ts";
 import { GivenNames } from "./given_names.ts";
 
 const IN_PATH = { in: "path", field: "network" } as const;
@@ -73,6 +74,7 @@ const setService = clusterRoute({
     const network = found.must(found.network(call.param, IN_PATH).object);
     const networkId = network.id;
     const terms = new GivenNames(found.view.state, network).inService(termsOf(call.body));
+    const warnings = await portWarnings(call.context.control.leader(), terms);
     const value = await submit(call, {
       kind: "service.set",
       body: { networkId, ...terms, ...found.tagAsked() },
@@ -81,7 +83,8 @@ const setService = clusterRoute({
     });
     // The network may have been deleted meanwhile.
     found.must(found.network(networkId, IN_PATH).object);
-    return { body: viewerOf(found.view, networkId)(valueOf("service.set", value)) };
+    const view = viewerOf(found.view, networkId)(valueOf("service.set", value));
+    return { body: { ...view, ...(warnings.length > 0 && { warnings: [...warnings] }) } };
   },
 });
 

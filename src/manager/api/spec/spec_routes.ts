@@ -21,6 +21,7 @@ import {
   knowsRoute,
   requireUnused,
 } from "../routes/closing.ts";
+import { specPortWarnings } from "./port_warnings.ts";
 import { mayBeShared, refuseTakeover, sharingWarning } from "./set_warnings.ts";
 import { putOf, specOf } from "./spec_form.ts";
 import { adviseSubnets } from "../subnets/advice.ts";
@@ -144,6 +145,9 @@ const putSpec = clusterRoute({
       ...sharing === null ? [] : [{ field: "/name", message: sharing }],
       ...risks.map((message) => ({ field: "/encrypted", message })),
       ...isDryRun && tried.network ? warningsOf(state, tried.network, put) : [],
+      ...isDryRun
+        ? await specPortWarnings(control.leader(), network ? state.services(network.id) : [], put)
+        : [],
     ];
     const ofTrial = isDryRun && {
       tag,

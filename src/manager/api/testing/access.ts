@@ -119,6 +119,7 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "POST /v1/self/devices": "worker manager",
   "POST /v1/self/log": "worker manager",
   "POST /v1/self/uses": "worker manager",
+  "POST /v1/self/ports": "worker manager",
   "POST /v1/self/sightings": "worker manager",
   "POST /v1/self/check": "worker manager",
   "POST /v1/self/certificate": "worker manager recovering",
@@ -252,6 +253,7 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     "POST /v1/endpoints/{endpoint}/drain": { isDrained: false },
     "POST /v1/self/drains": { v: 1, orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", use: null },
     "POST /v1/self/uses": { v: 1, orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", uses: [] },
+    "POST /v1/self/ports": { v: 1, orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", conflicts: [] },
     "POST /v1/nodes/{node}/logs": { tail: 5 },
     "POST /v1/self/devices": { v: 1, orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe" },
     "POST /v1/self/log": {

@@ -31,6 +31,8 @@ import type {
   NodePrincipal,
   NodeReport,
   Outcome,
+  PortOrder,
+  PortSurvey,
   QuestionKind,
   Quorum,
   ReclaimRequest,
@@ -92,6 +94,8 @@ export class TestControl implements Control, LeaderControl {
   survey: (prefixesFor: (nodeId: Id) => readonly ClosingPrefix[]) => readonly HostUse[] = () => [];
   /** What the hosts use in and around a subnet of a pool. */
   usesAround: (subnet: string) => readonly HostUse[] = () => [];
+  /** Which ports are in use on hosts. */
+  portSurvey: (ports: PortOrder["ports"]) => PortSurvey = () => ({ conflicts: [], silent: [] });
   /** Secrets that were drawn. */
   readonly secrets: string[] = [];
   readonly managerId: Id;
@@ -387,6 +391,10 @@ export class TestControl implements Control, LeaderControl {
 
   beginSubnetSurvey(): (subnet: string) => Promise<readonly HostUse[]> {
     return (subnet) => Promise.resolve(this.usesAround(subnet));
+  }
+
+  surveyPorts(ports: PortOrder["ports"]): Promise<PortSurvey> {
+    return Promise.resolve(this.portSurvey(ports));
   }
 
   answered(nodeId: Id, kind: QuestionKind, report: ReportOf<QuestionKind>): void {

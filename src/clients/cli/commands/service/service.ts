@@ -123,6 +123,7 @@ const add = command("add", {
     });
     const names = await namesFor(agent, format);
     print(ports, format, made, () => formatServices([made], names));
+    for (const warning of made.warnings ?? []) note(ports, `Warning: ${warning}`);
     if (
       made.replicas.length > 0 &&
       !made.ports.some(({ port, lastPort }) => port === 1 && lastPort === 65535)
