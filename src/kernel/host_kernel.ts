@@ -158,7 +158,12 @@ export class HostKernel {
     const subnets6 = new SubnetPart({ ...ofHost, connection, support, family: 6 });
     const hostNamespace = new HostNamespace({ ...ofHost, connection, clock });
     const dockerSenders = new DockerSendersPart({ ...ofHost, clock, askDocker });
-    const hostRules = new HostNamespacePart(hostNamespace, { host, support, subnets });
+    const hostRules = new HostNamespacePart(hostNamespace, {
+      host,
+      support,
+      subnets,
+      senders: dockerSenders,
+    });
     const interfaces = new HostInterfacePart({
       ...ofHost,
       connection,

@@ -1,6 +1,7 @@
 // needs: root vxlan nft by-name
 /** Docker sets up a container's interface itself, and gives it a way out that the gateway never sees. */
 import assert from "node:assert/strict";
+import { assertTablesLoad } from "../lab/cluster/firewalls.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 import { Capture } from "../lab/traffic/capture.ts";
 import { NO_REPLY } from "../lab/traffic/pinger.ts";
@@ -11,10 +12,11 @@ const REMOTE = "172.30.0.0/24";
 const IN_REMOTE = "172.30.0.9";
 const LAN = "192.168.7.0/24";
 const ROUTER = "192.168.7.1";
+const OUTSIDE = "192.0.2.53";
 const PRINTER = "192.168.7.50";
 
 Deno.test("containers of Docker and the routes of their network", (test) =>
-  withRuntimeCluster(1, async (cluster) => {
+  withRuntimeCluster(1, async (cluster, lab) => {
     const host = cluster.manager;
     await host.createNetwork("shop");
     await startDocker(host);
@@ -81,5 +83,37 @@ Deno.test("containers of Docker and the routes of their network", (test) =>
         assert.deepEqual(await capture.stop("not dst 255.255.255.255"), []);
       }
       await reaches(IN_REMOTE);
+    });
+
+    await test.step("a route blocks no container of another network, and a trace agrees", async () => {
+      const outside = await lab.addHost("outside", { address: `${OUTSIDE}/24` });
+      await outside.exec("ip", "address", "add", `${IN_REMOTE}/32`, "dev", "lo");
+      await host.sh(`ip route replace default via ${OUTSIDE}`);
+      await host.createNetwork("blog");
+      await waitFor("Docker to have the network", () => host.sh("docker network inspect blog"));
+      await host.must("host", "detach", "shop");
+      await serve(host, "blog", "--network blog");
+      await serve(host, "plain", "");
+      const capture = await Capture.start({ host: outside, device: "eth0", filter: "icmp" });
+      const ping = (name: string, bytes: number) =>
+        host.sh(`docker exec ${name} ping -c 1 -W 1 -s ${bytes} ${IN_REMOTE}`);
+      await waitFor("an answer from outside", () => ping("blog", 100));
+      await host.must("trace", "blog.blog", IN_REMOTE);
+      await assertTablesLoad(host, "agent_gateway", "agent_docker");
+      await assert.rejects(ping("plain", 200), NO_REPLY);
+
+      // Once it is on the network, it no longer has that way, even without its route.
+      await host.sh("docker network connect shop blog");
+      await waitFor("the route", () => host.sh(`docker exec blog ip route | grep ${REMOTE}`));
+      await host.sh(`kill -STOP ${host.agentPid()}`);
+      await host.sh(
+        `nsenter -n -t $(docker inspect -f '{{.State.Pid}}' blog) ip route delete ${REMOTE}`,
+      );
+      await assert.rejects(ping("blog", 200), NO_REPLY);
+      await host.sh(`kill -CONT ${host.agentPid()}`);
+      await host.sh("docker network disconnect shop blog");
+      await waitFor("an answer from outside", () => ping("blog", 300));
+      await capture.sees(/length 308/);
+      assert.deepEqual((await capture.stop()).filter((line) => line.includes("length 208")), []);
     });
   }));

@@ -1,8 +1,9 @@
-import { type Id, IpAddress, messageOf, shortageOf, type Slicer } from "../../base/mod.ts";
+import { IpAddress, messageOf, shortageOf, type Slicer } from "../../base/mod.ts";
 import type { NftTable } from "../../lib/netlink/mod.ts";
 import type { KnownFault } from "../../model/mod.ts";
 import { faultIf } from "../../protocol/mod.ts";
 import { KeptTables } from "../access/mod.ts";
+import type { VerifiedContainer } from "../filters/mod.ts";
 import type { Desired, DesiredEndpoint, KernelPart, Round } from "../round/mod.ts";
 import { readElements } from "../rules/mod.ts";
 import { AttachedPorts, type AttachedPortsOptions } from "./attached_ports.ts";
@@ -21,13 +22,6 @@ const STARTING_MS = 30_000;
 const UNVERIFIED_MS = 30_000;
 
 const TITLE = "the sender check for Docker's containers";
-
-/** A container whose packets the host can tell from all others by their source. */
-export interface VerifiedContainer {
-  /** On `docker_gwbridge`. */
-  readonly addresses: readonly IpAddress[];
-  readonly networkIds: readonly Id[];
-}
 
 /**
  * Checks the senders on `docker_gwbridge`, with or without a border. It comes before the endpoints, so the table expects a

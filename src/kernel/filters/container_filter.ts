@@ -9,8 +9,15 @@
  * At its second address, a container would be reached round its network's border and rules. The runtime's firewall may
  * not prevent that, so these rules do.
  */
-import { Cidr, IpAddress } from "../../base/mod.ts";
-import { type NftChain, type NftRule, packetField, prefixSet } from "../../lib/netlink/mod.ts";
+import { Cidr, type Id, IpAddress } from "../../base/mod.ts";
+import {
+  type NftChain,
+  type NftRule,
+  type NftSet,
+  type NftStatement,
+  packetField,
+  prefixSet,
+} from "../../lib/netlink/mod.ts";
 import { GATEWAY_LINK, POD_BRIDGE } from "../access/mod.ts";
 import {
   from,
@@ -30,8 +37,16 @@ import type { Desired } from "../round/mod.ts";
 /** Docker connects a container to this bridge when none of its networks has a gateway. */
 export const DOCKER_WAY_OUT = "docker_gwbridge";
 
+/** A container whose packets the host can tell from all others by their source. */
+export interface VerifiedContainer {
+  /** On {@linkcode DOCKER_WAY_OUT}. */
+  readonly addresses: readonly IpAddress[];
+  readonly networkIds: readonly Id[];
+}
+
 const INTO_BRIDGE = "into_bridge";
 const OUT_OF_BRIDGE = "out_of_bridge";
+const TO_ROUTED = "to_routed";
 
 const { iifkind, iifname, ipDaddr, ipSaddr, oifkind, oifname } = packetField;
 
@@ -41,8 +56,13 @@ const TO_BRIDGE: NftRule = [{ field: oifkind, is: "bridge" }, { jump: INTO_BRIDG
  * What the host's containers need in IPv4. Null: it has none. Pure.
  *
  * @param forwarded the routed prefixes that the host's own guard leaves open, and to which it has no route of its own
+ * @param verified only these can be exempt from the routes of networks that they are not on
  */
-export function containerShare(desired: Desired, forwarded: readonly Cidr[]): HostShare | null {
+export function containerShare(
+  desired: Desired,
+  forwarded: readonly Cidr[],
+  verified: readonly VerifiedContainer[] = [],
+): HostShare | null {
   const { networks, endpoints, gateway } = desired;
   const used = new Set(endpoints.filter((one) => one.isContainer).map((one) => one.networkId));
   if (used.size === 0) return null;
@@ -54,9 +74,17 @@ export function containerShare(desired: Desired, forwarded: readonly Cidr[]): Ho
       ...addedSubnets.map((one) => Cidr.parse(one)),
     ]);
   const overlay = prefixSet("overlay", gateway.overlayPrefixes.map((one) => Cidr.parse(one)));
-  const [ofDocker, ofAll] = [dockerRoutesShare(desired), routesShare(forwarded)];
+  const exemptions = planExemptions(desired, verified);
+  const refusal = exemptions === null ? REFUSE : { jump: TO_ROUTED };
+  const [ofDocker, ofAll] = [dockerRoutesShare(desired, refusal), routesShare(forwarded, refusal)];
   return {
-    sets: [overlay, vxlanPortSet(gateway.vxlanPorts), ...ofDocker.sets ?? [], ...ofAll.sets ?? []],
+    sets: [
+      overlay,
+      vxlanPortSet(gateway.vxlanPorts),
+      ...ofDocker.sets ?? [],
+      ...ofAll.sets ?? [],
+      ...exemptions?.sets ?? [],
+    ],
     // Docker lets containers forge a member's address.
     first: { arriving: [[from(DOCKER_WAY_OUT), ...TO_VXLAN, "drop"]], forward: [TO_BRIDGE] },
     rules: {
@@ -71,7 +99,7 @@ export function containerShare(desired: Desired, forwarded: readonly Cidr[]): Ho
         ...ofAll.rules.forward ?? [],
       ],
     },
-    chains: [intoBridge(desired), ...ofAll.chains ?? []],
+    chains: [intoBridge(desired), ...ofAll.chains ?? [], ...exemptions ? [exemptions.chain] : []],
     filteredBridges: [DOCKER_WAY_OUT],
   };
 }
@@ -97,7 +125,7 @@ function intoBridge({ hostInterfaces = [] }: Desired): NftChain {
 }
 
 /** Only the network's router leads to a routed prefix. A client there gets the bridge's address, or the answer would take that router. */
-function dockerRoutesShare({ networks, endpoints }: Desired): HostShare {
+function dockerRoutesShare({ networks, endpoints }: Desired, refusal: NftStatement): HostShare {
   const ofDocker = new Set(
     endpoints.filter(({ target }) => target.kind === "handover").map(({ networkId }) => networkId),
   );
@@ -112,14 +140,14 @@ function dockerRoutesShare({ networks, endpoints }: Desired): HostShare {
     rules: {
       forward: sets.map((
         { name },
-      ) => [from(DOCKER_WAY_OUT), { fields: [ipDaddr], in: name }, IS_NEW, REFUSE]),
+      ) => [from(DOCKER_WAY_OUT), { fields: [ipDaddr], in: name }, IS_NEW, refusal]),
       postrouting: [[to(DOCKER_WAY_OUT), { fields: [ipSaddr], in: set.name }, "masquerade"]],
     },
   };
 }
 
 /** On a runtime's other bridges, a container of the network looks like any other. The gateway knows its own workloads. */
-function routesShare(forwarded: readonly Cidr[]): HostShare {
+function routesShare(forwarded: readonly Cidr[], refusal: NftStatement): HostShare {
   if (forwarded.length === 0) return { rules: {} };
   const set = prefixSet("forwarded", forwarded);
   return {
@@ -130,7 +158,7 @@ function routesShare(forwarded: readonly Cidr[]): HostShare {
           { fields: [ipDaddr], in: set.name },
           { field: iifname, isNot: GATEWAY_LINK },
           IS_ORIGINAL,
-          REFUSE,
+          refusal,
         ],
         [{ fields: [ipSaddr], in: set.name }, { field: iifkind, is: "bridge" }, {
           jump: OUT_OF_BRIDGE,
@@ -142,4 +170,46 @@ function routesShare(forwarded: readonly Cidr[]): HostShare {
       rules: [[{ fields: [iifname], in: LAN_BRIDGES.name }, "return"], ["drop"]],
     }],
   };
+}
+
+/**
+ * The chain that refuses a packet for a routed prefix, unless it is from a verified container none of whose networks routes that.
+ * Two networks can have the same real prefix, so it asks for membership and not for the lack of it. Null: nobody is exempt.
+ */
+function planExemptions(
+  { networks }: Desired,
+  verified: readonly VerifiedContainer[],
+): { readonly sets: readonly NftSet[]; readonly chain: NftChain } | null {
+  const routing = networks.flatMap(({ id, vni, routed = [], realPrefixes = [] }) => {
+    const prefixes = [...routed, ...realPrefixes].map((one) => Cidr.parse(one));
+    return prefixes.length === 0 ? [] : [{ id, vni, prefixes }];
+  });
+  const exempt = verified.filter(({ networkIds }) =>
+    routing.some(({ id }) => !networkIds.includes(id))
+  );
+  if (exempt.length === 0) return null;
+  const setOf = (name: string, containers: readonly VerifiedContainer[]): NftSet => ({
+    name,
+    key: ["ipv4_addr"],
+    counting: false,
+    elements: containers.flatMap(({ addresses }) => addresses)
+      .filter(({ family }) => family === 4).map((address) => [address]),
+  });
+  const all = setOf("exempt", exempt);
+  const ofNetworks = routing.flatMap(({ id, vni, prefixes }) => {
+    const members = exempt.filter(({ networkIds }) => networkIds.includes(id));
+    return members.length === 0
+      ? []
+      : [[setOf(`members_${vni}`, members), prefixSet(`routed_${vni}`, prefixes)] as const];
+  });
+  const rules: readonly NftRule[] = [
+    ...ofNetworks.map(([members, routed]): NftRule => [
+      { fields: [ipSaddr], in: members.name },
+      { fields: [ipDaddr], in: routed.name },
+      REFUSE,
+    ]),
+    [from(DOCKER_WAY_OUT), { fields: [ipSaddr], in: all.name }, "return"],
+    [REFUSE],
+  ];
+  return { sets: [all, ...ofNetworks.flat()], chain: { name: TO_ROUTED, rules } };
 }

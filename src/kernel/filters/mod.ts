@@ -13,7 +13,12 @@
  *
  * @module
  */
-export { containerShare, containerShare6, DOCKER_WAY_OUT } from "./container_filter.ts";
+export {
+  containerShare,
+  containerShare6,
+  DOCKER_WAY_OUT,
+  type VerifiedContainer,
+} from "./container_filter.ts";
 export { GuardSupport, supportedSender } from "./guard_support.ts";
 export { HostTable, type HostTableOptions } from "./host_table.ts";
 export { PIECES_TABLE } from "./pieces.ts";

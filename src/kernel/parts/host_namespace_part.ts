@@ -2,7 +2,12 @@ import { Cidr } from "../../base/mod.ts";
 import type { KnownFault } from "../../model/mod.ts";
 import { faultIf } from "../../protocol/mod.ts";
 import { formatStep, hasIpv6, type Host } from "../access/mod.ts";
-import { containerShare, containerShare6, type GuardSupport } from "../filters/mod.ts";
+import {
+  containerShare,
+  containerShare6,
+  type GuardSupport,
+  type VerifiedContainer,
+} from "../filters/mod.ts";
 import type { HostNamespace } from "../host_namespace/mod.ts";
 import type { DesiredEndpoint, KernelPart, Round } from "../round/mod.ts";
 import type { SubnetPart } from "./subnet_part.ts";
@@ -13,6 +18,8 @@ interface Sources {
   readonly support: Pick<GuardSupport, "lacks">;
   /** It looks first. */
   readonly subnets: Pick<SubnetPart, "guard">;
+  /** It looks first, too. */
+  readonly senders: { readonly verified: readonly VerifiedContainer[] };
 }
 
 /** The turn of the {@linkcode HostNamespace} in a round. It comes before all links that its table guards. */
@@ -49,10 +56,12 @@ export class HostNamespacePart implements KernelPart {
 
   /** Containers have no part of their own. */
   look({ desired }: Round): Promise<void> {
-    const { host, support, subnets } = this.#sources;
+    const { host, support, subnets, senders } = this.#sources;
     const forwarded = subnets.guard?.forwarded ??
       desired.subnets.forwarded?.map((prefix) => Cidr.parse(prefix)) ?? [];
-    const share = support.lacks("members") ? null : containerShare(desired, forwarded);
+    const share = support.lacks("members")
+      ? null
+      : containerShare(desired, forwarded, senders.verified);
     if (share !== null) this.#hasIpv6 ??= hasIpv6(host);
     this.#owner.offer("containers", 4, share);
     this.#owner.offer("containers", 6, share && this.#hasIpv6 ? containerShare6(desired) : null);

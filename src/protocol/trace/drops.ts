@@ -93,7 +93,8 @@ function ownDrop(
     const { routedBy, label } = plan.to;
     if (routedBy === undefined || station.place !== "host") return noWayOut(plan, step);
     const summary = `${routedBy} routes ${label}. ${hostname} blocks a routed prefix for ` +
-      `containers that it cannot tell apart from those on ${routedBy}.`;
+      `containers that it cannot verify to be outside ${routedBy}, and for all egress if it is ` +
+      `attached to ${routedBy} itself.`;
     return { cause: "egress", step, summary, remedy: onManager(`agent route ls ${routedBy}`) };
   }
   const reason = station.place === "network"
