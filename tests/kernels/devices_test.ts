@@ -177,7 +177,7 @@ Deno.test("devices: the kernel's WireGuard, marks and timeouts", (t) =>
         await apply([{ ...ALICE, expiresAtMs: Date.now() + 500 }]);
         await until(
           "the agent deletes the peer",
-          async () => (await status()).handshakeAgeMs === null,
+          async () => !await (await agent().devices.load()).mayPass(NETWORK, ALICE),
         );
       },
     );
