@@ -211,6 +211,15 @@ export const RESTRICTIONS: Readonly<Record<string, LifecycleRow>> = {
       holds: () => !world.host.projection.copiesDscp,
     }),
   },
+  "a metadata address that was closed again": {
+    kinds: ["cluster.update"],
+    warning: /settings/,
+    async prepare(world) {
+      const open = (openMetadata) => world.write("cluster.update", { settings: { openMetadata } });
+      await open(["100.100.100.200"]);
+      return { impose: () => open([]), holds: () => !world.host.projection.openMetadata?.length };
+    },
+  },
   "a hub that became a spoke": {
     kinds: ["site.update"],
     warning: /spokes/,
@@ -431,7 +440,9 @@ export const EXEMPTIONS: Readonly<Record<string, readonly CommandKind[]>> = {
   "It only creates or grants something, so its loss gives nobody access": [
     "cluster.create",
     "token.create",
+    "token.extend",
     "operator.create",
+    "operator.extend",
     "operator.login",
     "network.create",
     "site.create",
@@ -452,6 +463,7 @@ export const EXEMPTIONS: Readonly<Record<string, readonly CommandKind[]>> = {
     "cluster.raise",
     "time.tick",
     "numbers.free",
+    "network.confirm-mtu",
     "site.rename",
     "site.delete",
   ],
