@@ -372,6 +372,57 @@ gatewayTest(
 );
 
 gatewayTest(
+  "before a rule that denies everything, the agent admits only egress, and prints the command for published ports",
+  [{ ...SHOP, endpoints: [{ ...WEB, ports: [publish(8080)] }] }],
+  async (lab, scene) => {
+    const host = lab.host(1);
+    const hasEgress = async () => await scene.ask(lab.workload("web"), OUTSIDE) !== null;
+    const printedCommand = () =>
+      /`(.*)`/.exec(lastErrorOf(lab.reconciler(1).result.faults) ?? "")?.[1];
+    const publishByHand = async () => {
+      await until("the command", async () => {
+        assert.equal(await scene.ask(lab.host(2), HOST, 8080), null);
+        return printedCommand() !== undefined;
+      });
+      await lab.in(host, `${printedCommand()}`.replace("iptables", "iptables-nft"));
+      assert.ok(await scene.ask(lab.host(2), HOST, 8080));
+      assert.deepEqual(await lab.reconciler(1).plan(), []);
+    };
+    const ownRules = [
+      "-A FORWARD -d 203.0.113.9/32 -j REJECT --reject-with icmp-port-unreachable",
+      "-A FORWARD -j REJECT --reject-with icmp-host-prohibited",
+      "-A FORWARD -i wg0 -j ACCEPT",
+    ];
+    for (const rule of ownRules) await lab.in(host, `iptables-nft ${rule}`);
+    await until("egress", hasEgress);
+    const replies = "FORWARD -o agent0 -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT";
+    assert.deepEqual(
+      (await lab.in(host, "iptables-nft -S FORWARD")).trim().split("\n").slice(1),
+      ownRules.toSpliced(1, 0, "-A FORWARD -i agent0 -o under0 -j ACCEPT", `-A ${replies}`),
+    );
+    await lab.in(host, `iptables-nft -C ${replies}`);
+    await publishByHand();
+    // A denial at the top closes the chain on purpose.
+    await lab.in(host, "iptables-nft -I FORWARD -j REJECT");
+    assert.deepEqual(await lab.reconciler(1).plan(), []);
+    assert.equal(await hasEgress(), false);
+    await lab.in(host, "iptables-nft -F FORWARD");
+
+    const chain = "chain last { type filter hook forward priority 5; counter reject; }";
+    await lab.in(host, `nft "table inet own { ${chain}; }"`);
+    await until("egress", hasEgress);
+    assert.match(await lab.in(host, "nft list table inet own"), /ct state established,related/);
+    await until("the command of nft", async () => {
+      await scene.ask(lab.host(2), HOST, 8080);
+      return printedCommand()?.startsWith("nft") ?? false;
+    });
+    await publishByHand();
+    await lab.apply([1], [{ ...SHOP, internal: true }]);
+    assert.doesNotMatch(await lab.in(host, "nft list table inet own"), /under0|established/);
+  },
+);
+
+gatewayTest(
   "the agent names a firewall that drops connections all the same",
   [SHOP],
   async (lab, scene) => {

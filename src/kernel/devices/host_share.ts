@@ -14,6 +14,9 @@ export function watchPorts(ports: readonly number[]): HostShare | null {
     watched: {
       where: `from devices to UDP port ${ports.join(" or ")}`,
       firewalldRemedy: `firewall-cmd --permanent ${options}; firewall-cmd --reload`,
+      admissions: ports.map((port) => (
+        { hook: "input", iptables: `-p udp --dport ${port}`, nft: `udp dport ${port}` }
+      )),
       counted: ports.map((port) => ({
         name: `devices_${port}`,
         at: {

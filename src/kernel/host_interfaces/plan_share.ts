@@ -16,6 +16,7 @@ import { HOOKS, POD_BRIDGE } from "../access/mod.ts";
 import { dropRules, ICMP_ERRORS, ICMPV6, type SubnetGuard } from "../filters/mod.ts";
 import { LINK_LOCAL, toPorts } from "../gateway/mod.ts";
 import {
+  admitLink,
   type CountedConnections,
   from,
   type HostShare,
@@ -98,6 +99,11 @@ export function planShare(facts: InterfaceFacts): HostShare {
     watched: {
       where: "on its overlay interfaces",
       firewalldRemedy: firewalldRemedy(links),
+      admissions: [
+        ...guardedNames(links).map((name) => admitLink("input", "i", name)),
+        ...guardedNames(links.filter(forwards))
+          .flatMap((name) => [admitLink("forward", "i", name), admitLink("forward", "o", name)]),
+      ],
       counted: counted(links),
     },
   };

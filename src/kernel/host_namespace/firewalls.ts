@@ -1,6 +1,7 @@
 /**
  * Chains of other programs that drop what the host forwards: those of Docker, ufw or an administrator. A packet that our
  * own table accepts still has to pass them. So a chain that drops by default gets rules that accept the packets of the agent's links.
+ * One that denies by its last rule gets only those for egress.
  */
 import type { Clock, IpFamily } from "../../base/mod.ts";
 import {
@@ -18,6 +19,7 @@ import {
   type Request,
 } from "../../lib/netlink/mod.ts";
 import { HOST, type Host, type Step } from "../access/mod.ts";
+import { admitCommand, admitLink, type Denial, readDenial } from "./denials.ts";
 import { boundDrops, DropCount } from "./drop_count.ts";
 import { FIREWALLD, Firewalld } from "./firewalld.ts";
 import { type FirewallWish, planWishes } from "./plan_openings.ts";
@@ -51,6 +53,8 @@ interface ForeignChain extends ForwardChain {
   readonly accepting: readonly InstalledForwardRule[];
   /** The handles of its rules up to the jump to {@linkcode USER_CHAIN}, which the agent's rules follow. Empty: it has no such jump. */
   readonly leading: readonly bigint[];
+  /** Null also if the agent's rules go first in this chain, and so precede any such rule. */
+  readonly denial: Denial | null;
 }
 
 /** The losses of one {@linkcode Opener}. */
@@ -115,6 +119,7 @@ export class Firewalls {
             leading: wish.position === "first" && chain.drops
               ? leadingRulesOf(connection, chain)
               : [],
+            denial: wish.position === "first" && chain.drops ? null : readDenial(connection, chain),
           }
         ))
     );
@@ -236,20 +241,26 @@ function leadingRulesOf(connection: Connection, chain: ForwardChain): readonly b
 }
 
 function planChain(chain: ForeignChain): readonly Request[] {
-  const wanted = chain.drops ? chain.wish.wanted : [];
-  const isIn = (rules: readonly ForwardRule[], { from, to }: ForwardRule) =>
-    rules.some((rule) => rule.from === from && rule.to === to);
+  const denial = chain.drops ? null : chain.denial;
+  const wanted = chain.drops ? chain.wish.wanted : (chain.wish.beforeDenial ?? [])
+    .filter(({ replies }) => denial !== null && (replies ?? denial.tool) === denial.tool);
+  const isIn = (rules: readonly ForwardRule[], { from, to, replies }: ForwardRule) =>
+    rules.some((rule) => rule.from === from && rule.to === to && rule.replies === replies);
   const kept = chain.accepting.filter((rule) =>
     isIn(wanted, rule) && !chain.leading.includes(rule.handle)
   );
   const after = chain.leading.at(-1);
+  // Rules that a later denial has shadowed stay where they are: someone has closed the chain on purpose.
+  const place = denial !== null
+    ? { before: denial.handle }
+    : after === undefined
+    ? chain.wish.position
+    : { after };
   return [
     ...chain.accepting.filter((rule) => !kept.includes(rule))
       .map((rule) => deleteForwardRule(chain, rule)),
     ...wanted.filter((rule) => !isIn(kept, rule))
-      .map((rule) =>
-        insertForwardRule(chain, rule, after === undefined ? chain.wish.position : { after })
-      ),
+      .map((rule) => insertForwardRule(chain, rule, place)),
   ];
 }
 
@@ -260,13 +271,13 @@ function planChain(chain: ForeignChain): readonly Request[] {
  */
 function describeDrops(
   { family, share }: Opener,
-  { where, firewalldRemedy }: WatchedConnections,
+  { where, firewalldRemedy, admissions }: WatchedConnections,
   chains: readonly ForeignChain[],
   ofLegacy: readonly FirewallWish[],
   { shut }: Pick<Drops, "shut">,
 ): string | null {
-  const others = chains.filter(({ accepting, wish }) =>
-    accepting.length === 0 || wish.position === "last"
+  const others = chains.filter(({ accepting, wish, denial }) =>
+    accepting.length === 0 || wish.position === "last" || denial !== null
   );
   const legacy = `${HOST_TABLES[family].family}tables-legacy`;
   const names = new Set([
@@ -281,8 +292,21 @@ function describeDrops(
   const culprits = names.size > 0 ? [...names].join(" or ") : "another program's rules";
   const links = linksOf(share);
   const traffic = links.length === 0 ? "them" : `traffic to and from ${links.join(" and ")}`;
+  const commands = others.flatMap((chain) => {
+    const { denial, accepting, wish } = chain;
+    if (denial === null) return [];
+    // The gateway's command adds only its published ports to the agent's own rules.
+    const admitsEgress = accepting.some(({ handle }) => !denial.shadowed.includes(handle));
+    const needed = wish.position === "first" && !admitsEgress
+      ? links.flatMap((link) => [admitLink("forward", "i", link), admitLink("forward", "o", link)])
+      : admissions.filter(({ hook }) => hook === wish.hook);
+    return needed.map((one) => `\`${admitCommand(chain, denial, one)}\``);
+  });
+  const how = commands.length === 0
+    ? ""
+    : `. A rule there denies everything, so run ${commands.join(" and ")}`;
   const remedy = others.some(({ table }) => table.name === FIREWALLD.name)
     ? `run: ${firewalldRemedy}`
-    : `configure ${culprits} to accept ${traffic}`;
+    : `configure ${culprits} to accept ${traffic}${how}`;
   return `this host's firewall drops connections ${where}: ${remedy}`;
 }

@@ -21,6 +21,7 @@
  *
  * @module
  */
+export { admitLink } from "./denials.ts";
 export { BRIDGE_NETFILTER } from "./bridges.ts";
 export { HostNamespace, type HostPlan } from "./host_namespace.ts";
 export { forwardingOf, IP_FORWARD } from "./plan_forwarding.ts";

@@ -16,6 +16,11 @@ export interface FirewallWish {
   readonly known: readonly ForwardRule[];
   /** Those of them that a chain needs if it drops by default. */
   readonly wanted: readonly ForwardRule[];
+  /**
+   * Those that go before a rule that denies everything, in a chain whose policy accepts. Such a rule is more deliberate
+   * than a policy, so they admit only egress. Replies are listed in both forms.
+   */
+  readonly beforeDenial?: readonly ForwardRule[];
 }
 
 /**
@@ -44,19 +49,32 @@ export function planWishes(
   const isGateway = known.includes(GATEWAY_LINK);
   const position = isGateway ? "first" : "last";
   const formerWaysOut = family === 4 ? waysOut : [...links.values()].map(({ name }) => name);
-  const passing: FirewallWish = {
+  const replies: readonly ForwardRule[] = isGateway
+    ? [{ to: GATEWAY_LINK, replies: "iptables" }, { to: GATEWAY_LINK, replies: "nft" }]
+    : [];
+  const egress = forward.includes(GATEWAY_LINK)
+    ? [...waysOut.map((to) => ({ from: GATEWAY_LINK, to })), ...replies]
+    : [];
+  const passing = {
     hook: "forward",
     position,
-    known: known.flatMap((name) => passingRules(name, formerWaysOut)),
+    known: [...known.flatMap((name) => passingRules(name, formerWaysOut)), ...replies],
     wanted: forward.flatMap((name) => passingRules(name, waysOut)),
-  };
+    beforeDenial: egress,
+  } satisfies FirewallWish;
   if (family === 6) {
     // A table of the family `inet` has most of its rules from the wish of IPv4.
     const own = (rules: readonly ForwardRule[]) =>
       rules.filter(({ from, to = "" }) => from !== undefined && !withIpv4.includes(to));
     return [
       { ...passing, families: ["ip6"] },
-      { ...passing, families: ["inet"], known: own(passing.known), wanted: own(passing.wanted) },
+      {
+        ...passing,
+        families: ["inet"],
+        known: own(passing.known),
+        wanted: own(passing.wanted),
+        beforeDenial: own(egress),
+      },
     ];
   }
   if (isGateway) return [passing];

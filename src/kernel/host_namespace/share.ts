@@ -1,4 +1,5 @@
 import type { NftChain, NftRule, NftSet } from "../../lib/netlink/mod.ts";
+import type { Admission } from "./denials.ts";
 
 /** What has a share in the host's namespace. At each hook, their rules come in this order. */
 export const FEATURES = ["interfaces", "containers", "gateway", "devices"] as const;
@@ -54,6 +55,8 @@ export interface WatchedConnections {
   readonly where: string;
   /** The command that lets them pass firewalld. */
   readonly firewalldRemedy: string;
+  /** What lets them pass a rule that denies everything, beyond what the agent admits itself. */
+  readonly admissions: readonly Admission[];
   /** How they are counted. */
   readonly counted: readonly CountedConnections[];
 }

@@ -164,6 +164,7 @@ export {
   packetField,
 } from "./nft/field.ts";
 export { ETH_P, IPPROTO } from "./nft/protocols.ts";
+export { dumpOutlines } from "./nft/chain_dump.ts";
 export {
   deleteForwardRule,
   dumpForwardChains,

@@ -298,6 +298,12 @@ sceneTest("a firewall that comes later is opened for pods, or named", async (sce
     return /FORWARD of table ip filter to accept traffic to and from ag-pods and cni0/
       .test(JSON.stringify(lab.reconciler(1).result.faults));
   });
+  const [{ arguments: { reason } }] = lab.reconciler(1).result.faults;
+  for (const [, command] of reason.matchAll(/`iptables (.*?)`/g)) {
+    await scene.sh(1, `iptables-nft ${command}`);
+  }
+  assert.deepEqual(await lab.reconciler(1).plan(), []);
+  assert.equal(await scene.ask("pod1", POD2), POD1);
   await scene.sh(1, "iptables-nft -F FORWARD; iptables-nft -P FORWARD DROP");
   assert.equal(await scene.ask("pod1", POD2), POD1);
   assert.equal(await scene.ask("pod2", POD1), POD2);

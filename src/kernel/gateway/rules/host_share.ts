@@ -32,6 +32,11 @@ const WATCHED: NonNullable<HostShare["watched"]> = {
   where: "between workloads and the outside",
   firewalldRemedy:
     `firewall-cmd --permanent --zone=trusted --add-interface=${GATEWAY_LINK} && firewall-cmd --reload`,
+  admissions: [{
+    hook: "forward",
+    iptables: `-o ${GATEWAY_LINK} -m conntrack --ctstate DNAT`,
+    nft: `oifname ${GATEWAY_LINK} ct status dnat`,
+  }],
   counted: [{ name: "gateway", at: { hook: "forward", matches: [[FROM_GATEWAY], [TO_GATEWAY]] } }],
 };
 

@@ -36,7 +36,8 @@ function hasAllOfType(found: AttributeReader, wanted: AttributeReader, type: num
   return !hasMore;
 }
 
-function seek(reader: AttributeReader, type: number): boolean {
+/** Goes to the next attribute of a type; false if there is none. */
+export function seek(reader: AttributeReader, type: number): boolean {
   while (reader.next()) if (reader.type === type) return true;
   return false;
 }

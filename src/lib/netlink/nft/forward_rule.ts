@@ -7,7 +7,7 @@ import { decodeHandle, dumpChain } from "./chain_dump.ts";
 import * as c from "./constants.ts";
 import { hasAttributes } from "./contains.ts";
 import { writeExpression } from "./expression.ts";
-import { packetField, writeLoad } from "./field.ts";
+import { conntrackState, packetField, writeLoad } from "./field.ts";
 import {
   decodeFamily,
   describeTable,
@@ -36,6 +36,8 @@ export interface ForwardRule {
   readonly from?: string;
   /** By default any. */
   readonly to?: string;
+  /** Limits it to established and related connections. Each tool can list and reload only its own form of that match. */
+  readonly replies?: "iptables" | "nft";
 }
 
 /** An installed {@linkcode ForwardRule}. */
@@ -86,21 +88,24 @@ export function dumpForwardChains(
 const HOOKS = { input: 1, forward: 2 } as const;
 
 /**
- * Inserts a rule at one end of a chain or after the rule with a handle, in the form in which `iptables -I FORWARD -i FROM -o TO -j ACCEPT` makes
+ * Inserts a rule at one end of a chain or beside the rule with a handle, in the form in which `iptables -I FORWARD -i FROM -o TO -j ACCEPT` makes
  * it. With rules in other forms, `iptables` can no longer list its own table.
  */
 export function insertForwardRule(
   { table, name }: ForwardChain,
   rule: ForwardRule,
-  place: "first" | "last" | { readonly after: bigint } = "first",
+  place: "first" | "last" | { readonly after: bigint } | { readonly before: bigint } = "first",
 ): Request {
   const writer = new AttributeWriter(encodeNfgenmsg(table.family))
     .string(c.NFTA_RULE_TABLE, table.name).string(c.NFTA_RULE_CHAIN, name);
-  if (typeof place === "object") writer.bytes(c.NFTA_RULE_POSITION, encodeHandle(place.after));
+  if (typeof place === "object") {
+    writer.bytes(c.NFTA_RULE_POSITION, encodeHandle("after" in place ? place.after : place.before));
+  }
+  const appends = typeof place === "object" ? "after" in place : place === "last";
   return {
     describe: () => `insert ${describeRule(rule)} into chain ${name} of ${describeTable(table)}`,
     type: c.NFT_MSG_NEWRULE,
-    flags: NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE | (place === "first" ? 0 : NLM_F_APPEND),
+    flags: NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE | (appends ? NLM_F_APPEND : 0),
     payload: writer.raw(encodeExpressions(rule)).finish(),
   };
 }
@@ -178,7 +183,7 @@ function encodeHandle(handle: bigint): Uint8Array {
 const latin1 = new TextDecoder("latin1");
 
 /** The attribute with the rule's expressions. */
-function encodeExpressions({ from, to }: ForwardRule): Uint8Array {
+function encodeExpressions({ from, to, replies }: ForwardRule): Uint8Array {
   const writer = new AttributeWriter(new Uint8Array());
   writer.flaggedNest(c.NFTA_RULE_EXPRESSIONS, () => {
     for (
@@ -197,12 +202,33 @@ function encodeExpressions({ from, to }: ForwardRule): Uint8Array {
           ),
       );
     }
-    writeRule(writer, "ip", ["counter", "accept"]);
+    if (replies === "iptables") writeRepliesMatch(writer);
+    const state = replies === "nft" ? [{ field: packetField.ctState, hasAnyOf: REPLIES }] : [];
+    writeRule(writer, "ip", [...state, "counter", "accept"]);
   });
   return writer.finish();
 }
 
-function describeRule({ from, to }: ForwardRule): string {
+const REPLIES = conntrackState.established | conntrackState.related;
+
+/** Layout of `struct xt_conntrack_mtinfo3` in xt_conntrack.h, padded to 8 bytes. Its state bits equal those of nftables. */
+const XT_CONNTRACK = { revision: 3, bytes: 168, flagsAt: 146, stateAt: 150, stateFlag: 1 } as const;
+
+/** `-m conntrack --ctstate RELATED,ESTABLISHED` */
+function writeRepliesMatch(writer: AttributeWriter): void {
+  const info = new DataView(new ArrayBuffer(XT_CONNTRACK.bytes));
+  info.setUint16(XT_CONNTRACK.flagsAt, XT_CONNTRACK.stateFlag, true);
+  info.setUint16(XT_CONNTRACK.stateAt, REPLIES, true);
+  writeExpression(
+    writer,
+    "match",
+    () =>
+      writer.string(c.NFTA_MATCH_NAME, "conntrack").u32be(c.NFTA_MATCH_REV, XT_CONNTRACK.revision)
+        .bytes(c.NFTA_MATCH_INFO, new Uint8Array(info.buffer)),
+  );
+}
+
+function describeRule({ from, to, replies }: ForwardRule): string {
   const words = [from === undefined ? "" : ` from ${from}`, to === undefined ? "" : ` to ${to}`];
-  return `rule that accepts packets${words.join("")}`;
+  return `rule that accepts ${replies ? "replies" : "packets"}${words.join("")}`;
 }
