@@ -146,7 +146,8 @@ export class LeaderLink {
         connectedWitnessesOf: (id) => this.#elections.witnessesOf(id),
       }),
       clock,
-      managersToAsk: ({ address }) => this.#managers.witnessesOf(address),
+      managersToAsk: (claimant) =>
+        this.#managers.witnessesOf(claimant.address, keys.has(claimant) ? claimant.id : null),
       onConfirmed,
       onDisputed: () => {
         this.forgetLeader();

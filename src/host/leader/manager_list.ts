@@ -83,12 +83,21 @@ export class ManagerList {
     return this.#trusted().filter((other) => this.#idAt(other) !== this.#idAt(address));
   }
 
-  /** The managers to ask whether the one at this address leads. */
-  witnessesOf(address: string): ReturnType<LeaderChoiceOptions["managersToAsk"]> {
+  /**
+   * The managers to ask whether the one at this address leads.
+   *
+   * @param provenId its id, if its key is on record. It may have moved, and its old address is then no second manager
+   */
+  witnessesOf(
+    address: string,
+    provenId: Id | null,
+  ): ReturnType<LeaderChoiceOptions["managersToAsk"]> {
     // A manager on this host may be cut off from the others, so it may confirm a leader, but not object.
     const [own] = this.#managers.filter(({ id }) => id === this.#options.selfId).map(dialAddressOf);
     return {
-      known: this.#trusted().filter((other) => other !== address && other !== own),
+      known: this.#trusted().filter((other) =>
+        other !== address && other !== own && this.#idAt(other) !== provenId
+      ),
       unknown: own === undefined ? this.#unknown : [own, ...this.#unknown],
     };
   }
