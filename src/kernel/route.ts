@@ -60,6 +60,12 @@ const OUTSIDE: Readonly<Record<IpFamily, string>> = { 4: "203.0.113.1", 6: "2001
 /** Addresses that are out of use (RFC 7526, RFC 7343), and in no example: only a default route leads to them. */
 const NOWHERE: Readonly<Record<IpFamily, string>> = { 4: "192.88.99.1", 6: "2001:10::1" };
 
+/** RFC 3927 and RFC 4291. */
+const LINK_LOCAL: Readonly<Record<IpFamily, Cidr>> = {
+  4: Cidr.parse("169.254.0.0/16"),
+  6: Cidr.parse("fe80::/10"),
+};
+
 /** Types of routes that lead nowhere a workload could be. */
 const IRRELEVANT: ReadonlySet<Route["type"]> = new Set(["broadcast", "multicast", "unspec"]);
 
@@ -71,16 +77,23 @@ export function sourceAddressFor(host: Host, target: string | null): SourceAddre
   return inHost(host, (connection, links) => {
     if (target !== null) {
       const source = sourceTo(connection, IpAddress.parse(target), undefined);
-      if (source !== null && !isLoopback(source)) return { kind: "found", address: `${source}` };
+      if (source !== null && !isLoopback(source) && !isLinkLocal(source)) {
+        return { kind: "found", address: `${source}` };
+      }
       return choose(globalAddresses(connection, links));
     }
     for (const family of [4, 6] as const) {
       const hops = defaultNextHops(connection, family);
       const choices = hops.flatMap(({ index, gateway }) => {
-        const destination = gateway?.family === family ? gateway : IpAddress.parse(OUTSIDE[family]);
+        // The source towards a link-local gateway is link-local too, and no other host can reach that.
+        const destination = gateway?.family === family && !isLinkLocal(gateway)
+          ? gateway
+          : IpAddress.parse(OUTSIDE[family]);
         const source = sourceTo(connection, destination, index);
         const interfaceName = links.get(index)?.name ?? `ifindex ${index}`;
-        return source === null ? [] : [{ address: `${source}`, interfaceName }];
+        return source === null || isLinkLocal(source)
+          ? []
+          : [{ address: `${source}`, interfaceName }];
       });
       if (choices.length > 0) return choose(choices);
     }
@@ -94,9 +107,7 @@ export function uplinkAddress(host: Host, family: IpFamily): string | null {
     host,
     (connection) => sourceTo(connection, IpAddress.parse(NOWHERE[family]), undefined),
   );
-  return source === null || isLoopback(source) || /^(169\.254\.|fe80:)/.test(`${source}`)
-    ? null
-    : `${source}`;
+  return source === null || isLoopback(source) || isLinkLocal(source) ? null : `${source}`;
 }
 
 /**
@@ -194,9 +205,7 @@ export function hostInterfaces(host: Host): readonly UnderlayInterface[] {
   return inHost(host, (connection, links) => {
     const usable = connection.dump(dumpAddresses()).filter((
       { address, scope, tentative, temporary },
-    ) =>
-      scope === SCOPE_UNIVERSE && !tentative && !temporary && !`${address}`.startsWith("169.254.")
-    );
+    ) => scope === SCOPE_UNIVERSE && !tentative && !temporary && !isLinkLocal(address));
     const byLink = Map.groupBy(usable, ({ index }) => index);
     return [...links.values()].filter((link) => !leadsInside(link)).map((
       { index, name, address: mac },
@@ -280,7 +289,7 @@ function globalAddresses(
   return connection.dump(dumpAddresses()).flatMap(({ index, address, scope, temporary }) => {
     const link = links.get(index);
     const usable = scope === SCOPE_UNIVERSE && !temporary && link?.up === true && !link.loopback &&
-      endpointOfAlias(link.alias) === null && !leadsInside(link);
+      !isLinkLocal(address) && endpointOfAlias(link.alias) === null && !leadsInside(link);
     return usable ? [{ address: `${address}`, interfaceName: link.name }] : [];
   });
 }
@@ -290,6 +299,10 @@ function choose(choices: readonly SourceChoice[]): SourceAddress {
   const [only] = addresses;
   if (only !== undefined && addresses.length === 1) return { kind: "found", address: only };
   return { kind: "ambiguous", choices };
+}
+
+function isLinkLocal(address: IpAddress): boolean {
+  return LINK_LOCAL[address.family].contains(address);
 }
 
 function isLoopback(address: IpAddress): boolean {

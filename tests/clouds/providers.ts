@@ -3,6 +3,7 @@
  * drops forged source addresses. The lab has no uplink, and its public addresses are from the documentation ranges.
  */
 import { ClusterHost } from "../lab/cluster/cluster.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
 import { type TestHost, TestLab } from "../lab/hosts.ts";
 
 /** The name server on the lab's internet. */
@@ -121,6 +122,22 @@ export class Internet {
     await sh(router, ROUTER);
     if (prefix !== undefined) await this.sh(`ip route add ${prefix} via ${address}`);
     return new Provider(this, router);
+  }
+
+  /** Adds an IPv6-only server with a link-local gateway. `prefix` is its own /64, and ends with `::`. */
+  async addServer6(name: string, prefix: string): Promise<ClusterHost> {
+    const host = await this.addServer(name, {
+      address: `${prefix}2/64 nodad`,
+      routes: ["default via fe80::1 dev eth0"],
+      nameServer: `${prefix}1`,
+    });
+    const { port } = host.lab;
+    await this.sh(`ip link set ${port} nomaster
+      ip address add fe80::1/64 dev ${port} nodad
+      ip address add ${prefix}1/64 dev ${port} nodad
+      echo 1 >/proc/sys/net/ipv6/conf/all/forwarding`);
+    await waitFor(`${name} to reach its gateway`, () => host.sh(`ping -c 1 -W 1 ${prefix}1`));
+    return host;
   }
 
   /** Adds a server whose port is on the internet's bridge. */

@@ -389,6 +389,24 @@ overlayTest(
   },
 );
 
+overlayTest("a host never chooses a link-local address as its own", 1, async (lab) => {
+  const ip = (command: string) => run(`ip -n ${lab.host(1)} ${command}`);
+  const chosen = () => sourceAddressFor(lab.testHost(1), null);
+  await ip("address flush dev under0");
+  await ip("address add fe80::2/64 dev under0 nodad");
+  await ip("route add default via fe80::1 dev under0");
+  assert.deepEqual(chosen(), { kind: "ambiguous", choices: [] });
+  await ip("address add 2001:db8:1::2/64 dev under0 nodad");
+  assert.deepEqual(chosen(), { kind: "found", address: "2001:db8:1::2" });
+  // An IPv6-only server may still get a link-local IPv4 address, with a default route.
+  await ip("address add 169.254.77.2/24 dev under0");
+  await ip("route add default via 169.254.77.1");
+  assert.deepEqual(chosen(), { kind: "found", address: "2001:db8:1::2" });
+  await ip("address add 192.0.2.1/32 dev under0");
+  await ip("route replace default via 169.254.77.1 src 192.0.2.1");
+  assert.deepEqual(chosen(), { kind: "found", address: "192.0.2.1" });
+});
+
 overlayTest("the facts about a host: source address, routes, MTU", 2, async (lab) => {
   const host = lab.testHost(1);
   const ip = (command: string) => run(`ip -n ${lab.host(1)} ${command}`);
