@@ -36,6 +36,7 @@ import {
   checkPublicAddresses,
   chooseAddresses,
   HostDescription,
+  MissingAddressError,
   noteOnChoice,
   parseGivenAddress,
   publicAddressesOf,
@@ -151,13 +152,14 @@ export function joinExisting(options: JoinOptions, say: Say): Promise<Membership
     const patience = {
       waitMs: options.waitMs,
       isEndless: () => key.hasWaited,
+      isTemporary: (error: unknown) => error instanceof MissingAddressError,
       clock: systemClock,
       onStep: say,
     };
     const record = await untilAnswered(patience, async (onStep) => {
       const { address, host } = await managerOf(options);
       const facts = await describeHost(options, host, onStep);
-      place ??= await describePlace(options, facts, say);
+      place ??= await describePlace(options, facts, onStep);
       return await joinCluster({
         address,
         name: isNamedAddress(options.address) ? options.address : undefined,

@@ -114,6 +114,23 @@ Deno.test(
   },
 );
 
+Deno.test("waiting also covers a temporary error of this host, and no other", async () => {
+  const missing = new Error("10.0.0.3 is not an address of this host");
+  const said: string[] = [];
+  const failOnce = (error: Error, waitMs: number) => {
+    const errors = [error];
+    const isTemporary = (one: unknown) => one === missing;
+    return untilAnswered(
+      { waitMs, isTemporary, clock: realClock, onStep: (step) => said.push(step) },
+      () => errors.length > 0 ? Promise.reject(errors.pop()) : Promise.resolve("joined"),
+    );
+  };
+  assert.equal(await failOnce(missing, 60_000), "joined");
+  await assert.rejects(failOnce(missing, 0), /not an address/);
+  await assert.rejects(failOnce(new Error("malformed"), 60_000), /malformed/);
+  assert.deepEqual(said, [`Waiting up to 60 seconds: ${missing.message}`]);
+});
+
 Deno.test("waiting ends with the time, and at once with a refusal", async () => {
   const attempts = async (code: JoinErrorCode, waitMs: number) => {
     let count = 0;

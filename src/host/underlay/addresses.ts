@@ -14,6 +14,9 @@ export class AddressError extends Error {
   override name = "AddressError";
 }
 
+/** An address, a route or a DNS name is not there. During a boot, it may still appear. */
+export class MissingAddressError extends AddressError {}
+
 /**
  * Chooses the addresses at which other hosts reach this one: those in `choice`, or else the source address of
  * the route to `leader` (null: of the default route).
@@ -33,7 +36,7 @@ export function chooseAddresses(
   const vtepAddress = choice.vtep === undefined ? control.host : parseVtep(choice.vtep);
   const [missing] = missingAddresses(host, [control.host, vtepAddress]);
   if (missing !== undefined) {
-    throw new AddressError(
+    throw new MissingAddressError(
       `${missing} is not an address of this host. Use a local address, and pass the NAT's ` +
         "external address to --public",
     );
@@ -116,7 +119,7 @@ function defaultAddress(host: Host, leader: string | null): string {
     `${address} (${interfaceName})`
   );
   const route = leader === null ? "has no default route" : `has no route to ${leader}`;
-  throw new AddressError(
+  throw new MissingAddressError(
     choices.length === 0
       ? `This host ${route} and no address that other hosts could reach. Assign it one`
       : `This host ${route}, so its address cannot be detected. Use --advertise with one of ` +

@@ -16,6 +16,7 @@ export {
   changeAddresses,
   chooseAddresses,
   givenAddresses,
+  MissingAddressError,
   noteOnChoice,
   parseGivenAddress,
 } from "./addresses.ts";

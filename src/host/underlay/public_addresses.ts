@@ -12,7 +12,7 @@ import {
 import type { UnderlayInterface } from "../../kernel/mod.ts";
 import { leadsHere, lookUp, type Whither } from "../../lib/probe/mod.ts";
 import { isPublicCandidate, parsePublicAddress } from "../../protocol/mod.ts";
-import { AddressError } from "./addresses.ts";
+import { AddressError, MissingAddressError } from "./addresses.ts";
 
 /** A host that is about to become a member. */
 export interface PublicCheck {
@@ -75,7 +75,7 @@ export async function checkPublicAddresses(
 async function targetsOf({ address, host, port }: SocketAddress): Promise<SocketAddress[]> {
   const ips = await lookUp(host);
   if (ips.length === 0) {
-    throw new AddressError(`--public ${address}: this host cannot resolve ${host}`);
+    throw new MissingAddressError(`--public ${address}: this host cannot resolve ${host}`);
   }
   if (ips.includes(host) && !isPublicCandidate(host)) {
     throw new AddressError(`--public ${address}: no other host can reach that address`);

@@ -133,7 +133,8 @@ export const join = command("join", {
     waitMs: option(
       "--wait",
       duration,
-      "How long to keep retrying while no manager is reachable or there is no leader.",
+      "How long to keep retrying while this host lacks its address, no manager is reachable, " +
+        "or there is no leader.",
     ),
   },
   run: async (
