@@ -1,4 +1,4 @@
-import { type Logger, Slicer } from "../base/mod.ts";
+import type { Logger } from "../base/mod.ts";
 import { IpsecCounters, PlainRates } from "../host/counters/mod.ts";
 import {
   dockerMasqueradeOf,
@@ -31,12 +31,14 @@ import {
   IdentityStore,
 } from "../host/mod.ts";
 import {
+  findOwnUses,
   hostResolver,
   LastingNames,
   MachineNameService,
   nameFaults,
   NameServer,
   PodmanResolvers,
+  readNameServers,
   readResolverSettings,
   ResolvConfWatch,
   Resolved,
@@ -67,8 +69,8 @@ import { FAR_NAMESPACE } from "../kernel/far/mod.ts";
 import { probeGateway } from "../kernel/gateway/mod.ts";
 import { probeChacha, probeEncryption } from "../kernel/ipsec/mod.ts";
 import {
+  BlockedPeers,
   EchoPort,
-  findPrefixUses,
   hostInterfaces,
   openAddressCheck,
   readTraffic,
@@ -78,7 +80,7 @@ import type { LockableFiles } from "../lib/autolock/mod.ts";
 import { lookUp } from "../lib/probe/mod.ts";
 import { bootId, ownHeap, systemClock, systemRandom, Watcher } from "../lib/sys/mod.ts";
 import { proxyStatus } from "../lib/tls/mod.ts";
-import type { ClosingPrefix, Directories, HostStatus } from "../model/mod.ts";
+import type { Directories, HostStatus } from "../model/mod.ts";
 import { dockerFaults, faultIf, resourceFaults } from "../protocol/mod.ts";
 import type { ManagerRole } from "./manager_role.ts";
 import type { MetricsInput } from "./metrics.ts";
@@ -147,11 +149,6 @@ export async function startHost(
   });
   const resolver = hostResolver(watcher);
   const nameServer = new NameServer({ resolver, ...ports });
-  const findUses = (prefixes: readonly ClosingPrefix[]) =>
-    findPrefixUses(host, prefixes, {
-      nameServers: [...resolver.servers(), ...resolver.uplinkServers()],
-      slicer: new Slicer(systemClock),
-    });
   const names = new LastingNames({
     host,
     server: nameServer,
@@ -264,7 +261,7 @@ export async function startHost(
     probeChacha: () => probeChacha(host),
     addresses: addressWatch,
     check: (order, projection) => checkAsOrdered(checkPorts, order, projection),
-    findUses,
+    findUses: (prefixes) => findOwnUses(host, prefixes),
     readLog: logReader(options),
     replicaUse: (...order) => overlay.replicaUse(...order),
     verdicts: () => readiness.verdicts,
@@ -342,6 +339,7 @@ export async function startHost(
     { faults: replaceableFileFaults(options) },
     { faults: () => nameFaults(nameServer, podman, agent.projection()) },
     { faults: () => publicCleartextFaults(agent.projection()) },
+    new BlockedPeers({ host, clock: systemClock, overlay, nameServers: readNameServers }),
     encryption,
     announcements,
     datagrams,

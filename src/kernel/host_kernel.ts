@@ -85,7 +85,8 @@ export class HostKernel {
   readonly rules: Pick<RulesPart, "readCounts">;
   readonly services: Pick<ServicesPart, "readUse">;
   readonly border: Pick<BorderPart, "addCounts" | "names" | "useFile">;
-  readonly subnets: Pick<SubnetPart, "hide">;
+  readonly subnets: Pick<SubnetPart, "hide" | "guard">;
+  readonly subnets6: Pick<SubnetPart, "guard">;
   readonly refusals: Pick<RefusalPart, "counts">;
   readonly devices: Pick<
     LazyDevicePart,
@@ -155,7 +156,7 @@ export class HostKernel {
     });
     const tracking = new TrackingPart({ ...ofHost, support });
     const subnets = this.subnets = new SubnetPart({ ...ofHost, connection, support, family: 4 });
-    const subnets6 = new SubnetPart({ ...ofHost, connection, support, family: 6 });
+    const subnets6 = this.subnets6 = new SubnetPart({ ...ofHost, connection, support, family: 6 });
     const hostNamespace = new HostNamespace({ ...ofHost, connection, clock });
     const dockerSenders = new DockerSendersPart({ ...ofHost, clock, askDocker });
     const hostRules = new HostNamespacePart(hostNamespace, {

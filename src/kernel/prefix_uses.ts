@@ -66,7 +66,7 @@ export async function findPrefixUses(
     links: connection.dump(dumpLinks()),
     interfaces: hostInterfaces(host),
     nameServers,
-    sockets: ["tcp", "tcp6"].flatMap((name) => parseSockets(host.readHostNetFile(name) ?? "")),
+    sockets: readSockets(host),
     flows,
   }));
   return planPrefixUses(closing, sight);
@@ -100,6 +100,11 @@ export function planPrefixUses(
       lost("connection", peers.filter(isCutOff).map(({ remote }) => remote)),
     ].flatMap((uses) => uses.slice(0, MAX_USES_OF_KIND));
   });
+}
+
+/** The host's own TCP connections over IPv4. */
+export function readSockets(host: Host): readonly Ends[] {
+  return ["tcp", "tcp6"].flatMap((name) => parseSockets(host.readHostNetFile(name) ?? ""));
 }
 
 /** The connections of IPv4 in the text of `/proc/net/tcp` or `tcp6`. A socket of IPv6 can have those, too. */

@@ -161,6 +161,11 @@ export class Reconciler {
     await this.#idle();
   }
 
+  /** The prefixes that the host blocks, as of the last round. */
+  closedPrefixes(family: 4 | 6): readonly Cidr[] {
+    return this.#kernel[family === 4 ? "subnets" : "subnets6"].guard?.closed ?? [];
+  }
+
   /** Judges the outside names that workloads ask for. */
   get nameGate(): NameGate {
     return this.#kernel.border.names;

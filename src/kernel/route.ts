@@ -219,6 +219,20 @@ export function hostInterfaces(host: Host): readonly UnderlayInterface[] {
   });
 }
 
+/** Those of these addresses that the host does not reach by its interface on a network, or by its pods' bridge. */
+export function outsideOverlay(host: Host, addresses: readonly IpAddress[]): readonly IpAddress[] {
+  return inHost(
+    host,
+    (connection, links) =>
+      addresses.filter((address) =>
+        !routeTo(connection, address, undefined)?.nextHops
+          .flatMap(({ index }) => links.get(index) ?? []).some((link) =>
+            leadsInside(link) || endpointOfAlias(link.alias) !== null
+          )
+      ),
+  );
+}
+
 /** Such a link is never the underlay, and its address is not one of the node. */
 function leadsInside(link: Link): boolean {
   return isHostInterface(link) || link.name === POD_BRIDGE;

@@ -74,6 +74,10 @@ export interface FaultArguments {
   "firewall-drops": "reason";
   /** The host's route to the prefix that is the subject overlaps a network, so the host leaves these addresses open. */
   "route-overlaps": never;
+  /** The host's name server, whose address is the subject, is in a subnet that the host blocks. */
+  "name-server-blocked": never;
+  /** The host had a connection with the address that is the subject when it began to block that address's subnet. */
+  "peer-blocked": never;
   /** The host is the router of the LAN that is the subject, and has no route of its own to it, or no carrier there. */
   "lan-unreachable": never;
   /** The same for the real prefix of the mapped route that is the subject. */

@@ -87,6 +87,8 @@ export interface JoinRequest {
 export interface JoinReply {
   /** True when its site is a hub that nobody has confirmed, in a cluster with spokes. */
   readonly isUnconfirmedHub?: boolean | undefined;
+  /** The IPv4 subnets of all networks, merged. The joiner is about to block them. */
+  readonly subnets?: readonly string[] | undefined;
   /** Version of the format. */
   readonly v: 1;
   /** The joiner's id from now on. */

@@ -177,6 +177,10 @@ export function joinExisting(options: JoinOptions, say: Say): Promise<Membership
             () => false,
           ),
         place: { ...place, ...(options.newSite && { newSite: true }) },
+        findUses: async (prefixes) => {
+          const { findOwnUses } = await import("../../host/names/mod.ts");
+          return await withHost((host) => findOwnUses(host, prefixes));
+        },
         tryEncryption: () => withHost(probeEncryption),
         hasWayOut: (family) => withHost((host) => uplinkAddress(host, family) !== null),
         store,

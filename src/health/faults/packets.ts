@@ -2,6 +2,10 @@ import { CARRIER_PORT } from "../../protocol/mod.ts";
 import { sentence } from "../wording.ts";
 import type { FaultRows } from "./row.ts";
 
+const BLOCKED_ADDRESS =
+  "That address is in a network's subnet or route, which hosts block. Recreate the network " +
+  "with a different --subnet (see `agent network ls`), or give this host its own route to the address.";
+
 /** Faults of the packets' way: sites, ports, the kernel and keys. */
 export const PACKET_FAULTS = {
   // Sites
@@ -123,6 +127,24 @@ export const PACKET_FAULTS = {
         "lose connectivity once this host runs a container on the network. Remove the route or " +
         "the bridge network, or recreate the network with a different subnet.",
       command: `${ssh}ip route show table all root ${subject}`,
+    }),
+  },
+  "name-server-blocked": {
+    notice: ({ host, subject, ssh }) => ({
+      subject: "hosts",
+      tone: "bad",
+      title: `${host} cannot reach its name server ${subject}`,
+      text: BLOCKED_ADDRESS,
+      command: `${ssh}ip route add ${subject} via GATEWAY`,
+    }),
+  },
+  "peer-blocked": {
+    notice: ({ host, subject, ssh }) => ({
+      subject: "hosts",
+      tone: "warn",
+      title: `${host} has lost its connection with ${subject}`,
+      text: BLOCKED_ADDRESS,
+      command: `${ssh}ip route add ${subject} via GATEWAY`,
     }),
   },
   "lan-unreachable": {

@@ -158,6 +158,11 @@ export class ReconciledOverlay implements Overlay {
     return this.#reconciler.hideSubnet(Cidr.parse(subnet));
   }
 
+  /** As `Reconciler.closedPrefixes`. */
+  closedPrefixes(family: 4 | 6): readonly Cidr[] {
+    return this.#reconciler.closedPrefixes(family);
+  }
+
   /** Whether the kernel still uses a replica. */
   replicaUse(
     networkId: Id,

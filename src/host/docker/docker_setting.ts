@@ -34,6 +34,7 @@ import { SUBNET_MATCHES_FILE } from "./compose/subnet_matches.ts";
 const FILE = "docker";
 
 const trial = z.object({ subnet: z.string(), subnet6: z.string().exactOptional() });
+const warned = z.object({ warnings: z.array(z.object({ message: z.string() })).optional() });
 
 /** What a {@linkcode DockerSetting} works with. */
 export interface DockerSettingOptions {
@@ -66,7 +67,7 @@ export class DockerSetting {
   ) {
     this.#files = files;
     this.#options = {
-      host: dockerHost(agent, overlay, masquerade, this.#closing.signal),
+      host: dockerHost(agent, overlay, masquerade, logger, this.#closing.signal),
       resolvers,
       view,
       files,
@@ -167,6 +168,7 @@ function dockerHost(
   agent: HostAgent,
   overlay: DockerSettingOptions["overlay"],
   masquerade: DockerMasquerade,
+  logger: Logger,
   closing: AbortSignal,
 ): DockerHost {
   const networkOf: DockerHost["network"] = (networkId) =>
@@ -191,7 +193,11 @@ function dockerHost(
         "The leader is too old to create a network for Docker. Run `agent network create`",
       );
     },
-    makeNetwork: async (spec, id) => void await putNew(spec, `newId=${id}`),
+    makeNetwork: async (spec, id) => {
+      // Docker's plugin protocol has no warnings.
+      const { warnings = [] } = warned.parse(await putNew(spec, `newId=${id}`));
+      for (const { message } of warnings) logger.warn(message, { network: spec.name });
+    },
     hideSubnet: async (subnet) => void await inTime(overlay.hideSubnet(subnet), systemClock),
     newId: () => agent.newId(),
     masquerade,

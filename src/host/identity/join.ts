@@ -43,6 +43,7 @@ import {
   requireOwnSite,
   tokenSiteIn,
 } from "./join_place.ts";
+import { type FindUses, subnetWarnings } from "./join_subnets.ts";
 import { postWithTrial } from "./join_trial.ts";
 import { ProbeResponder } from "./probe_responder.ts";
 
@@ -76,6 +77,8 @@ export interface JoinClusterOptions extends ApprovalHooks {
   readonly tryEncryption: () => Promise<string>;
   /** Whether this host has a default route in a family; absent: it has. */
   readonly hasWayOut?: (family: IpFamily) => Promise<boolean>;
+  /** Absent: the join does not warn about addresses in the cluster's subnets. */
+  readonly findUses?: FindUses;
   /** The node's key; absent: a new one. With the key of an earlier attempt, the host gets that attempt's answer. */
   readonly key?: ReturnType<typeof createKeyAndCsr>;
   /** Where the membership is kept. */
@@ -360,6 +363,9 @@ async function keep(
     throw new JoinError("not-verified", error.message, { cause: error });
   }
   if (record.role === "manager") await options.becomeManager(reply.incarnation);
+  // The agent starts once the record exists, and may then cut off the login that shows these warnings.
+  const warnings = options.findUses ? await subnetWarnings(reply, options.findUses) : [];
+  for (const warning of warnings) options.onStep(warning);
   await options.onAdmitted?.();
   store.writeRecord(record);
   if (reply.isUnconfirmedHub === true) options.onStep(hubWarning(siteOf(reply)));

@@ -131,6 +131,25 @@ Deno.test("waiting also covers a temporary error of this host, and no other", as
   assert.deepEqual(said, [`Waiting up to 60 seconds: ${missing.message}`]);
 });
 
+Deno.test("a joining host warns about its addresses in the cluster's subnets", async () => {
+  await using manager = await JoinableManager.start();
+  using host = new Candidate();
+  const { text } = await manager.cluster.token();
+  for (const name of ["shop", "bank"]) await manager.cluster.network(name);
+  const said: string[] = [];
+  await host.join(manager.address, text, realClock, {
+    onStep: (step) => said.push(step),
+    findUses: (prefixes) => {
+      assert.deepEqual(prefixes, [{ prefix: "10.64.0.0/23", role: "subnet" }]);
+      return Promise.resolve([{ index: 0, kind: "name-server", prefix: "10.64.0.2/32" }]);
+    },
+  });
+  assert.match(
+    said.join("\n"),
+    /^Warning: 10\.64\.0\.0\/23 .*this host has the name server 10\.64\.0\.2/m,
+  );
+});
+
 Deno.test("waiting ends with the time, and at once with a refusal", async () => {
   const attempts = async (code: JoinErrorCode, waitMs: number) => {
     let count = 0;

@@ -38,6 +38,11 @@ function readUplinkServers(): readonly string[] {
   }
 }
 
+/** The name servers that the host depends on, including those behind systemd-resolved. */
+export function readNameServers(): readonly string[] {
+  return [...readResolverSettings().servers, ...readUplinkServers()];
+}
+
 /** The name servers of the host's `resolv.conf`, asked from the host's own network. `watcher` reports datagrams. */
 export function hostResolver(watcher: Watcher): HostResolver {
   return {

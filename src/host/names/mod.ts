@@ -47,7 +47,8 @@ export {
 } from "./server/name_server.ts";
 export type { Resolver } from "./server/upstream.ts";
 export type { RuntimeContainer, RuntimeNames } from "./server/runtime_names.ts";
-export { hostResolver, readResolverSettings } from "./host_resolver.ts";
+export { findOwnUses } from "./own_uses.ts";
+export { hostResolver, readNameServers, readResolverSettings } from "./host_resolver.ts";
 export { intercept, type Interception, INTERCEPTION_PORT } from "./interception.ts";
 export { LastingNames } from "./lasting_names.ts";
 export { nameFaults } from "./name_faults.ts";

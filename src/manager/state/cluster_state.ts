@@ -34,6 +34,7 @@ import { type EnablePlan, planGateway } from "./devices/gateways.ts";
 import { deviceHostOf, tunnelHostsOf } from "./devices/placement.ts";
 import { resolvedRules } from "./devices/selectors.ts";
 import { addressShortageOf, type AddressUsage } from "./networks/address_usage.ts";
+import { mergedSubnets } from "./networks/free_subnets.ts";
 import { type SwitchoverHosts, switchoverHostsOf } from "./networks/switchover.ts";
 import { hostsOn } from "./nodes/sites.ts";
 import { networkMtuBytes, refusalOfVtep, type SizedNetwork } from "./nodes/underlay.ts";
@@ -545,6 +546,11 @@ export class ClusterState {
       return {};
     });
     return { outcome, plan };
+  }
+
+  /** The fewest prefixes that cover the subnets of all networks. */
+  mergedSubnets(): readonly string[] {
+    return mergedSubnets(this.#tables);
   }
 
   /** The prefix that the cluster would choose now, or null if the pool is exhausted. */

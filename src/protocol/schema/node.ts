@@ -386,6 +386,7 @@ export const joinReply: z.ZodType<JoinReply> = named(
     roots,
     site: z.string().optional(),
     isUnconfirmedHub: z.boolean().optional(),
+    subnets: z.array(z.string()).optional(),
     managers: managerRecords,
     incarnation: id,
     stateTimeMs: wholeNumber,

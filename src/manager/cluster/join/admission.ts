@@ -308,6 +308,7 @@ export class MemberAdmission {
       incarnation: state.incarnation,
       stateTimeMs: this.#log.stateTimeMs(),
       ...placeOf({ site }),
+      ...(state.networks.size > 0 && { subnets: state.mergedSubnets() }),
       ...(state.sites.get(site)?.confirmation === "wanted" && { isUnconfirmedHub: true }),
     };
   }

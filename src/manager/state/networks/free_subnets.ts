@@ -10,6 +10,7 @@ import { lowestFreeSubnet } from "./ipam.ts";
 import {
   formatIpv4Prefix,
   type Ipv4Prefix,
+  mergeAdjacent,
   PrefixIndex,
   prefixSize,
   toIpv4Prefix,
@@ -95,6 +96,12 @@ export function nextSubnet(
     }
   }
   return formatIpv4Prefix(subnetOverRoutes(tables, pool, Math.max(pool.length, usual), avoided));
+}
+
+/** The fewest prefixes that cover the subnets of all networks. */
+export function mergedSubnets(tables: Tables): readonly string[] {
+  const all = [...tables.networks.keys()].flatMap((id) => tables.networkIndex(id).prefixes);
+  return mergeAdjacent(all.sort((one, other) => one.start - other.start)).map(formatIpv4Prefix);
 }
 
 function indexOf(prefixes: readonly string[]): PrefixIndex {
