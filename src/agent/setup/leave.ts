@@ -12,6 +12,7 @@ import {
   StateFiles,
   WITHDRAWALS_FILE,
 } from "../../host/files/mod.ts";
+import { withHost } from "../../host/machine/mod.ts";
 import { removePodNetwork } from "../../host/kubernetes/mod.ts";
 import { holdsMembership } from "../../host/mod.ts";
 import { releaseHeldQueries } from "../../host/names/mod.ts";
@@ -26,7 +27,7 @@ import { describeCutOffPorts } from "../../kernel/mod.ts";
 import { ReleaseKeys } from "../../lib/releases/mod.ts";
 import { type FileLock, lockFile, systemClock } from "../../lib/sys/mod.ts";
 import type { Directories } from "../../model/mod.ts";
-import { clearKernel, LifecycleError, removeLeftGateway, withHost } from "./lifecycle.ts";
+import { clearKernel, LifecycleError, removeLeftGateway } from "./lifecycle.ts";
 
 const STOP_DEADLINE_MS = 15_000;
 const LOOK_AGAIN_MS = 20;

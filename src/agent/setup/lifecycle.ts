@@ -10,10 +10,9 @@ import { forgetMembership, pathsOf, removeIfThere, StateFiles } from "../../host
 import {
   hardwareMarks,
   hasLeftGateway,
-  MachineHost,
-  MachineWorkloads,
   readMachineClaims,
   requireRoom,
+  withHost,
 } from "../../host/machine/mod.ts";
 import {
   holdsMembership,
@@ -53,7 +52,6 @@ import {
   privilegeProblem,
   systemClock,
   systemRandom,
-  Watcher,
 } from "../../lib/sys/mod.ts";
 import type { NodeFacts, NodePlace } from "../../model/mod.ts";
 import { DEFAULT_SETTINGS, sameAddresses } from "../../protocol/mod.ts";
@@ -324,14 +322,4 @@ export async function describePlace(
   };
   await checkPublicAddresses(publicAddresses, { controlAddress, say, ...ports });
   return { ...named, publicAddresses };
-}
-
-/** Looks at this machine while no agent runs on it. */
-export async function withHost<T>(look: (host: MachineHost) => T | Promise<T>): Promise<T> {
-  const watcher = new Watcher();
-  try {
-    return await look(new MachineHost(watcher, new MachineWorkloads(watcher)));
-  } finally {
-    await watcher.close();
-  }
 }

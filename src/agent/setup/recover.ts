@@ -1,13 +1,13 @@
 import type { Membership, RecoverOptions, Say } from "../../clients/cli/mod.ts";
 import { pathsOf, StateFiles } from "../../host/files/mod.ts";
-import { type MachineHost, StoreExchange } from "../../host/machine/mod.ts";
+import { type MachineHost, StoreExchange, withHost } from "../../host/machine/mod.ts";
 import { IdentityStore, type NodeRecord } from "../../host/mod.ts";
 import { changeAddresses } from "../../host/underlay/mod.ts";
 import { LockableFiles } from "../../lib/autolock/mod.ts";
 import { isRoot, lockFile, systemClock, systemRandom } from "../../lib/sys/mod.ts";
 import { recoverAnyStore, type RecoverStoreOptions } from "../../manager/cluster/mod.ts";
 import type { RecoveryReport } from "../../model/mod.ts";
-import { agentStart, LifecycleError, withHost } from "./lifecycle.ts";
+import { agentStart, LifecycleError } from "./lifecycle.ts";
 
 /**
  * Makes this manager the only one of its cluster, in a new incarnation. Calls `tell` with what is kept and

@@ -16,6 +16,7 @@ export { HeapRest } from "./heap_rest.ts";
 export { MachineHost, own } from "./host.ts";
 export { hasLeftGateway } from "./left_gateway.ts";
 export { LimitWatch } from "./limit_watch.ts";
+export { withHost } from "./with_host.ts";
 export { MachineWorkloads } from "./workloads.ts";
 export { readResources, requireRoom, requireSpareDescriptors } from "./resources.ts";
 export { hardwareMarks, readMachineClaims } from "./claims.ts";
