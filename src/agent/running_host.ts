@@ -56,6 +56,7 @@ import {
   OwnAddresses,
   PathWatch,
   publicCleartextFaults,
+  transportProbesOn,
 } from "../host/underlay/mod.ts";
 import { replaceableFileFaults, volatileStateFaults } from "../host/service/mod.ts";
 import {
@@ -188,7 +189,8 @@ export async function startHost(
     agent: () => agent,
     ...ports,
   });
-  const ipsec = new IpsecCounters(host, systemClock);
+  const transportProbes = transportProbesOn(watcher);
+  const ipsec = new IpsecCounters(host, systemClock, transportProbes);
   const plainRates = new PlainRates((name) => readTraffic(host, name), systemClock);
   const farPaths: HostPaths = new HostPaths({
     host,
@@ -268,6 +270,7 @@ export async function startHost(
     liveness: () => peerWatch.liveness,
     trace: (task) => tracer.obey(task),
     tapPort: (port, listener) => watcher.tapPort(port, listener),
+    transportProbes,
     ipsec: () => ipsec.summary(agent.projection()),
     peerCounts: () => ipsec.peerCounts,
     plainRates: () => plainRates.take(agent.projection()?.networks ?? []),

@@ -27,7 +27,7 @@ import { Checker } from "./leader/checker.ts";
 import { Echoes } from "./leader/echo.ts";
 import { reportPortConflicts } from "./report/port_conflicts.ts";
 import { reportReplicaUse } from "./report/replica_use.ts";
-import { witness } from "./leader/witness.ts";
+import { testTransport, witness } from "./leader/witness.ts";
 import { JoinableNetworks, type ListAge } from "./leader/joinable_networks.ts";
 import { LeaderRequests } from "./leader/leader_requests.ts";
 import { ProjectionStream } from "./leader/projection_stream.ts";
@@ -368,6 +368,7 @@ export class HostAgent {
     this.#checker.close();
     this.#desired.close();
     this.#echoes.close();
+    this.#options.transportProbes?.close();
     this.workloads.close();
     this.#contact.close();
   }
@@ -412,6 +413,7 @@ export class HostAgent {
         check: (header) => this.#checker.take(header),
         probe: (header) => void witness(header, this.#options.facts().vtepAddress, ports),
         echo: (header) => void this.#echoes.take(header),
+        transport: (header) => void testTransport(header, this.#options.facts().vtepAddress, ports),
         dial: (header) => this.#contact.dialOrders.take(header),
         count: (header) => void reportRuleCounts(header, ports),
         survey: (header) => void reportUses(header, ports),

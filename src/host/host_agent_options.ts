@@ -1,5 +1,6 @@
 import type { Clock, Id, Logger, Random } from "../base/mod.ts";
 import type { Trust } from "../lib/ca/mod.ts";
+import type { TransportProbes } from "../lib/probe/mod.ts";
 import type { TlsIdentity } from "../lib/tls/mod.ts";
 import type {
   CheckOrder,
@@ -123,6 +124,8 @@ export interface HostAgentOptions {
   readonly trace?: (task: unknown) => Promise<TraceSight>;
   /** By it the host answers the probes that prove its site. */
   readonly tapPort: TapPort;
+  /** Tests ESP and the UDP port between sites for the leader; absent: the host cannot. */
+  readonly transportProbes?: TransportProbes;
   /** Called with a renewed certificate or different roots, for other connections of this process. */
   readonly onIdentity: (identity: TlsIdentity, trust: Trust) => void;
   /**

@@ -211,6 +211,11 @@ export interface Node extends NodePlace {
   readonly tokenId: Id | null;
   /** Set on an ephemeral node. It is copied from the token, which may be deleted first. A promotion clears it. */
   readonly removeAfterMs?: number;
+  /** Set if ESP did not pass between it and its site when it joined. A move, or a later probe that passes, clears it. */
+  readonly blockedEsp?: {
+    /** True if a person or a token has chosen its site. The leader then never moves it. */
+    readonly isSiteNamed: boolean;
+  };
   /** Its host name when it joined. */
   readonly joinedAs: string;
   /** Its host's own name, if its join has given it a different one. A report of this name does not rename it. */

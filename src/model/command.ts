@@ -170,6 +170,8 @@ export interface CommandBodies
     readonly node: NewNode;
     /** Silent ephemeral nodes of the same token that have its name or an address. The join evicts them. */
     readonly displaces?: readonly Id[];
+    /** Set if ESP does not pass between the node and its site. */
+    readonly blockedEsp?: { readonly isSiteNamed: boolean };
     /** A token with approval admits nobody without it. */
     readonly approval?: {
       /** Whether the node's site must be a new one. Otherwise it must be a spoke that exists. */
@@ -201,6 +203,8 @@ export interface CommandBodies
     readonly publicAddresses?: readonly string[];
     /** Null: it follows the role again. */
     readonly relay?: boolean | null;
+    /** The result of the leader's new probe. With `blocked`, the move to `site` is refused unless it is harmless. */
+    readonly esp?: "passed" | "blocked";
     /** A demotion makes a root rotation due, unless this is true. */
     readonly keepRoot?: boolean;
   };

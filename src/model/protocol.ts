@@ -77,6 +77,11 @@ export interface JoinRequest {
   readonly publicAddresses?: readonly string[] | undefined;
   /** What has come of its dials to the managers. Only after the problem `trial-needed`, which names them. */
   readonly dials?: readonly DialResult[] | undefined;
+  /**
+   * `untested`: the joiner also answers its probe in ESP. `blocked`: the leader has found that ESP is blocked, but the
+   * joiner cannot have a site of its own. It needs format level 14.
+   */
+  readonly esp?: "untested" | "blocked" | undefined;
   /** For the person who approves it. It needs format level 12. */
   readonly machine?: MachineClaims | undefined;
   /** The joiner's clock. If it is far off, the host could not use its certificate. */
@@ -89,6 +94,8 @@ export interface JoinReply {
   readonly isUnconfirmedHub?: boolean | undefined;
   /** The IPv4 subnets of all networks, merged. The joiner is about to block them. */
   readonly subnets?: readonly string[] | undefined;
+  /** Warnings about the site that the host shares. Absent: none. */
+  readonly siteWarnings?: readonly string[] | undefined;
   /** Version of the format. */
   readonly v: 1;
   /** The joiner's id from now on. */

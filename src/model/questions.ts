@@ -5,7 +5,13 @@ import type { CheckOrder, CheckReport } from "./pair_check.ts";
 import type { SurveyOrder, SurveyReport } from "./prefix_uses.ts";
 import type { CountOrder, CountReport } from "./rules.ts";
 import type { DrainOrder, DrainReport, PortOrder, PortReport } from "./services.ts";
-import type { EchoReport, ProbeOrder, ProbeReport } from "./sites.ts";
+import type {
+  EchoReport,
+  ProbeOrder,
+  ProbeReport,
+  TransportOrder,
+  TransportReport,
+} from "./sites.ts";
 import type { TraceOrder, TraceReport } from "./trace.ts";
 
 /** What the leader can ask a host: the order on the host's stream, and the report with which the host answers. */
@@ -16,6 +22,8 @@ export interface Questions {
   readonly probe: { readonly order: ProbeOrder; readonly report: ProbeReport };
   /** Whether the host answers such a probe of its own address now. */
   readonly echo: { readonly order: ProbeOrder; readonly report: EchoReport };
+  /** Whether ESP, or UDP between sites, passes to a different host. */
+  readonly transport: { readonly order: TransportOrder; readonly report: TransportReport };
   /** Which managers the host reaches. */
   readonly dial: { readonly order: DialOrder; readonly report: DialReport };
   /** What the rules of a network have counted. */

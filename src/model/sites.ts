@@ -217,6 +217,36 @@ export interface EchoReport {
   readonly fault: string | null;
 }
 
+/** What carries encrypted traffic: `esp` within a site, and `udp` on port 19998 between sites. */
+export type ProbedTransport = "esp" | "udp";
+
+/** `unknown`: the test could not be carried out. */
+export type TransportResult = "passed" | "blocked" | "unknown";
+
+/** The leader asks a member to send probes over a transport, or to answer them. */
+export interface TransportOrder {
+  /** Drawn by the leader. */
+  readonly orderId: Id;
+  /** What to test. */
+  readonly transport: ProbedTransport;
+  /** Identifies the probes, base64url. */
+  readonly payload: string;
+  /** The address to probe. If absent, the member answers probes for some seconds. */
+  readonly address?: string;
+  /** A UDP port at which the probed host also echoes the payload, to show that it is responsive. */
+  readonly controlPort?: number;
+}
+
+/** `POST /v1/self/transport`: the answer to a {@linkcode TransportOrder}. */
+export interface TransportReport {
+  /** Version of the format. */
+  readonly v: 1;
+  /** From the order. */
+  readonly orderId: Id;
+  /** The result of the probe. After an order to answer probes, `passed` means that the member is answering. */
+  readonly result: TransportResult;
+}
+
 /** A {@linkcode PeerPath} as a host shows it. */
 export interface NamedPath extends PeerPath {
   /** The peer's name. */

@@ -315,6 +315,14 @@ export {
   usesTransit,
   type WithKeys,
 } from "./switchover/steps.ts";
+export {
+  blockedEspWarnings,
+  type BlockedHost,
+  formatEspMove,
+  formatNotMoved,
+  formatPublicCleartext,
+  ownSiteCommand,
+} from "./warnings/site_warnings.ts";
 export { growthWarnings, labelWarnings } from "./warnings/network_warnings.ts";
 export * from "./devices/terms.ts";
 export * from "./devices/file.ts";

@@ -44,6 +44,14 @@ export const QUESTIONS: { readonly [Kind in QuestionKind]: QuestionWay<Kind> } =
     whileBehind: { subjectOf: () => "" },
     idOf: ({ probeId }) => probeId,
   },
+  transport: {
+    frame: StreamFrame.transport,
+    path: "/v1/self/transport",
+    reportMs: 3_000,
+    // Only hosts that have proved their address and commands cause these, and each waits for the answer.
+    whileBehind: "send",
+    idOf: ({ orderId }) => orderId,
+  },
   dial: {
     frame: StreamFrame.dial,
     path: "/v1/self/dials",

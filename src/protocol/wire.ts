@@ -29,6 +29,8 @@ export const StreamFrame = {
   devices: 12,
   /** Header {@linkcode PortOrder}; no body. Sent once, and only to nodes of the format level `tenants`. */
   ports: 13,
+  /** Header {@linkcode TransportOrder}; no body. Sent once, and only to nodes of the format level `tenants`. */
+  transport: 14,
 } as const;
 
 /** Headers between nodes and managers. */

@@ -22,7 +22,6 @@ import {
   keepProxy,
   type NodeRecord,
   recordedPlace,
-  resolveManager,
   untilAnswered,
 } from "../../host/mod.ts";
 import {
@@ -35,10 +34,11 @@ import {
   checkPublicAddresses,
   chooseAddresses,
   HostDescription,
+  managerAddressOf,
   MissingAddressError,
   noteOnChoice,
-  parseGivenAddress,
   publicAddressesOf,
+  transportProbesOn,
 } from "../../host/underlay/mod.ts";
 import { UNTRIED } from "../../kernel/access/mod.ts";
 import { probeEncryption } from "../../kernel/ipsec/mod.ts";
@@ -52,6 +52,7 @@ import {
   privilegeProblem,
   systemClock,
   systemRandom,
+  Watcher,
 } from "../../lib/sys/mod.ts";
 import type { NodeFacts, NodePlace } from "../../model/mod.ts";
 import { DEFAULT_SETTINGS, sameAddresses } from "../../protocol/mod.ts";
@@ -146,6 +147,7 @@ export function joinExisting(options: JoinOptions, say: Say): Promise<Membership
       options.token,
       hardwareMarks(machine),
     );
+    await using watcher = new Watcher();
     let place: Place | undefined;
     const patience = {
       waitMs: options.waitMs,
@@ -155,7 +157,7 @@ export function joinExisting(options: JoinOptions, say: Say): Promise<Membership
       onStep: say,
     };
     const record = await untilAnswered(patience, async (onStep) => {
-      const { address, host } = await managerOf(options);
+      const { address, host } = await managerAddressOf(options.address);
       const facts = await describeHost(options, host, onStep);
       place ??= await describePlace(options, facts, onStep);
       return await joinCluster({
@@ -179,6 +181,7 @@ export function joinExisting(options: JoinOptions, say: Say): Promise<Membership
           const { findOwnUses } = await import("../../host/names/mod.ts");
           return await withHost((host) => findOwnUses(host, prefixes));
         },
+        transportProbes: transportProbesOn(watcher),
         tryEncryption: () => withHost(probeEncryption),
         hasWayOut: (family) => withHost((host) => uplinkAddress(host, family) !== null),
         store,
@@ -197,15 +200,6 @@ export function joinExisting(options: JoinOptions, say: Say): Promise<Membership
     key.remove();
     return record;
   });
-}
-
-/** The manager that `agent join` names. `host` is null if only a proxy knows its IP address. */
-export async function managerOf(
-  options: JoinOptions,
-): Promise<{ readonly address: string; readonly host: string | null }> {
-  const address = await resolveManager(options.address, systemClock);
-  if (isNamedAddress(address)) return { address, host: null };
-  return parseGivenAddress(address, DEFAULT_SETTINGS.controlPort);
 }
 
 /** Removes a gateway that an earlier membership has left. @returns whether there was one */

@@ -24,9 +24,9 @@ import {
   untilAnswered,
 } from "../../host/mod.ts";
 import { RunningAgent, Service, systemd } from "../../host/service/mod.ts";
-import { givenAddresses, publicAddressesOf } from "../../host/underlay/mod.ts";
+import { givenAddresses, managerAddressOf, publicAddressesOf } from "../../host/underlay/mod.ts";
 import { isRoot, lockFile, systemClock as clock } from "../../lib/sys/mod.ts";
-import { agentStart, initCluster, joinExisting, LifecycleError, managerOf } from "./lifecycle.ts";
+import { agentStart, initCluster, joinExisting, LifecycleError } from "./lifecycle.ts";
 
 /** @throws {LifecycleError} when the membership is not what `options` ask for */
 export async function initOnce(options: InitOptions, say: Say): Promise<Membership> {
@@ -44,7 +44,11 @@ export async function joinOnce(options: JoinOptions, say: Say): Promise<Membersh
   resumeProxy({ environment: Deno.env, files, clock, warn: () => {} });
   const member = { clusterId: record.clusterId, files, clock };
   const check = (): Promise<boolean> =>
-    isTokenOfCluster(options.token, member, async () => (await managerOf(options)).address);
+    isTokenOfCluster(
+      options.token,
+      member,
+      async () => (await managerAddressOf(options.address)).address,
+    );
   const isSame = RunningAgent.find(options) === null
     ? await mayStartWith(check(), say)
     : await untilAnswered({ waitMs: options.waitMs, clock, onStep: say }, check);

@@ -53,6 +53,7 @@ export interface CountedIpsec {
 export class IpsecCounters {
   readonly #host: CountingHost;
   readonly #clock: Clock;
+  readonly #probes: { readonly espReceived: number };
   readonly #refusals: XfrmCounters;
   readonly #totals = new IpsecTotals();
   #newest: { readonly atMs: number; readonly counting: Promise<Counted | null> } | null = null;
@@ -62,10 +63,11 @@ export class IpsecCounters {
     counted: null,
   };
 
-  /** Counts refusals from now on. */
-  constructor(host: CountingHost, clock: Clock) {
+  /** Counts refusals from now on. The kernel also refuses ESP probes, which are left out. */
+  constructor(host: CountingHost, clock: Clock, probes = { espReceived: 0 }) {
     this.#host = host;
     this.#clock = clock;
+    this.#probes = probes;
     this.#refusals = new XfrmCounters(
       () => host.readHostNetFile("xfrm_stat"),
       () => readFarStat(host),
@@ -131,7 +133,7 @@ export class IpsecCounters {
         (await this.#read((host) => host.openXfrmTransport, sas)).flat(),
       );
       const guard = guardCounters(encrypted, await this.#guardDrops());
-      const counts = [...guard, ...this.#refusals.refusals()];
+      const counts = [...guard, ...this.#refusals.refusals(this.#probes.espReceived)];
       const refused = this.#totals.markRecent(counts, this.#clock.monotonicMs());
       return { ...totals, refused, unreadable: null, transitId: projection.transit?.id };
     } catch (error) {

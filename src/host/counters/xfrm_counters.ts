@@ -66,8 +66,12 @@ export class XfrmCounters {
     this.#sources = reads.map((read) => ({ read, atStart: countsOf(read()) }));
   }
 
-  /** The counters that have increased, each with its meaning. */
-  refusals(): readonly ReportedRefusal[] {
+  /**
+   * The counters that have increased, each with its meaning.
+   *
+   * @param probes how many ESP probes have arrived. They have no key, but are no sign of a fault
+   */
+  refusals(probes: number = 0): readonly ReportedRefusal[] {
     const sums = new Map<string, number>();
     for (const source of this.#sources) {
       const now = countsOf(source.read());
@@ -79,6 +83,7 @@ export class XfrmCounters {
         sums.set(name, (sums.get(name) ?? 0) + count - (source.atStart.get(name) ?? 0));
       }
     }
+    sums.set("XfrmInNoStates", (sums.get("XfrmInNoStates") ?? 0) - probes);
     return [...sums].filter(([, packets]) => packets > 0)
       .map(([name, packets]) => refusalOf(name, packets));
   }

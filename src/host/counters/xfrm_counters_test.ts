@@ -18,6 +18,14 @@ Deno.test("refused packets are counted from the start of the agent, and describe
   assert.deepEqual(counters.refusals(), []);
 });
 
+Deno.test("ESP probes are not counted as packets without a key", () => {
+  let text = "XfrmInNoStates\t1\n";
+  const counters = new XfrmCounters(() => text);
+  text = "XfrmInNoStates\t4\n";
+  assert.deepEqual(counters.refusals(3), []);
+  assert.deepEqual(counters.refusals(2).map(({ packets }) => packets), [1]);
+});
+
 Deno.test("each counter of this kernel has a description", () => {
   const text = Deno.readTextFileSync("/proc/net/xfrm_stat");
   const zeros = text.replace(/\d+$/gm, "0");

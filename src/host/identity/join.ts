@@ -22,9 +22,10 @@ import {
   type Trust,
   verifyPeer,
 } from "../../lib/ca/mod.ts";
+import type { TransportProbes } from "../../lib/probe/mod.ts";
 import { Dialer, type DialResponse, TlsDialError } from "../../lib/tls/mod.ts";
 import type { JoinReply, JoinRequest, Labels, MachineClaims, NodeFacts } from "../../model/mod.ts";
-import { DEFAULT_SETTINGS, hubWarning, Level, siteOf } from "../../protocol/mod.ts";
+import { DEFAULT_SETTINGS, formatEspMove, hubWarning, Level, siteOf } from "../../protocol/mod.ts";
 import {
   fetchRoots,
   followPin,
@@ -39,11 +40,13 @@ import {
   missedFamilyIn,
   missedProbeIn,
   notesOnOwnSite,
+  publicSiteWarnings,
   requireLevelFor,
   requireOwnSite,
   tokenSiteIn,
 } from "./join_place.ts";
 import { type FindUses, subnetWarnings } from "./join_subnets.ts";
+import { answerEsp, faultOfFarPath, siteOfferIn } from "./join_transports.ts";
 import { postWithTrial } from "./join_trial.ts";
 import { ProbeResponder } from "./probe_responder.ts";
 
@@ -75,6 +78,8 @@ export interface JoinClusterOptions extends ApprovalHooks {
   readonly place?: AskedPlace;
   /** Tries this host's IPsec: `ok`, or why not. Only a host that may get a different site than the leader's does that. */
   readonly tryEncryption: () => Promise<string>;
+  /** Tests ESP with the site; absent: the host joins untested. */
+  readonly transportProbes?: TransportProbes;
   /** Whether this host has a default route in a family; absent: it has. */
   readonly hasWayOut?: (family: IpFamily) => Promise<boolean>;
   /** Absent: the join does not warn about addresses in the cluster's subnets. */
@@ -108,6 +113,7 @@ export interface JoinClusterOptions extends ApprovalHooks {
  * 3. Send the token's secret and a CSR, over TLS that this root verifies, and only to a manager.
  * 4. If the token needs an approval, ask again until a person has given it.
  * 5. If the leader's probe does not arrive, or its site has a family that this host lacks, ask again for a site of this host's own.
+ * 6. Do the same if ESP is blocked and the leader offers that, provided that UDP reaches a relay.
  *
  * @throws {JoinError} with the reason in one sentence; nothing is left behind
  */
@@ -132,7 +138,7 @@ export async function joinCluster(options: JoinClusterOptions): Promise<NodeReco
   options.onStep("Requesting a certificate");
   const { privateKey, csr } = options.key ?? createKeyAndCsr();
   const probe = options.random.bytes(16);
-  const request: JoinRequest = {
+  const basics: JoinRequest = {
     v: 1,
     secret: encodeBase32(token.secret),
     csr: encodeBase64url(csr),
@@ -144,6 +150,9 @@ export async function joinCluster(options: JoinClusterOptions): Promise<NodeReco
     nowMs: options.clock.nowMs(),
   };
   const responder = await ProbeResponder.start(options.facts, probePort, probe);
+  const probes = level >= Level.tenants ? options.transportProbes : undefined;
+  const stopEsp = answerEsp(probes, options.facts, probe);
+  const request: JoinRequest = { ...basics, ...(stopEsp && { esp: "untested" }) };
   const routes = new ManagerRoutes(() => []);
   const routeOf = (address: string) => routes.routeOf(address);
   const dialer = new Dialer({ identity: null, trust, clock: options.clock, routeOf });
@@ -167,11 +176,36 @@ export async function joinCluster(options: JoinClusterOptions): Promise<NodeReco
         asked = renamed;
       }
     }
+    const offer = siteOfferIn(answer.json());
+    if (offer !== null) {
+      const facts = await triedFacts(options);
+      let fault = await faultOfFarPath(probes, offer, { facts, payload: probe });
+      if (fault === null) {
+        const apart = await ask({ ...request, facts, newSite: true });
+        if (apart.status === 200) {
+          const reply = parseReply(apart);
+          const record = await keep(reply, privateKey, options);
+          options.onStep(
+            formatEspMove({ id: reply.nodeId, facts, site: offer.site }, siteOf(reply)),
+          );
+          return record;
+        }
+        fault = detailOf(apart);
+      }
+      options.onStep(`ESP is blocked, and this host cannot have a site of its own: ${fault}`);
+      const shared = await ask({ ...request, facts, esp: "blocked" });
+      return await keep(parseReply(shared), privateKey, options);
+    }
     const canChoose = async (family: IpFamily) => await options.hasWayOut?.(family) ?? true;
     const missed = place.site === undefined
       ? missedProbeIn(answer.json()) ?? await missedFamilyIn(answer.json(), canChoose)
       : null;
-    if (missed === null) return await keep(parseReply(answer), privateKey, options);
+    if (missed === null) {
+      const reply = parseReply(answer);
+      const isGuessed = level < Level.tenants && place.site === undefined;
+      const guess = isGuessed && { siteWarnings: publicSiteWarnings(reply, options.facts) };
+      return await keep({ ...guess, ...reply }, privateKey, options);
+    }
     const facts = await triedFacts(options);
     requireOwnSite(missed, level, facts.encryption);
     const apart = { ...request, facts, newSite: true };
@@ -181,6 +215,7 @@ export async function joinCluster(options: JoinClusterOptions): Promise<NodeReco
     return record;
   } finally {
     responder.close();
+    stopEsp?.();
     dialer.closeAll();
   }
 }
@@ -309,13 +344,16 @@ function clockFailure(address: string, cause: unknown): JoinError {
 function parseReply(answer: DialResponse): JoinReply {
   const body = answer.json();
   if (answer.status === 200 && isJoinReply(body)) return body;
-  const detail = isObject(body) && "detail" in body
-    ? String(body.detail)
-    : `it answered ${answer.status}`;
+  const detail = detailOf(answer);
   if (LATER.includes(answer.status)) {
     throw new JoinError("no-answer", `The cluster cannot accept this host right now: ${detail}`);
   }
   throw new JoinError("refused", `The cluster rejected this host: ${detail}`);
+}
+
+function detailOf(answer: DialResponse): string {
+  const body = answer.json();
+  return isObject(body) && "detail" in body ? String(body.detail) : `it answered ${answer.status}`;
 }
 
 function isJoinReply(value: unknown): value is JoinReply {
@@ -369,6 +407,7 @@ async function keep(
   await options.onAdmitted?.();
   store.writeRecord(record);
   if (reply.isUnconfirmedHub === true) options.onStep(hubWarning(siteOf(reply)));
+  for (const warning of reply.siteWarnings ?? []) options.onStep(`Warning: ${warning}`);
   return record;
 }
 

@@ -1,7 +1,7 @@
 /** The place that a joining host asks for, and what it tells the person about the one that it gets. */
-import { type IpFamily, isObject } from "../../base/mod.ts";
-import type { JoinRequest } from "../../model/mod.ts";
-import { CARRIER_PORT, Level } from "../../protocol/mod.ts";
+import { hostOf, type IpFamily, isObject } from "../../base/mod.ts";
+import type { JoinReply, JoinRequest, NodeFacts } from "../../model/mod.ts";
+import { CARRIER_PORT, Level, ownSiteCommand, scopeOf, siteOf } from "../../protocol/mod.ts";
 import { JoinError } from "../../protocol/trust/mod.ts";
 
 /** Has only the fields that a person has given: a leader below the level of sites refuses each of them. */
@@ -87,6 +87,19 @@ export function notesOnOwnSite(missed: MissedProbe, site: string, hostname: stri
       ? `Hosts that share a trusted network with it can join with --site ${site}.`
       : `If it shares a trusted network with the site ${missed.site}, fix the cause, then ` +
         `run \`agent node update ${hostname} --site ${missed.site}\` on a manager.`),
+  ];
+}
+
+/** A leader of 0.7.0 sends no warnings. It has put the host into its own site, so the managers' addresses are a good guess. */
+export function publicSiteWarnings(reply: JoinReply, facts: NodeFacts): string[] {
+  const { nodeId: id, managers } = reply;
+  const isPublic = (address: string): boolean => scopeOf(address) === "public";
+  const hasPublicPeer = managers.some((one) => one.id !== id && isPublic(hostOf(one.address)));
+  if (!isPublic(facts.vtepAddress) || !hasPublicPeer) return [];
+  return [
+    "Traffic on plain networks is not encrypted between this host's public address and the other " +
+    `hosts of the site ${siteOf(reply)}. Create networks with --encrypted, or run on a manager: ` +
+    ownSiteCommand({ id, facts }, [siteOf(reply)]),
   ];
 }
 

@@ -11,7 +11,7 @@ import { managerAddresses } from "../../manager/cluster/mod.ts";
 import { commit, factsOf, keepingLogger, TestPlane } from "../../manager/cluster/testing/plane.ts";
 import type { NodeFacts, Settings } from "../../model/mod.ts";
 import { StateFiles } from "../files/mod.ts";
-import { IdentityStore, joinCluster, type NodeRecord } from "../mod.ts";
+import { IdentityStore, joinCluster, type JoinClusterOptions, type NodeRecord } from "../mod.ts";
 import { type HostOptions, TestHost } from "./host.ts";
 
 export type { HostOptions, TestHost };
@@ -139,7 +139,11 @@ export class JoinableManager implements AsyncDisposable {
   }
 
   /** Joins a new host, and runs its agent. */
-  async join(hostname: string, options: HostOptions = {}): Promise<TestHost> {
+  async join(
+    hostname: string,
+    options: HostOptions = {},
+    joining: Partial<JoinClusterOptions> = {},
+  ): Promise<TestHost> {
     const { text } = await this.cluster.token();
     const address = `127.${80 + systemRandom.below(100)}.${systemRandom.below(256)}.1`;
     const facts = factsOf(hostname, {
@@ -159,6 +163,8 @@ export class JoinableManager implements AsyncDisposable {
       onStep: () => {},
       tryEncryption: () => Promise.resolve("ok"),
       becomeManager: () => Promise.resolve(),
+      transportProbes: options.transportProbes?.(),
+      ...joining,
     });
     return this.#takeIn(new TestHost(directory, record, facts, options));
   }

@@ -3,6 +3,7 @@ import type { Clock } from "../../base/mod.ts";
 import { realClock } from "../../base/testing/clock.ts";
 import type { Trust } from "../../lib/ca/mod.ts";
 import { systemRandom, Watcher } from "../../lib/sys/mod.ts";
+import type { TransportProbes } from "../../lib/probe/mod.ts";
 import type { TlsIdentity } from "../../lib/tls/mod.ts";
 import { keepingLogger, type LogLine } from "../../manager/cluster/testing/plane.ts";
 import type { AttachmentRequest, CheckOrder, CheckReport, NodeFacts } from "../../model/mod.ts";
@@ -27,6 +28,8 @@ export interface HostOptions {
   readonly clock?: Clock;
   /** Clock for the join alone. */
   readonly joinClock?: Clock;
+  /** Makes its probes for ESP; absent: it has none. */
+  readonly transportProbes?: () => TransportProbes;
   readonly ownLeader?: OwnLeader | null;
   readonly onIdentity?: (identity: TlsIdentity, trust: Trust) => void;
   /** Shared by many hosts: each watcher takes a thread, and the runtime's pool has 32. */
@@ -185,6 +188,7 @@ export class TestHost {
       pathRevision: () => 0,
       check: (order) => Promise.resolve(this.checked(order)),
       tapPort: (port, listener) => this.#watcher.tapPort(port, listener),
+      transportProbes: this.options.transportProbes?.(),
       onIdentity,
       onAccepted: () => {},
       onManagers: () => {},

@@ -23,8 +23,10 @@ export {
 export { ControlPort } from "./control_port.ts";
 export { Announcements } from "./announcements.ts";
 export { HostDescription } from "./describe.ts";
+export { managerAddressOf } from "./manager_address.ts";
 export { OwnAddresses } from "./own_addresses.ts";
 export { checkAsOrdered } from "./pair_checks.ts";
 export { checkPublicAddresses, publicAddressesOf } from "./public_addresses.ts";
 export { PathWatch } from "./path_watch.ts";
 export { namedPaths, publicCleartextFaults } from "./site_facts.ts";
+export { transportProbesOn } from "./transport_probes.ts";

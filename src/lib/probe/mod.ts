@@ -19,3 +19,9 @@ export {
   type Whither,
   whither,
 } from "./public_probe.ts";
+export {
+  type ProbeSockets,
+  type TransportEnd,
+  TransportProbes,
+  type TransportProbesOptions,
+} from "./transport_probes.ts";

@@ -63,6 +63,7 @@ export type {
   SharedPortChannel,
   SharedPortListener,
 } from "./sockets/raw_udp_socket.ts";
+export type { EspListener, EspSelector } from "./sockets/esp_socket.ts";
 export type { TappedPort } from "./sockets/udp_tap.ts";
 export type { LogFiles } from "./log_rotation.ts";
 export { createLogger, type LoggerOptions, writeToStderr } from "./logger.ts";

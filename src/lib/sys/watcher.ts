@@ -4,6 +4,7 @@ import { closeDescriptor, readDescriptor, writeDescriptor } from "./descriptor.t
 import { check, isErrno, SyscallError } from "./errors.ts";
 import { lastErrno, libc, pinnedBytes } from "./libc.ts";
 import { BATCH_DATAGRAMS } from "./sockets/datagram_batch.ts";
+import { type EspListener, type EspSelector, EspSocket } from "./sockets/esp_socket.ts";
 import {
   type FrameChannel,
   type FrameFilter,
@@ -201,6 +202,17 @@ export class Watcher implements AsyncDisposable {
         isOpen = false;
       },
     };
+  }
+
+  /**
+   * Receives and sends the ESP packets of one SPI, without IPsec.
+   *
+   * @throws {SyscallError} `EPERM` without `CAP_NET_RAW`, `EADDRNOTAVAIL` if the host lacks the address
+   */
+  openEsp(selector: EspSelector, listener: EspListener): DatagramChannel {
+    this.#assertOpen();
+    const socket = new EspSocket(selector);
+    return this.#watchCopies(socket, () => socket.receive(listener));
   }
 
   #watchCopies(

@@ -112,6 +112,13 @@ export interface LeaderControl {
   encryptNetwork(origin: RequestOrigin, update: CommandBodies["network.update"]): Promise<Outcome>;
   /** The same for `network.put`. */
   putNetwork(origin: RequestOrigin, put: NetworkPut): Promise<Outcome>;
+  /**
+   * Probes the hosts that joined without ESP again, and moves those to a site of their own that can move without harm.
+   * Returns what it has done, and warnings about the others. It takes some seconds at most, and never rejects.
+   *
+   * @param networkId the encrypted network that was just created
+   */
+  moveHostsWithoutEsp(networkId: Id): Promise<readonly string[]>;
   /** Draws a secret, and writes `network.rotate`. It may take some seconds when keys change very often. */
   rotateNetwork(request: RotateRequest): Promise<Outcome>;
   /** Makes a root or checks the one from outside, cross-signs it, and writes `ca.rotate`. */

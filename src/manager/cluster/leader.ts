@@ -69,9 +69,11 @@ import { DeviceEndings } from "./devices/device_endings.ts";
 import { EphemeralNodes } from "./ephemeral/ephemeral_nodes.ts";
 import { MemberAdmission } from "./join/admission.ts";
 import { Certifier } from "./join/certifier.ts";
+import { EspMoves } from "./join/esp_moves.ts";
 import { Issuer } from "./join/issuer.ts";
 import { createToken } from "./join/join_token.ts";
 import { OperatorAdmission } from "./join/operator_admission.ts";
+import { TransportTests } from "./join/transport_tests.ts";
 import { Witnesses } from "./join/witnesses.ts";
 import { EncryptionKeys } from "./keys/encryption_keys.ts";
 import { Switchovers } from "./keys/switchovers.ts";
@@ -146,6 +148,7 @@ export class Leader implements LeaderControl {
   readonly #ruleCounter: RuleCounter;
   readonly #subnetSurvey: SubnetSurvey;
   readonly #trials: DialTrials;
+  readonly #espMoves: EspMoves;
   readonly #admission: MemberAdmission;
   readonly #certifier: Certifier;
   readonly #renewals: Renewals;
@@ -312,11 +315,29 @@ export class Leader implements LeaderControl {
         ask: (...asked) => this.askDeviceHost(...asked),
       }),
     );
+    const transports = this.#add(
+      new TransportTests({
+        ...options,
+        questions,
+        selfId: options.store.status().id,
+        isConnected,
+        isSilent: (nodeId) => this.#presence.isSilent(nodeId),
+      }),
+    );
+    this.#espMoves = this.#add(
+      new EspMoves({
+        ...options,
+        transports,
+        update: (body) =>
+          this.#updateNode(body, () => log.commit("leader", { kind: "node.update", body })),
+      }),
+    );
     const issuer = this.#add(new Issuer(clock, random));
     this.#admission = this.#add(
       new MemberAdmission(log, issuer, witnesses, {
         ...options,
         trials: this.#trials,
+        transports,
         ephemeral: this.#ephemeral,
         isDead: (node) => this.#presence.isDead(node),
       }),
@@ -413,8 +434,20 @@ export class Leader implements LeaderControl {
     }
     const write = () => this.#log.write(request);
     const isUpdate = command.kind === "node.update" && request.answered === undefined;
-    if (isUpdate) await this.#proofs.requireForUpdate(command.body);
-    return await (isUpdate ? this.#trials.update(command.body, write) : write());
+    return await (isUpdate ? this.#updateNode(command.body, write) : write());
+  }
+
+  /** Calls `write` once the hosts have proved what the update needs. */
+  async #updateNode<Result>(
+    body: CommandBodies["node.update"],
+    write: () => Promise<Result>,
+  ): Promise<Result> {
+    await this.#proofs.requireForUpdate(body);
+    return await this.#trials.update(body, write);
+  }
+
+  moveHostsWithoutEsp(networkId: Id): Promise<readonly string[]> {
+    return this.#espMoves.moveFor(networkId);
   }
 
   createNetwork(request: NetworkWriteRequest): Promise<Outcome> {

@@ -110,6 +110,7 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
   "token.delete": identified,
   "node.join": object({ secretHash: sha256Text, node: joiningNode }, {
     displaces: array(id, 1, MAX_DELETED),
+    blockedEsp: object({ isSiteNamed: flag }, {}),
     approval: object({ newSite: flag, machine: machineClaims }, { hostname: name }),
   }),
   "node.certify": object({ id, certificate: certificateRecord }, {}),
@@ -121,6 +122,7 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
     role,
     ...place,
     relay: nullable(flag),
+    esp: oneOf("passed", "blocked"),
     keepRoot: flag,
     ...nodeConditions,
   }),

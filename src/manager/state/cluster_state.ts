@@ -28,7 +28,7 @@ import type {
   WaitingNumber,
   WorkloadVerdict,
 } from "../../model/mod.ts";
-import { ruleNamesOf, type Spoke } from "../../protocol/mod.ts";
+import { ruleNamesOf, siteOf, type Spoke } from "../../protocol/mod.ts";
 import type { NetworkDevices } from "./devices/device_table.ts";
 import { type EnablePlan, planGateway } from "./devices/gateways.ts";
 import { deviceHostOf, tunnelHostsOf } from "./devices/placement.ts";
@@ -53,6 +53,7 @@ import { revisionOf } from "./projection/project_keys.ts";
 import type { RolloutFacts } from "./rollout/rollout_table.ts";
 import { endpointOfRoute } from "./routes/routes.ts";
 import { tryRuleChange } from "./rules/trial.ts";
+import { obstacleToOwnSite } from "./sites/blocked_esp.ts";
 import { allSites } from "./sites/site_table.ts";
 import { partsOfSite, type SiteParts } from "./sites/sites.ts";
 import { planPut } from "./spec/put.ts";
@@ -351,6 +352,41 @@ export class ClusterState {
   /** The ids of the members of each site. */
   get siteMembers(): ReadonlyMap<string, ReadonlySet<Id>> {
     return this.#tables.sites.members;
+  }
+
+  /** The members that can have no far peers. */
+  get nearOnlyHosts(): ReadonlySet<Id> {
+    return this.#tables.sites.nearOnly;
+  }
+
+  /** For each site with several public VTEP addresses, the members that have them. */
+  get publicGroups(): Iterable<ReadonlySet<Id>> {
+    return this.#tables.sites.publicGroups.values();
+  }
+
+  /** A member of a node's site to which it sends plain networks between public addresses, if there is one. */
+  publicPeerOf(node: Node): Node | undefined {
+    const ids = this.#tables.sites.publicGroups.get(siteOf(node));
+    return ids?.has(node.id)
+      ? this.nodes.get(ids.values().find((id) => id !== node.id) ?? "")
+      : undefined;
+  }
+
+  /** Whether a network is encrypted, or is being encrypted. */
+  get hasEncryptedNetworks(): boolean {
+    return this.#tables.keys.secrets.size > Number(this.transit !== null);
+  }
+
+  /** The members that share a site although ESP was blocked when they joined, newest first. */
+  hostsWithoutEsp(): readonly Node[] {
+    return [...this.#tables.sites.withoutEsp].flatMap((id) => this.nodes.get(id) ?? [])
+      .filter((node) => this.siteMembers.get(siteOf(node))?.size !== 1)
+      .sort((one, other) => other.underlayRevision - one.underlayRevision);
+  }
+
+  /** Why the leader must not give a host a site of its own, as a clause about it; null if it may. */
+  obstacleToOwnSite(host: Parameters<typeof obstacleToOwnSite>[1]): string | null {
+    return obstacleToOwnSite(this.#tables, host);
   }
 
   /** Why a new member of a site cannot have this VTEP address; null when it can. */

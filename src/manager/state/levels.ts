@@ -256,6 +256,8 @@ const AVOIDANCE = {
 
 const EXTENSION = [{ level: Level.tenants, what: "An extension", isIn: () => true }];
 
+const ESP_PROBE: Feature = { level: Level.tenants, what: "The result of an ESP probe" };
+
 const ROLLOUT = [{ level: Level.fleets, what: "A rollout", isIn: () => true }];
 const EARLIER_ROLLOUT: Feature = { level: Level.unattended, what: "An earlier rollout" };
 const TRANSIT = [{ level: Level.sites, what: "A transit key", isIn: () => true }];
@@ -348,6 +350,7 @@ const COMMAND_FEATURES: {
   "site.delete": STORED_SITE,
   "contacts.set": [{ level: Level.fleets, what: "A last contact", isIn: () => true }],
   "node.join": [
+    { ...ESP_PROBE, isIn: ({ blockedEsp }) => blockedEsp !== undefined },
     { ...EPHEMERAL, isIn: ({ displaces }) => displaces !== undefined },
     { level: Level.fleets, what: "An approval", isIn: ({ approval }) => approval !== undefined },
     {
@@ -360,6 +363,7 @@ const COMMAND_FEATURES: {
   ],
   "node.describe": [{ ...CHACHA, isIn: ({ facts }) => facts.chacha !== undefined }],
   "node.update": [
+    { ...ESP_PROBE, isIn: ({ esp }) => esp !== undefined },
     {
       level: Level.faults,
       what: "A claimed label",

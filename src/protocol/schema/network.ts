@@ -400,7 +400,7 @@ export const networkView = named(
     ],
     warnings: [
       z.array(z.string()).optional(),
-      "Traffic that the change may interrupt. Present only in responses to a `POST` or `PATCH`.",
+      "Risks of the change, and hosts that it has moved to a site of their own. Present only in responses to a `POST` or `PATCH`.",
     ],
     addresses: [
       shape({

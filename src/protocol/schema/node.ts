@@ -17,6 +17,7 @@ import type {
   ReportedIpsec,
   ReportedRefusal,
   ReportReply,
+  TransportReport,
   UnchangedReport,
   UnguardedNetworks,
 } from "../../model/mod.ts";
@@ -235,6 +236,10 @@ export const nodeView = named(
     publicAddresses: [z.array(z.string()).optional(), PUBLIC],
     relay: [z.boolean().optional(), RELAY],
     isSpoke: [z.boolean().optional(), "True if the node's site is a spoke. Omitted otherwise."],
+    espBlocked: [
+      z.boolean().optional(),
+      "True if ESP was blocked between the node and its site when last tested. Omitted otherwise.",
+    ],
     removeAfterMs: [
       wholeNumber.optional(),
       "How long this ephemeral node may be unreachable before it is removed. Omitted for permanent nodes.",
@@ -357,6 +362,7 @@ export const joinRequest: z.ZodType<JoinRequest> = named(
     facts,
     probe: bytesText(64),
     dials: dialResults.optional(),
+    esp: z.enum(["untested", "blocked"]).optional(),
     labels: joinLabels.optional(),
     site: site.optional(),
     newSite: z.boolean().optional(),
@@ -387,6 +393,7 @@ export const joinReply: z.ZodType<JoinReply> = named(
     site: z.string().optional(),
     isUnconfirmedHub: z.boolean().optional(),
     subnets: z.array(z.string()).optional(),
+    siteWarnings: z.array(z.string()).optional(),
     managers: managerRecords,
     incarnation: id,
     stateTimeMs: wholeNumber,
@@ -403,6 +410,12 @@ export const echoReport: z.ZodType<EchoReport> = modelShape("EchoReport", {
   v: z.literal(1),
   probeId: id,
   fault: lineOfText(0, 1_000).nullable(),
+});
+
+export const transportReport: z.ZodType<TransportReport> = modelShape("TransportReport", {
+  v: z.literal(1),
+  orderId: id,
+  result: z.enum(["passed", "blocked", "unknown"]),
 });
 
 export const certifyRequest: z.ZodType<CertifyRequest> = named(

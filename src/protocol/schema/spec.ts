@@ -105,7 +105,8 @@ export const specChange = named(
         field: [z.string(), "A JSON pointer into the request."],
         message: [z.string(), "A human-readable message."],
       })).optional(),
-      "Other sets that list the network, traffic that encryption may interrupt and, in a dry run, " +
+      "Other sets that list the network, hosts that were moved or need attention, " +
+      "traffic that encryption may interrupt and, in a dry run, " +
       "published ports that are in use and parts of the request that would currently have no effect. Omitted if empty.",
     ],
     subnet: [

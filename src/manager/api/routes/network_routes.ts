@@ -55,6 +55,7 @@ import {
   newOptionsOf,
   withNodeIds,
 } from "../spec/network_request.ts";
+import { placeHostsFor } from "../spec/placement_warnings.ts";
 import { adviseSubnets } from "../subnets/advice.ts";
 import { requireHarmlessSkip, switchoverWarnings } from "../switchover/risks.ts";
 import { askedBy } from "../written_back.ts";
@@ -111,12 +112,16 @@ const createNetwork = clusterRoute({
       prefixes: closingOf(body, state.settings.addressPool),
     });
     const advice = await adviseSubnets(call, { kind: "network.create", body });
-    const outcome = await control.leader().createNetwork({
+    const leader = control.leader();
+    const outcome = await leader.createNetwork({
       ...originOf(call),
       network: { ...body, ...advice.fields, ...encryption },
     });
     const network = valueOf("network.create", doneOf(outcome, { found, fieldOf: fieldOfCreation }));
-    const warnings = advice.warningsFor(network);
+    const warnings = [
+      ...advice.warningsFor(network),
+      ...await placeHostsFor(leader, state, network),
+    ];
     return {
       body: { ...viewOf(network, state, []), ...(warnings.length > 0 && { warnings }) },
       revision: network.revision,

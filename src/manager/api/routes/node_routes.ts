@@ -305,6 +305,7 @@ function viewOf(node: Node, view: View): NodeView {
     role,
     labels,
     claimedLabels: node.claimedLabels,
+    ...(node.blockedEsp && { espBlocked: true }),
     ...(node.removeAfterMs !== undefined &&
       { removeAfterMs: node.removeAfterMs, removalBlockedBy: view.liveness(id).removalBlockedBy }),
     hostname: facts.hostname,

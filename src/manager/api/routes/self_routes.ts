@@ -13,6 +13,7 @@ import {
   nodeReport,
   probeReport,
   reportReply,
+  transportReport,
   unchangedReport,
 } from "../../../protocol/schema/node.ts";
 import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
@@ -140,6 +141,11 @@ const answers: Readonly<Record<QuestionKind, Route<ClusterContext>>> = {
     summary:
       "Report whether the calling node is answering the probes that verify its site membership",
     body: echoReport,
+  }),
+  transport: answerRoute("transport", {
+    operationId: "reportTransport",
+    summary: "Report whether ESP or UDP passes between the calling node and another host",
+    body: transportReport,
   }),
   dial: answerRoute("dial", {
     operationId: "reportDials",

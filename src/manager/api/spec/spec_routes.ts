@@ -23,6 +23,7 @@ import {
 } from "../routes/closing.ts";
 import { specPortWarnings } from "./port_warnings.ts";
 import { mayBeShared, refuseTakeover, sharingWarning } from "./set_warnings.ts";
+import { placeHostsFor, previewPlacement } from "./placement_warnings.ts";
 import { putOf, specOf } from "./spec_form.ts";
 import { adviseSubnets } from "../subnets/advice.ts";
 import { switchoverWarnings } from "../switchover/risks.ts";
@@ -134,16 +135,22 @@ const putSpec = clusterRoute({
     const sharing = network && tried?.ok
       ? sharingWarning(state, network, put, valueOf("network.put", tried.value).changes)
       : null;
-    const outcome = isDryRun ? tried : await control.leader().putNetwork(originOf(call), put);
+    const leader = control.leader();
+    const outcome = isDryRun ? tried : await leader.putNetwork(originOf(call), put);
     const { changes, kept, ...result } = valueOf(
       "network.put",
       doneOf(outcome, { found, fieldOf }),
     );
     const written = isDryRun ? tried.network : state.networkByName(name);
+    const placement = result.action !== "created" || written === undefined
+      ? []
+      : isDryRun
+      ? previewPlacement(state, written, put)
+      : await placeHostsFor(leader, state, written);
     const warnings = [
       ...advice.warningsFor(written).map((message) => ({ field: "/subnet", message })),
       ...sharing === null ? [] : [{ field: "/name", message: sharing }],
-      ...risks.map((message) => ({ field: "/encrypted", message })),
+      ...[...risks, ...placement].map((message) => ({ field: "/encrypted", message })),
       ...isDryRun && tried.network ? warningsOf(state, tried.network, put) : [],
       ...isDryRun
         ? await specPortWarnings(control.leader(), network ? state.services(network.id) : [], put)

@@ -5,6 +5,7 @@ import { ApiProblem } from "../../../protocol/http/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
 import { hostnamesOf } from "../../state/mod.ts";
 import type { View } from "../control.ts";
+import { switchoverEspWarnings } from "../spec/placement_warnings.ts";
 
 /** What encrypting this network may interrupt. Empty unless it is plain. */
 export function switchoverWarnings(view: View, network: Network): readonly string[] {
@@ -15,6 +16,7 @@ export function switchoverWarnings(view: View, network: Network): readonly strin
   const blocking = down.filter((node) => near.has(node.id));
   const skipped = all.size > 1 ? down.filter((node) => !near.has(node.id)) : [];
   return [
+    ...switchoverEspWarnings(state),
     ...mtuWarnings(view, network),
     hasIngress &&
     `The ingress ports of ${name} will need ESP on every host, but only hosts on ${name} are tested. ` +

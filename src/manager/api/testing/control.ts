@@ -25,6 +25,7 @@ import type {
   NetworkCounts,
   NetworkPut,
   NetworkWriteRequest,
+  Node,
   NodeContact,
   NodeFacts,
   NodeHeaders,
@@ -96,6 +97,8 @@ export class TestControl implements Control, LeaderControl {
   usesAround: (subnet: string) => readonly HostUse[] = () => [];
   /** Which ports are in use on hosts. */
   portSurvey: (ports: PortOrder["ports"]) => PortSurvey = () => ({ conflicts: [], silent: [] });
+  /** The networks for which hosts without ESP were to be moved. */
+  readonly movedFor: string[] = [];
   /** Secrets that were drawn. */
   readonly secrets: string[] = [];
   readonly managerId: Id;
@@ -127,8 +130,8 @@ export class TestControl implements Control, LeaderControl {
         },
       },
     });
-    this.workerId = this.#joined("host2", 2);
-    this.otherWorkerId = this.#joined("host3", 3);
+    this.workerId = this.addHost("host2", 2);
+    this.otherWorkerId = this.addHost("host3", 3);
   }
 
   /** Upgrades the manager, and raises the cluster's format level. */
@@ -270,6 +273,13 @@ export class TestControl implements Control, LeaderControl {
         : { ...body, encryption: { ...encryption, secret: this.#secret() } },
     };
     return this.write({ ...origin, command });
+  }
+
+  moveHostsWithoutEsp(networkId: Id): Promise<readonly string[]> {
+    this.movedFor.push(this.state.networks.get(networkId)?.name ?? networkId);
+    return Promise.resolve(
+      this.state.hostsWithoutEsp().map(({ facts }) => `${facts.hostname} was moved`),
+    );
   }
 
   putNetwork(origin: RequestOrigin, put: NetworkPut): Promise<Outcome> {
@@ -446,7 +456,14 @@ export class TestControl implements Control, LeaderControl {
     if (this.refusal !== null) throw this.refusal;
   }
 
-  #joined(hostname: string, host: number): Id {
+  /** Lets a worker join. */
+  addHost(
+    hostname: string,
+    host: number,
+    { facts = {}, site, blockedEsp }: Pick<Node, "site" | "blockedEsp"> & {
+      readonly facts?: Partial<NodeFacts>;
+    } = {},
+  ): Id {
     const id = this.newId();
     const secretHash = hashOf(`join secret of ${hostname}`);
     this.#apply({
@@ -461,9 +478,11 @@ export class TestControl implements Control, LeaderControl {
           id,
           role: "worker",
           labels: {},
-          facts: factsOf(hostname, host),
+          facts: { ...factsOf(hostname, host), ...facts },
           certificate: this.#certificate(hostname),
+          ...(site && { site }),
         },
+        ...(blockedEsp && { blockedEsp }),
       },
     });
     return id;

@@ -1,11 +1,8 @@
 import type { Id } from "../../../base/mod.ts";
 import type { Node } from "../../../model/mod.ts";
-import { DEFAULT_SITE, Level, ownSiteName, siteOf } from "../../../protocol/mod.ts";
+import { Level, ownSiteCommand, siteOf } from "../../../protocol/mod.ts";
 import { type ClusterState, lackForSites } from "../../state/mod.ts";
 import type { CheckedEnd, OwnSite } from "./diagnose_pair.ts";
-
-/** A hostname that is one word for a shell, and no option. It is a worker's word, and root may paste the command. */
-const PLAIN_HOSTNAME = /^\w[\w.-]*$/;
 
 /**
  * Chooses which of two hosts should leave their site when ESP does not pass between them: the one that reaches fewer
@@ -32,15 +29,6 @@ export function ownSiteProposer(
     taken ??= [...new Set([...state.nodes.values()].map(siteOf))];
     return { hostname: node.facts.hostname, command: ownSiteCommand(node, taken) };
   };
-}
-
-/** The command that gives a node a site of its own, beside these sites. */
-export function ownSiteCommand(
-  { id, facts: { hostname } }: Node,
-  sites: readonly string[],
-): string {
-  const name = PLAIN_HOSTNAME.test(hostname) ? hostname : id;
-  return `agent node update ${name} --new-site ${ownSiteName(hostname, [DEFAULT_SITE, ...sites])}`;
 }
 
 /** Peers of its site that answer a host, less those that do not. */

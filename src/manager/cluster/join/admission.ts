@@ -35,10 +35,12 @@ import type { DialTrials } from "../managers/dial_trials.ts";
 import { managerAddresses } from "../nodes/lookup.ts";
 import { RejectedError } from "../rejected_error.ts";
 import { approvedSite } from "./approved_site.ts";
+import { type EspFinding, siteWarningsOf } from "./esp_at_join.ts";
 import type { Issuer } from "./issuer.ts";
 import { Placement } from "./placement.ts";
 import { type Joiner, PROBE_BYTES } from "./site_probe.ts";
 import { enrolledSite, labelsAtJoin, requireTokenSite } from "./token_grants.ts";
+import type { TransportTests } from "./transport_tests.ts";
 import { type Applicant, WaitingList } from "./waiting_list.ts";
 import type { Witnesses } from "./witnesses.ts";
 
@@ -47,7 +49,7 @@ const MAX_CLOCK_SKEW_MS = 5 * 60_000;
 const MAX_WAITING_REQUEST = 16 * 1024;
 
 /** What the leader has found out about a request. */
-interface Admitted extends Pick<Token, "role" | "secretHash"> {
+interface Admitted extends Pick<Token, "role" | "secretHash">, EspFinding {
   readonly publicKey: ReturnType<Issuer["readRequest"]>["publicKey"];
   readonly labelled: ReturnType<typeof labelsAtJoin>;
   readonly site: string;
@@ -77,13 +79,14 @@ export class MemberAdmission {
       readonly random: Random;
       readonly logger: Logger;
       readonly trials: DialTrials;
+      readonly transports: TransportTests;
       readonly ephemeral: EphemeralNodes;
       readonly isDead: (node: Node) => boolean;
     },
   ) {
     this.#log = log;
     this.#issuer = issuer;
-    this.#placement = new Placement({ state: () => log.state, witnesses, clock: ports.clock });
+    this.#placement = new Placement({ ...ports, state: () => log.state, witnesses });
     this.#waiting = new WaitingList(ports.clock);
     this.#trials = ports.trials;
     this.#ephemeral = ports.ephemeral;
@@ -130,12 +133,22 @@ export class MemberAdmission {
       const fingerprint = fingerprintOf(spkiHash);
       throw this.#letWait({ fingerprint, site, hostname, tokenId: token.id, request, peerAddress });
     }
-    const admit = (site: string) =>
-      this.#admit(request, { secretHash, role, labelled, publicKey, site, peerAddress, replaced });
+    const admit = (site: string, finding?: EspFinding) =>
+      this.#admit(request, {
+        secretHash,
+        role,
+        labelled,
+        publicKey,
+        site,
+        peerAddress,
+        replaced,
+        ...finding,
+      });
     // The state names the member that has this key.
     if (known !== undefined) return await admit(siteOf(known));
     if (token.replacesNode !== undefined) this.#requireDead(replaced);
-    const tryFirst = (site: string) => this.#trials.join(request, site, () => admit(site));
+    const tryFirst = (site: string, finding?: EspFinding) =>
+      this.#trials.join(request, site, () => admit(site, finding));
     // Checked before the probe too, because a waiting host retries every second.
     const displaced = this.#ephemeral.displacedBy(
       token,
@@ -188,7 +201,7 @@ export class MemberAdmission {
       token,
       applicant,
     });
-    const admit = async (): Promise<Outcome> => {
+    const admit = async (_site?: string, finding?: EspFinding): Promise<Outcome> => {
       const [id, role, { facts, machine = {} }] = [newId(this.#random), token.role, request];
       const { publicKey } = this.#issuer.readRequest(request.csr);
       const certificate = await this.#issuer.issueNode(this.#log.state, { id, role, publicKey });
@@ -199,6 +212,7 @@ export class MemberAdmission {
       const body = {
         secretHash: token.secretHash,
         node: { id, role, ...labelled, ...place, facts, certificate },
+        ...finding,
         approval: { newSite, machine, ...(hostname !== undefined && { hostname }) },
       };
       const outcome = await this.#log.write({ ...origin, command: { kind: "node.join", body } });
@@ -264,7 +278,7 @@ export class MemberAdmission {
 
   async #admit(
     { facts, publicAddresses }: JoinRequest,
-    { secretHash, role, labelled, publicKey, site, peerAddress, replaced }: Admitted,
+    { secretHash, role, labelled, publicKey, site, peerAddress, replaced, blockedEsp }: Admitted,
   ): Promise<JoinReply> {
     const id = newId(this.#random);
     const certificate = await this.#issuer.issueNode(this.#log.state, { id, role, publicKey });
@@ -282,6 +296,7 @@ export class MemberAdmission {
         secretHash,
         node: { id, role, ...labelled, ...place, facts, certificate },
         ...(displaces.length > 0 && { displaces }),
+        ...(blockedEsp && { blockedEsp }),
       },
     });
     this.#logger.info("A node has joined", {
@@ -298,6 +313,8 @@ export class MemberAdmission {
 
   #reply(joined: CommandValues["node.join"], site: string): JoinReply {
     const { state } = this.#log;
+    const node = state.nodes.get(joined.id);
+    const siteWarnings = node === undefined ? [] : siteWarningsOf(state, node);
     return {
       v: 1,
       nodeId: joined.id,
@@ -310,6 +327,7 @@ export class MemberAdmission {
       ...placeOf({ site }),
       ...(state.networks.size > 0 && { subnets: state.mergedSubnets() }),
       ...(state.sites.get(site)?.confirmation === "wanted" && { isUnconfirmedHub: true }),
+      ...(siteWarnings.length > 0 && { siteWarnings }),
     };
   }
 

@@ -4,12 +4,12 @@ import { ownSiteName, siteOf, UNTRIED } from "../../../protocol/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
 import { RejectedError } from "../rejected_error.ts";
 import { UnavailableError } from "../unavailable_error.ts";
+import { type EspAtJoinOptions, type EspFinding, testEspAtJoin } from "./esp_at_join.ts";
 import { type Joiner, requireNearLeader, requireNearMembers } from "./site_probe.ts";
 import type { Witnesses } from "./witnesses.ts";
 
 /** What {@linkcode Placement} needs. */
-export interface PlacementOptions {
-  readonly state: () => ClusterState;
+export interface PlacementOptions extends EspAtJoinOptions {
   readonly witnesses: Witnesses;
   readonly clock: Clock;
 }
@@ -28,7 +28,7 @@ export class Placement {
   }
 
   /**
-   * Calls `admit` with the site.
+   * Calls `admit` with the site, and with the result of the ESP probe if the site has members.
    *
    * @param self the leader's node
    * @param replaced the member that leaves with this join. If it is the only one of its site, the site is as good as new
@@ -38,7 +38,7 @@ export class Placement {
     request: JoinRequest,
     joiner: Joiner,
     self: Node,
-    admit: (site: string) => Promise<Result>,
+    admit: (site: string, finding?: EspFinding) => Promise<Result>,
     replaced?: Node,
   ): Promise<Result> {
     const { state, witnesses, clock } = this.#options;
@@ -63,7 +63,7 @@ export class Placement {
           .filter(({ id }) => id !== replaced?.id);
         await requireNearMembers(joiner, site, nodes, witnesses);
       }
-      return await admit(site);
+      return await admit(site, await testEspAtJoin(this.#options, request, joiner, { site, self }));
     }
     if (!newSite && !state().sites.has(site)) requireNoTypo(site, [...state().sites.keys()]);
     // The state would refuse a second site, because no member is known to encrypt.

@@ -17,9 +17,8 @@ import {
   type Random,
 } from "../../../base/mod.ts";
 import type { CommandBodies, Node, NodeFacts } from "../../../model/mod.ts";
-import { Level, siteOf } from "../../../protocol/mod.ts";
+import { Level, ownSiteCommand, siteOf } from "../../../protocol/mod.ts";
 import type { ClusterState } from "../../state/mod.ts";
-import { ownSiteCommand } from "../check/own_site.ts";
 import { missOf, PROBE_BYTES } from "../join/site_probe.ts";
 import type { Witnesses } from "../join/witnesses.ts";
 import { RejectedError } from "../rejected_error.ts";

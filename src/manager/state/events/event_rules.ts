@@ -236,6 +236,7 @@ function showNode(tables: Tables, { id }: Identified): Shown | undefined {
     role: node.role,
     removeAfterMs: node.removeAfterMs,
     site: node.site,
+    espBlocked: node.blockedEsp && true,
     isSpoke: node.isSpoke,
     publicAddresses: node.publicAddresses?.join(", "),
     relay: node.relay,

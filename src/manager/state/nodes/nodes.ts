@@ -20,6 +20,7 @@ import { reject, Rejected, rejectValue } from "../rejected.ts";
 import { requireOutsideRoutes } from "../routes/claims.ts";
 import { nodesTrustingLabels, removeFromRules } from "../rules/rules.ts";
 import { servesPublishedPorts } from "../services/ingress.ts";
+import { blockedEspAfter } from "../sites/blocked_esp.ts";
 import { isSpokeSite, siteNamed } from "../sites/site_table.ts";
 import { planConversion } from "../spokes/conversion.ts";
 import { asJoined, requireFitForSpoke } from "../spokes/joining.ts";
@@ -34,7 +35,7 @@ import { refusalOfToken } from "./tokens.ts";
 import { requireExchange, requireUsableVtep } from "./underlay.ts";
 
 export const joinNode: Decide<"node.join"> = (tables, body) => {
-  const { secretHash, node: joining, approval } = body;
+  const { secretHash, node: joining, approval, blockedEsp } = body;
   const token = tables.tokenBySecret.get(secretHash);
   if (token === undefined) {
     reject(
@@ -54,7 +55,7 @@ export const joinNode: Decide<"node.join"> = (tables, body) => {
   if (token.role !== joining.role) {
     rejectValue("/node/role", `The token is for a ${token.role}, not a ${joining.role}`);
   }
-  const node = asJoined(tables, token, body);
+  const node = { ...asJoined(tables, token, body), ...(blockedEsp && { blockedEsp }) };
   if (token.replacesNode !== undefined) {
     return replaceMember(tables, token, node, findReplaceable(tables, token.replacesNode, ""));
   }
@@ -139,7 +140,7 @@ function replaceMember(
  */
 export function newMember(
   tables: Tables,
-  node: NewNode & Pick<Node, "isSpoke">,
+  node: NewNode & Pick<Node, "isSpoke" | "blockedEsp">,
   tokenId: Id | null,
   leaving: readonly Node[] = [],
 ): (revision: number) => void {
@@ -179,6 +180,7 @@ export function newMember(
       underlayRevision: revision,
       tokenId,
       ...(removeAfterMs !== undefined && { removeAfterMs }),
+      ...(node.blockedEsp && { blockedEsp: node.blockedEsp }),
       joinedAs: node.facts.hostname,
       joinedAtMs: tables.timeMs,
       revision,
@@ -255,7 +257,16 @@ export const updateNode: Decide<"node.update"> = (tables, asked) => {
   const node = findNode(tables, asked.id);
   requireConditions(node, asked);
   const body = checkBody("node.update", mergeNodeUpdate(node, asked));
-  const { claimedLabels: claimedBefore, site, publicAddresses, relay, isSpoke, ...kept } = node;
+  const {
+    claimedLabels: claimedBefore,
+    site,
+    publicAddresses,
+    relay,
+    isSpoke,
+    blockedEsp,
+    ...kept
+  } = node;
+  const finding = blockedEspAfter(tables, node, body);
   const chosen = placeOf({ site, publicAddresses, relay, ...body });
   const isMoved = chosen.site !== site;
   if (isMoved && isSpoke) requireOtherSpoke(tables, node, siteOf(chosen));
@@ -290,14 +301,29 @@ export const updateNode: Decide<"node.update"> = (tables, asked) => {
     : planConversion(tables, [{ ...kept, ...labelled, ...place, role }], isSpoke === true);
   if (isReroled && role === "manager") requireManagerLevel(tables, node.facts);
   if (role === "manager") delete kept.removeAfterMs;
-  const before = { labels: node.labels, ...claimsOf(claimedBefore), ...placeOf(node) };
-  if (!isReroled && canonicalJson({ ...labelled, ...place }) === canonicalJson(before)) {
+  const before = {
+    labels: node.labels,
+    ...claimsOf(claimedBefore),
+    ...placeOf(node),
+    ...(blockedEsp && { blockedEsp }),
+  };
+  if (
+    !isReroled && canonicalJson({ ...labelled, ...place, ...finding }) === canonicalJson(before)
+  ) {
     return { value: node };
   }
   return {
     commit: (revision) => {
       const underlayRevision = isMoved ? revision : node.underlayRevision;
-      const updated: Node = { ...kept, ...labelled, ...place, role, underlayRevision, revision };
+      const updated: Node = {
+        ...kept,
+        ...labelled,
+        ...place,
+        ...finding,
+        role,
+        underlayRevision,
+        revision,
+      };
       convert?.(revision);
       tables.putNode(updated);
       if (isMoved) makeRotationsDue(tables, node.id);

@@ -1,6 +1,6 @@
 import { canonicalJson, hostOf, type Id } from "../../../base/mod.ts";
 import type { Node, NodeFacts, SiteHost } from "../../../model/mod.ts";
-import { isRelay, Level, siteOf } from "../../../protocol/mod.ts";
+import { isRelay, Level, scopeOf, siteOf } from "../../../protocol/mod.ts";
 
 /** All that decides whether two VTEP addresses can be in one site. */
 const VTEP_KINDS = ["ipv4", "ipv4-loopback", "ipv6", "ipv6-loopback"];
@@ -15,6 +15,11 @@ export class SiteIndex {
   #withIpv6 = 0;
   /** The members that can have no far peers. */
   readonly #nearOnly = new Set<Id>();
+  readonly #withoutEsp = new Set<Id>();
+  /** The members with a public VTEP address, by site. */
+  readonly #public = new Map<string, Set<Id>>();
+  /** Those sets that have several members. */
+  readonly #publicGroups = new Map<string, ReadonlySet<Id>>();
 
   /** The members of each site. */
   get members(): ReadonlyMap<string, ReadonlySet<Id>> {
@@ -23,6 +28,21 @@ export class SiteIndex {
 
   get areSeveral(): boolean {
     return this.#members.size > 1;
+  }
+
+  /** The members that can have no far peers. */
+  get nearOnly(): ReadonlySet<Id> {
+    return this.#nearOnly;
+  }
+
+  /** The members with {@linkcode Node.blockedEsp}. */
+  get withoutEsp(): ReadonlySet<Id> {
+    return this.#withoutEsp;
+  }
+
+  /** The members with a public VTEP address, for each site that has several. */
+  get publicGroups(): ReadonlyMap<string, ReadonlySet<Id>> {
+    return this.#publicGroups;
   }
 
   /** The members that are in no spoke. */
@@ -62,6 +82,8 @@ export class SiteIndex {
     if (before !== undefined) {
       if (hasIpv6Underlay(before.facts)) this.#withIpv6--;
       this.#nearOnly.delete(before.id);
+      this.#withoutEsp.delete(before.id);
+      this.#changePublic(before, "delete");
       if (!this.#hubHosts.delete(before.id)) this.#spokeHosts--;
       const members = this.#members.get(siteOf(before));
       members?.delete(before.id);
@@ -73,6 +95,8 @@ export class SiteIndex {
     if (after !== undefined) {
       if (hasIpv6Underlay(after.facts)) this.#withIpv6++;
       if (lackForSites(after.facts) !== null) this.#nearOnly.add(after.id);
+      if (after.blockedEsp !== undefined) this.#withoutEsp.add(after.id);
+      this.#changePublic(after, "add");
       if (after.isSpoke === true) this.#spokeHosts++;
       else this.#hubHosts.add(after.id);
       const site = siteOf(after);
@@ -81,6 +105,17 @@ export class SiteIndex {
       this.#vteps.set(vtepKeyOf(after), vteps.set(after.id, after.facts.vtepAddress));
     }
     return (wereSeveral || this.areSeveral) && shownOf(before) !== shownOf(after);
+  }
+
+  #changePublic(node: Node, change: "add" | "delete"): void {
+    if (scopeOf(node.facts.vtepAddress) !== "public") return;
+    const site = siteOf(node);
+    const ids = this.#public.get(site) ?? new Set<Id>();
+    ids[change](node.id);
+    if (ids.size > 0) this.#public.set(site, ids);
+    else this.#public.delete(site);
+    if (ids.size > 1) this.#publicGroups.set(site, ids);
+    else this.#publicGroups.delete(site);
   }
 }
 

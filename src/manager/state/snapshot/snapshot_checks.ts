@@ -83,6 +83,7 @@ export const node: Check<Node> = object({
   relay: flag,
   isSpoke: flag,
   ownHostname: text(1, 253),
+  blockedEsp: object({ isSiteNamed: flag }, {}),
   removeAfterMs: time,
   machine: machineClaims,
 });

@@ -35,7 +35,8 @@ interface Step {
   readonly difference: NetworkDifference;
   /** Those of its warnings that say who else uses the network. */
   readonly sharing: readonly string[];
-  run(): Promise<unknown>;
+  /** Resolves with what to say at once, such as which hosts it has moved. */
+  run(): Promise<readonly string[] | void>;
 }
 
 /** A file, and where it is applied. */
@@ -122,6 +123,7 @@ export const apply = command("apply", {
         writesOverride,
       })
       : null;
+    const isDryRun = dryRun || check;
     const job: Job = {
       ports,
       agent,
@@ -132,11 +134,10 @@ export const apply = command("apply", {
     };
     const sites = await compareSites(job.agent, file.sites ?? []);
     const deletions = prune ? await planDeletions(job) : [];
-    const steps = [...await planPuts(job), ...deletions];
+    const steps = [...await planPuts(job, { isDryRun }), ...deletions];
     const due = steps.filter(({ difference }) => difference.action !== "unchanged");
-    const isDryRun = dryRun || check;
-    const sharing = new Set(steps.flatMap((step) => step.sharing));
-    for (const warning of sharing) note(ports, `Warning: ${warning}`);
+    const printed = new Set(steps.flatMap((step) => step.sharing));
+    for (const warning of printed) note(ports, `Warning: ${warning}`);
     for (const { difference: { name, changes } } of due) {
       if (
         !changes.some(({ field, from, to }) =>
@@ -152,7 +153,7 @@ export const apply = command("apply", {
     }
     for (const [done, { difference, run }] of due.entries()) {
       if (!isDryRun) {
-        await run().catch((error) => {
+        const notes = await run().catch((error) => {
           note(
             ports,
             `Stopped at ${difference.name}, after ${done} of ${due.length} networks. ` +
@@ -160,6 +161,10 @@ export const apply = command("apply", {
           );
           throw error;
         });
+        for (const line of notes ?? []) {
+          note(ports, line);
+          printed.add(line);
+        }
         noteProgress(ports, "Applied", done + 1, due.length);
       }
       if (format === "text") ports.process.stdout.write(formatDifference(difference));
@@ -195,7 +200,7 @@ export const apply = command("apply", {
     }
     warnOfRules(
       ports,
-      items.flatMap(({ warnings }) => warnings).filter((one) => !sharing.has(one)),
+      items.flatMap(({ warnings }) => warnings).filter((one) => !printed.has(one)),
     );
     const encrypted = check ? job.file.networks.filter((one) => one.encrypted) : [];
     const pending = await noteSwitchovers(ports, agent, new Set(encrypted.map(({ name }) => name)));
@@ -230,7 +235,10 @@ async function readFile(
   }
 }
 
-async function planPuts({ ports, agent, path, file, force, namesakes }: Job): Promise<Step[]> {
+async function planPuts(
+  { ports, agent, path, file, force, namesakes }: Job,
+  { isDryRun }: { readonly isDryRun: boolean },
+): Promise<Step[]> {
   const { set, exclusive, networks } = file;
   const options = {
     set,
@@ -265,8 +273,10 @@ async function planPuts({ ports, agent, path, file, force, namesakes }: Job): Pr
     const all = [...namesake ? [{ field: "/name", message: namesake }] : [], ...warnings];
     const placed = ({ field, message }: (typeof all)[number]): string =>
       `${placeOf(path, file.lineOf(`/networks/${at}${field}`))}: ${message}`;
-    // `warnOfSwitchover` prints those about encryption, before the change.
-    const shown = all.filter(({ field }) => field !== "/encrypted").map(placed);
+    // Those about encryption come from the creation itself. For an existing network, `warnOfSwitchover` prints them.
+    const isAboutEncryption = ({ field }: (typeof all)[number]): boolean => field === "/encrypted";
+    const isNew = action === "created";
+    const shown = all.filter((one) => !isAboutEncryption(one) || (isNew && isDryRun)).map(placed);
     steps.push({
       sharing: all.filter(({ field }) => field === "/name").map(placed),
       difference: {
@@ -281,6 +291,9 @@ async function planPuts({ ports, agent, path, file, force, namesakes }: Job): Pr
         // An automatic subnet can differ from that of the dry run.
         const late = done.warnings?.filter(({ field }) => field === "/subnet").map(placed) ?? [];
         shown.push(...late.filter((warning) => !shown.includes(warning)));
+        const notes = isNew ? done.warnings?.filter(isAboutEncryption).map(placed) ?? [] : [];
+        shown.push(...notes);
+        return notes;
       },
     });
     noteProgress(ports, "Checked", steps.length, networks.length);

@@ -1,0 +1,79 @@
+/** What commands say about hosts whose site does not suit a network. */
+import type { Node } from "../../model/mod.ts";
+import { ownSiteName } from "../places.ts";
+import { CARRIER_PORT, DEFAULT_SITE, siteOf } from "../sites.ts";
+
+/** A hostname that is one word for a shell, and no option. It is a worker's word, and root may paste the command. */
+const PLAIN_HOSTNAME = /^\w[\w.-]*$/;
+/** Maximum number of hosts that get a warning of their own. */
+const MAX_LISTED_HOSTS = 10;
+
+type Named = Pick<Node, "id" | "facts" | "site">;
+
+/** A host that shares a site although ESP is blocked. */
+export interface BlockedHost {
+  /** The host. */
+  readonly node: Named;
+  /** A sentence that says why it stays, or what happens next. */
+  readonly outlook: string;
+}
+
+/** The command that gives a node a site of its own, beside these sites. */
+export function ownSiteCommand(node: Named, sites: readonly string[]): string {
+  const site = ownSiteName(node.facts.hostname, [DEFAULT_SITE, ...sites]);
+  return `agent node update ${referenceTo(node)} --new-site ${site}`;
+}
+
+/** Says that a host was moved out of its site, and how to return. @param node as it was before */
+export function formatEspMove(node: Named, site: string): string {
+  const { hostname } = node.facts;
+  return `ESP (IP protocol 50) is blocked between ${hostname} and the site ${siteOf(node)}, so ` +
+    `${hostname} now has a site of its own, ${site}. Its traffic is encrypted and uses UDP port ` +
+    `${CARRIER_PORT}. For the faster path, allow ESP between the hosts, then run on a manager: ` +
+    `agent node update ${referenceTo(node)} --site ${siteOf(node)}`;
+}
+
+/** One warning for each host. @param sites the existing sites */
+export function blockedEspWarnings(
+  hosts: readonly BlockedHost[],
+  sites: Iterable<string>,
+): string[] {
+  if (hosts.length === 0) return [];
+  const taken = [DEFAULT_SITE, ...sites];
+  const warnings = hosts.slice(0, MAX_LISTED_HOSTS).map(({ node, outlook }) => {
+    const command = ownSiteCommand(node, taken);
+    taken.push(ownSiteName(node.facts.hostname, taken));
+    return `Encrypted networks cannot connect ${node.facts.hostname} to the other hosts of the ` +
+      `site ${siteOf(node)}: ESP (IP protocol 50) was blocked when last tested. ${outlook} ` +
+      `Allow ESP between the hosts, or run on a manager: ${command}`;
+  });
+  const more = hosts.length - warnings.length;
+  return more === 0 ? warnings : [
+    ...warnings,
+    `ESP is blocked for ${more} more. \`agent node ls --json\` marks these hosts with "espBlocked".`,
+  ];
+}
+
+/** The outlook of a host that cannot be moved. @param obstacle a clause about the host */
+export function formatNotMoved(obstacle: string): string {
+  return `The host is not moved automatically, because ${obstacle}.`;
+}
+
+/** Warns that plain networks between two hosts of a site cross the internet in the clear. @param mover the host that should leave */
+export function formatPublicCleartext(
+  [peer, mover]: readonly [Named, Named],
+  sites: Iterable<string>,
+  network?: string,
+): string {
+  const hosts = `${peer.facts.hostname} and ${mover.facts.hostname}`;
+  const [subject, remedy] = network === undefined
+    ? ["Traffic on plain networks", "Create networks with --encrypted"]
+    : [`Traffic on ${network}`, `Run \`agent network update ${network} --encrypted\``];
+  return `${subject} is not encrypted between the public addresses of hosts in the site ` +
+    `${siteOf(mover)}, such as ${hosts}. ${remedy}, or give each such host a site of its own, ` +
+    `on a manager: ${ownSiteCommand(mover, [...sites])}`;
+}
+
+function referenceTo({ id, facts: { hostname } }: Named): string {
+  return PLAIN_HOSTNAME.test(hostname) ? hostname : id;
+}
