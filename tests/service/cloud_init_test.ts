@@ -37,6 +37,7 @@ Deno.test("instances of one image join a scaling group, and replace each other",
     echo '${manager.address} manager.example.com' >>/etc/hosts
     rm -f /etc/resolv.conf; echo 'nameserver ${NAME_SERVER}' >/etc/resolv.conf
     grep -qx 'datasource_list: .NoCloud.' /etc/cloud/cloud.cfg.d/99_lab.cfg
+    echo 'locale: false' >/etc/cloud/cloud.cfg.d/99_no_locales.cfg
     cloud-init schema --config-file ${SEED}/user-data
     rm /etc/cloud/cloud-init.disabled`);
   await server.shutDown();
