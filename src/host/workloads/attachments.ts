@@ -16,6 +16,7 @@ import type { AttachmentsOptions, AttachOrigin } from "./attachments_options.ts"
 import { after } from "./endpoint_life.ts";
 import { EndpointSource } from "./endpoint_source.ts";
 import { identityOf, lastUseOf, placesOf } from "./kept_places.ts";
+import { KeyWait } from "./key_wait.ts";
 import { OnceByRequest, type RequestKey } from "./once_by_request.ts";
 
 /** Why an attachment leaves the kernel. */
@@ -27,6 +28,7 @@ export class Attachments {
   readonly #records: AttachmentRecords;
   readonly #source: EndpointSource;
   readonly #lives: AttachmentLives;
+  readonly #keyWait: KeyWait;
   readonly #once = new OnceByRequest<AttachmentRecord>();
   readonly #closing = new AbortController();
   /** Endpoints that the leader has deleted. While the projection still has one, it looks like a reserved one. */
@@ -38,6 +40,7 @@ export class Attachments {
     this.#options = options;
     this.#lives = new AttachmentLives(options.workloads, (id) => this.#leave(id));
     this.#records = options.records;
+    this.#keyWait = new KeyWait(options.projection, this.#closing.signal);
     this.#source = new EndpointSource(options, {
       draft: (request, origin) => this.#newRecord(request, origin),
       fail: (record, event) => this.#fail(record, event),
@@ -240,7 +243,9 @@ export class Attachments {
     try {
       this.#lives.begin(record);
       this.#options.refresh();
+      const keys = this.#awaitKeys(record);
       await this.#awaitKernel(record, origin.signal);
+      await unlessAborted(keys, origin.signal);
       return record;
     } catch (error) {
       // A start that fails costs no place, and earns none.
@@ -336,6 +341,13 @@ export class Attachments {
       ...this.#deleted,
       ...doubted ?? [],
     ]).difference(vouched);
+  }
+
+  /** Only a leader passes reports on. An unclaimed endpoint means that none has just answered. */
+  async #awaitKeys({ endpoints }: AttachmentRecord): Promise<void> {
+    const { isConnected } = this.#options.desired.connection;
+    if (!isConnected || endpoints.some(({ isUnclaimed }) => isUnclaimed)) return;
+    await this.#keyWait.forNetworks(endpoints.flatMap(({ networkId }) => networkId ?? []));
   }
 
   async #awaitKernel(record: AttachmentRecord, signal: AbortSignal): Promise<void> {
