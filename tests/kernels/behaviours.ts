@@ -1,6 +1,6 @@
 /**
  * What the data plane takes from a kernel's behaviour, and not from its documented interface. Each row of the table in
- * `docs/develop/kernels.md` names its check here, or in a file that `parts_test.ts` imports.
+ * `README.md` names its check here, or in a file that `parts_test.ts` imports.
  *
  * @module
  */

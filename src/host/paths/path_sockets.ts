@@ -15,7 +15,17 @@ export interface PathSocketsOptions {
   readonly onDatagram: (datagram: Uint8Array, flow: UdpFlow) => void;
 }
 
-/** The sockets of the search for paths in one family: at the carrier's port, and at the spare ones. */
+/**
+ * The sockets for path discovery in one family: on the outer tunnel's port, and on the spare ports.
+ *
+ * They are raw sockets, because the outer tunnel owns the port. The kernel clones each arriving UDP packet for such a socket
+ * before it runs the socket's filter. An nftables rule could redirect the probes to an ordinary UDP socket instead, and save
+ * about a twentieth of the instructions. We have no such rule, for three reasons:
+ *
+ * - Every arriving packet would visit one more chain.
+ * - Paths would depend on a table that other programs can flush.
+ * - While the agent is stopped, its host would answer each probe with an ICMP error.
+ */
 export class PathSockets {
   readonly #options: PathSocketsOptions;
   readonly #family: IpFamily;

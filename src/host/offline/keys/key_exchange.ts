@@ -15,6 +15,15 @@
  * 2. The challenge is drawn anew whenever this host learns of a different key of the peer, from the peer or from the leader.
  * 3. A key from the leader does not replace what the peer has said: it may be one that the peer had in between. The peer is asked.
  *
+ * Further rules:
+ *
+ * - Only a holder in the projection may send. A datagram shows its certificate's key, or a successor of that key.
+ * - A peer's message overrides the projection, until that has both boot keys and the peer's report. If the leader names a third
+ *   key, the host asks the peer. After 10 s without an answer it accepts the leader's key, if the peer has reported with it.
+ * - With a leader, a host first waits 3 s for the peer's report, and does not ask a peer that has had its current key.
+ * - A peer's answer says whether it has seen SAs under these two keys. If so, a host that knows of none was restored from a
+ *   snapshot, and installs none. The peer remembers that in `/run`, because a new leader has no reports of an unreachable host.
+ *
  * If A has missed epochs, B lends it the newest one along with its first word of SAs: see `loans.ts`.
  *
  * A host asks until it can send, and answers with or without a leader. Pure: time, chance and all effects are ports.

@@ -4,6 +4,9 @@
  * The lender's kernel does what it always does. The borrower uses the epoch for that peer alone, so a false one harms no other
  * pair. Its SAs are the ones that the leader's secret will give, so they stay when the leader is back.
  *
+ * A borrowed epoch is not passed on, reported or written to disk, and it retires nothing in the journal. For its pair, it
+ * displaces an older epoch with the same tag.
+ *
  * Both hosts agree to a loan only when two boot keys meet: before either has heard of an SA of the other under them. A machine
  * that was set back to a snapshot would otherwise borrow an epoch again, and install keys that it has used.
  */

@@ -12,7 +12,10 @@ const MAX_RATES = 1_000;
 type Rates = Pick<NodeReport, "peerRates" | "plainRates">;
 type IsMember = (networkId: Id, nodeId: Id) => boolean;
 
-/** Who talks to whom. Hosts report it only while a client keeps asking, and nothing of it is in the log. */
+/**
+ * Traffic rates between hosts. Hosts measure and report them only while a client keeps asking, and they are never in the log.
+ * Each host then reports its 16 busiest peers, and the 16 busiest of its first 256 plain networks.
+ */
 export class TrafficWatch {
   readonly #clock: Clock;
   readonly #reported = new Map<Id, Rates & { readonly staleAtMs: number }>();
