@@ -22,6 +22,7 @@ const RIGHTS: readonly (readonly [line: string, least: "viewer" | "operator" | "
   ["backup stolen", "root"],
   ["autolock enable", "root"],
   ["operator add mallory", "root"],
+  ["operator extend vera", "root"],
   ["operator rm vera", "root"],
 ];
 
@@ -119,12 +120,14 @@ Deno.test("operators", (t) =>
       },
     );
 
-    await t.step("rights end by themselves", async () => {
+    await t.step("rights end by themselves, and root can extend them", async () => {
       await waitFor(
         "the end",
         async () => /brief +viewer +expired/.test(await vera.must("operator", "ls")),
       );
-      await assertRefused(brief, "node ls", /has expired/);
+      await assertRefused(brief, "node ls", /has expired.*agent operator extend brief/);
+      await cluster.manager.must("operator", "extend", "brief", "--expires", "1h");
+      await brief.must("node", "ls");
       await brief.must("logout");
       await assertRefused(brief, "login", /not logged in/);
     });
