@@ -89,7 +89,8 @@ export const allowed: Readonly<Record<string, string>> = {
   "host": "host/files protocol protocol/trust lib/ca lib/esp lib/probe lib/sqlite lib/tls",
   "host/files": "host:type lib/sys",
   "host/api": "protocol/http protocol/schema lib/sys lib/tls",
-  "host/machine": "host host/files kernel kernel/far kernel/gateway lib/netlink lib/sys lib/tls",
+  "host/machine":
+    "host host/files kernel kernel/far kernel/gateway lib/layout lib/netlink lib/sys lib/tls",
   "host/dataplane": "host:type host/files host/names:type kernel kernel/access kernel/ipsec:type",
   "host/underlay": "host host/counters kernel protocol lib/probe lib/sys",
   "host/paths":

@@ -61,10 +61,14 @@ function beginAgain(cause: unknown): never {
 export interface HardwareMarks {
   /** Empty if unknown. */
   readonly machineId: string;
+  /** Whether the id lasts only for this boot, as on a read-only image: see machine-id(5). */
+  readonly isIdTransient: boolean;
   /** Empty if unknown. */
   readonly serialNumber: string;
   /** The factory MAC addresses of its network cards. */
   readonly cards: readonly string[];
+  /** The MAC addresses that were set by software, as for the interface of a container. */
+  readonly assignedAddresses: readonly string[];
   /** Sorted, and including virtual devices. Release 0.6.0 identifies a machine by these. */
   readonly allAddresses: readonly string[];
 }
@@ -80,6 +84,17 @@ function hasSameCards(before: readonly string[], { cards, serialNumber }: Hardwa
 }
 
 /**
+ * What identifies a machine whose id changes at each boot; null if nothing does. Without a serial number or a card, only
+ * assigned addresses can tell it from a clone.
+ */
+function lastingMarksOf(marks: HardwareMarks): readonly string[] | null {
+  const { isIdTransient, serialNumber, cards, assignedAddresses } = marks;
+  if (!isIdTransient) return null;
+  if (serialNumber !== "" || cards.length > 0) return [serialNumber];
+  return assignedAddresses.length > 0 ? [serialNumber, ...assignedAddresses.toSorted()] : null;
+}
+
+/**
  * The key with which a host joins. It is on disk from before the first request until the end of the join: if the answer is
  * lost, only the same key gets it again without another use of the token.
  */
@@ -91,6 +106,8 @@ export class JoinKey {
   readonly #owner: string;
   /** The machine's identity without its network devices. */
   readonly #machine: string;
+  /** The same without a transient machine id. Undefined on other machines. */
+  readonly #hardware: string | undefined;
   /** The previous file. A join with a wrong token must not destroy a key that awaits approval. */
   #replaced: Uint8Array | null = null;
   /** `sent`: only the current attempt has used the key. `unanswered`: an earlier attempt may have been admitted. */
@@ -102,6 +119,8 @@ export class JoinKey {
     this.#marks = marks;
     const machine = [token, marks.machineId, marks.serialNumber];
     this.#machine = jsonDigest(machine);
+    const lasting = lastingMarksOf(marks);
+    this.#hardware = lasting === null ? undefined : jsonDigest([token, ...lasting]);
     this.#owner = jsonDigest([...machine, ...marks.allAddresses]);
     const kept = this.#read();
     this.#stage = kept?.stage ?? "unused";
@@ -141,6 +160,7 @@ export class JoinKey {
       v: 1,
       owner: this.#owner,
       machine: this.#machine,
+      hardware: this.#hardware,
       cards: this.#marks.cards,
       hasWaited: stage === "waiting",
       privateKey,
@@ -160,8 +180,10 @@ export class JoinKey {
       const file = JSON.parse(decodeUtf8(this.#files.read(WAITING_FILE) ?? new Uint8Array()));
       const csr = decodeBase64url(file.csr);
       checkCsr(csr);
+      const isSameMachine = file.machine === this.#machine ||
+        (this.#hardware !== undefined && file.hardware === this.#hardware);
       const isOwn = file.owner === this.#owner ||
-        (file.machine === this.#machine && hasSameCards(file.cards, this.#marks));
+        (isSameMachine && hasSameCards(file.cards, this.#marks));
       // 0.6.0 lacks the field, and stores a key only when it waits.
       const stage = file.hasWaited === false ? "unanswered" : "waiting";
       return isOwn && typeof file.privateKey === "string"

@@ -57,6 +57,29 @@ Deno.test("devices that come and go do not change the key, but different cards d
   }
 });
 
+Deno.test("a read-only box keeps its key with a new machine id, but its clones make their own", () => {
+  const boot = (serial, cards, assignedAddresses = [], isIdTransient = true) => (
+    { ...marksOf(serial, cards), machineId: crypto.randomUUID(), isIdTransient, assignedAddresses }
+  );
+  const rows = [
+    ["the same card", boot("", ["a"]), boot("", ["a"], ["derived from the id"]), true],
+    ["the same serial number", boot("1", []), boot("1", ["a"]), true],
+    ["the same assigned address", boot("", [], ["a"]), boot("", [], ["a"]), true],
+    ["another card", boot("1", ["a"]), boot("1", ["b"]), false],
+    ["another serial number", boot("1", ["a"]), boot("2", ["a"]), false],
+    ["another assigned address", boot("", [], ["a"]), boot("", [], ["b"]), false],
+    ["nothing to tell them apart", boot("", []), boot("", []), false],
+    ["a saved id that differs", boot("1", ["a"], [], false), boot("1", ["a"], [], false), false],
+    ["a builder with a saved id", boot("1", [], [], false), boot("1", ["a"]), false],
+  ];
+  for (const [name, before, after, isKept] of rows) {
+    const { files } = memoryFiles();
+    new JoinKey(files, "token", before).noteWaiting();
+    assert.equal(new JoinKey(files, "token", after).hasWaited, isKept, name);
+    assert.equal(new JoinKey(files, "next token", after).hasWaited, false, name);
+  }
+});
+
 Deno.test("a key that 0.6.0 has saved is kept", () => {
   const { files } = memoryFiles();
   const marks = marksOf("serial", ["a"], ["00:00"]);

@@ -1,4 +1,5 @@
 /** What this machine says of itself to the person who approves it. */
+import { Mounts } from "../../lib/layout/mod.ts";
 import type { MachineClaims } from "../../model/mod.ts";
 import type { HardwareMarks } from "../mod.ts";
 
@@ -9,12 +10,15 @@ const SERIAL_PATHS = [
 ];
 /** `NET_ADDR_PERM` of the kernel. */
 const PERMANENT_ADDRESS = "0";
+/** `NET_ADDR_SET` of the kernel. */
+const ASSIGNED_ADDRESS = "3";
+const MACHINE_ID_PATH = "/etc/machine-id";
 /** Maximum length of a claim. */
 const MAX_LENGTH = 128;
 
 /** Leaves out what cannot be read. */
 export function readMachineClaims(): MachineClaims {
-  const machineId = readClaim("/etc/machine-id");
+  const machineId = readClaim(MACHINE_ID_PATH);
   const serialNumber = SERIAL_PATHS.map(readClaim).find((text) => text !== "");
   return { ...(machineId !== "" && { machineId }), ...(serialNumber && { serialNumber }) };
 }
@@ -23,14 +27,26 @@ export function readMachineClaims(): MachineClaims {
 export function hardwareMarks(
   { machineId = "", serialNumber = "" }: MachineClaims,
   directory = "/sys/class/net",
+  mounts: Mounts = Mounts.read(),
 ): HardwareMarks {
-  const devices = readNames(directory).map((name) => `${directory}/${name}`)
-    .filter((path) => readClaim(`${path}/addr_assign_type`) === PERMANENT_ADDRESS);
+  const withAddress = (type: string): string[] =>
+    readNames(directory).map((name) => `${directory}/${name}`)
+      .filter((path) => readClaim(`${path}/addr_assign_type`) === type);
+  const devices = withAddress(PERMANENT_ADDRESS);
   const addressOf = (path: string): string => readClaim(`${path}/address`);
   // Tunnels and modems without an address count as permanent, too. Only hardware has a `device` link.
   const cards = devices.filter((path) => readNames(path).includes("device")).map(addressOf)
     .filter((address) => /[^0:]/.test(address));
-  return { machineId, serialNumber, cards, allAddresses: devices.map(addressOf).sort() };
+  return {
+    machineId,
+    isIdTransient: mounts.storageOf(MACHINE_ID_PATH) === "memory",
+    serialNumber,
+    cards,
+    // Docker gives its bridges new addresses at each start.
+    assignedAddresses: withAddress(ASSIGNED_ADDRESS)
+      .filter((path) => !readNames(path).includes("bridge")).map(addressOf),
+    allAddresses: devices.map(addressOf).sort(),
+  };
 }
 
 function readNames(path: string): string[] {
