@@ -200,6 +200,8 @@ export interface FaultArguments {
   "upgrade-refused": "reason";
   /** The installed program is older than the running agent. */
   "program-downgraded": "installed" | "running";
+  /** The program that the next start runs was withdrawn, or has failed on this host. */
+  "program-rejected": "installed" | "reason";
   /** The last rollout kept no previous program. `path` is the record of that. */
   "fallback-not-kept": "reason" | "path";
   /** The unit at `path` does not run the fallback script. */

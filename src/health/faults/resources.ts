@@ -56,6 +56,15 @@ export const RESOURCE_FAULTS = {
         `Install ${running} again, and check which file your configuration management installs.`,
     }),
   },
+  "program-rejected": {
+    notice: ({ host, installed, reason }) => ({
+      subject: "versions",
+      tone: "warn",
+      title: `${host} will start version ${installed} at its next restart`,
+      text: `That version ${reason}, but has since been installed. Install a different one, ` +
+        "and check which file your configuration management installs.",
+    }),
+  },
   "fallback-not-kept": {
     notice: ({ host, reason, path }) => ({
       subject: "versions",

@@ -26,6 +26,8 @@ export interface InstallOptions {
   readonly stateDir: string | undefined;
   /** Whether to install the service before the host joins. */
   readonly service: boolean;
+  /** Called before the program at `target` is replaced. Resolves with a warning, or null. */
+  readonly prepare: (directories: Directories, target: string) => Promise<string | null>;
   /** Prints a warning. */
   readonly say: (line: string) => void;
 }
@@ -53,6 +55,8 @@ export async function installInto(
   service?.checkPreinstall();
   const warning = checkDowngrade(files.program, options, directories);
   if (warning !== null) say(warning);
+  const rejection = await options.prepare(directories, files.program);
+  if (rejection !== null) say(rejection);
   const paths = [...files.write(source), ...chosen ? location.select(chosen, "installation") : []];
   if (service !== null) {
     await service.preinstall([files.program]);

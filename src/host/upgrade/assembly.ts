@@ -1,5 +1,6 @@
 import { ProgramStore, ReleaseKeys, touchOwnRuntime } from "../../lib/releases/mod.ts";
 import { bootId, systemClock } from "../../lib/sys/mod.ts";
+import type { Directories } from "../../model/mod.ts";
 import { StateFiles } from "../files/mod.ts";
 import { systemd, UNIT_PATH } from "../service/mod.ts";
 import { installedVersion } from "./downgrade.ts";
@@ -12,6 +13,7 @@ import {
   type ThisMachineOptions,
 } from "./machine.ts";
 import { type BaselineOptions, findProbes } from "./probes/baseline.ts";
+import { prepareReplacement, type Replacement } from "./rejected.ts";
 import { RESTART_CODE, trialOfProcess } from "./trial.ts";
 import { Upgrades, type UpgradesOptions } from "./upgrades.ts";
 
@@ -41,6 +43,18 @@ export type FallbackSetup = Omit<FallbackOptions, "bootId" | "systemd" | "unitPa
 /** The fallback of the real machine. */
 export function fallbackOf(options: FallbackSetup): Fallback {
   return new Fallback({ ...options, bootId: bootId(), systemd, unitPath: UNIT_PATH });
+}
+
+/** As {@linkcode prepareReplacement}, on the real machine. */
+export function prepareInstall(
+  directories: Directories,
+  replacement: Replacement,
+  say: (line: string) => void,
+): Promise<string | null> {
+  const warn = (message: string): void => say(`Warning: ${message}`);
+  const logger = { warn, error: warn };
+  const host = { ...directories, bootId: bootId(), systemd, unitPath: UNIT_PATH, logger };
+  return prepareReplacement(host, replacement);
 }
 
 /**

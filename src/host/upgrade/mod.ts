@@ -21,7 +21,7 @@
  *
  * @module
  */
-export { fallbackOf, guarded, restartIfAsked, upgradesIn } from "./assembly.ts";
+export { fallbackOf, guarded, prepareInstall, restartIfAsked, upgradesIn } from "./assembly.ts";
 export { deleteTunnelsIfDowngraded } from "./downgrade.ts";
 export { judge } from "./judge.ts";
 export { Upgrades } from "./upgrades.ts";

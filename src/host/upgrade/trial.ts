@@ -40,9 +40,13 @@ export interface TrialProgram {
   readonly sha256: string;
 }
 
-/** A trial that is to begin. */
-export interface TrialTerms extends TrialProgram {
+/** A program, and the rollout that has brought it. */
+export interface TrialTarget extends TrialProgram {
   readonly rolloutId: Id;
+}
+
+/** A trial that is to begin. */
+export interface TrialTerms extends TrialTarget {
   readonly release: SignedText;
   readonly trialMs: number;
   /** The probes that the old program has passed, and that the new one must pass. */
@@ -127,8 +131,13 @@ export class TrialLog {
     return this.#content.files.findLast(({ isFallback }) => isFallback);
   }
 
+  /** The record of this version's last failure on this host, in a trial or after it. */
+  failureOf(version: string): FileTrials | undefined {
+    return this.#content.files.findLast((one) => one.version === version && one.failures > 0);
+  }
+
   /** The text of this log after a fallback. Every release since 0.6.0 then reports the reason, and refuses the file. */
-  textAfterFallback({ version, sha256, rolloutId }: TrialTerms, reason: string): string {
+  textAfterFallback({ version, sha256, rolloutId }: TrialTarget, reason: string): string {
     const end = { ends: ["failed"], hasFailed: true, isFallback: true, reason } as const;
     const files = [
       ...this.#content.files.filter((one) => one.sha256 !== sha256),

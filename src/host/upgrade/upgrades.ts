@@ -29,6 +29,7 @@ import type { NodeFiles } from "../mod.ts";
 import { download, type DownloadPorts } from "./download.ts";
 import type { TrialProbe } from "./probes/probe.ts";
 import type { FallbackPort } from "./fallback/fallback.ts";
+import { rejectionOf } from "./rejected.ts";
 import {
   candidateIn,
   INTERRUPTED,
@@ -103,6 +104,8 @@ export class Upgrades {
     version: null,
     readMs: 0,
   };
+  /** Read together with `#installed`, so that a report reads no files. */
+  #previousVersion: string | null = null;
   #order: UpgradeOrder = { rolloutId: null };
   #progress: UpgradeProgress | null = null;
   #mirrored: Id | null = null;
@@ -159,6 +162,8 @@ export class Upgrades {
       mirrored: this.#mirrored,
       progress: this.#progress,
       ...(level >= Level.unattended && this.#unattendedReport()),
+      ...(level >= Level.tenants && this.#previousVersion !== null &&
+        { previousVersion: this.#previousVersion }),
     };
   }
 
@@ -185,6 +190,12 @@ export class Upgrades {
     if (installed !== null && compareVersions(installed, running) < 0) {
       faults.push({ code: "program-downgraded", subject: null, arguments: { installed, running } });
     }
+    if (installed !== null && installed !== running) {
+      const reason = rejectionOf(installed, this.#withdrawals.versions, this.#log);
+      if (reason !== null) {
+        faults.push({ code: "program-rejected", subject: null, arguments: { installed, reason } });
+      }
+    }
     return faults;
   }
 
@@ -195,7 +206,9 @@ export class Upgrades {
   }
 
   #readInstalled(): void {
-    const { installedVersion, clock } = this.#options;
+    const { installedVersion, clock, fallback } = this.#options;
+    const previous = fallback.previous();
+    this.#previousVersion = "version" in previous ? previous.version : null;
     this.#installed = { version: installedVersion(), readMs: clock.monotonicMs() };
   }
 

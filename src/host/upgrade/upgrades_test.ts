@@ -36,6 +36,7 @@ function setScene() {
         },
         logger: { info() {}, warn() {} },
         installedVersion: () => null,
+        fallback: { previous: () => ({ obstacle: "There is none" }) },
         isManager: () => false,
         onChange() {},
         findProbes: () => scene.whileProbing?.(upgrades),

@@ -45,11 +45,7 @@ export class Withdrawals {
   constructor(options: WithdrawalsOptions) {
     this.#options = options;
     this.#file = new JsonFile(options.files, WITHDRAWALS_FILE);
-    // If the file is damaged, number 0 makes the leader send all statements again.
-    this.#content =
-      this.#file.tryRead(({ number, versions }): Content | null =>
-        Number.isSafeInteger(number) ? { v: 1, number, versions: versions.map(String) } : null
-      ) ?? { v: 1, number: 0, versions: [] };
+    this.#content = readContent(options.files);
     this.#task = new RepeatingTask(options.clock, () => this.#enforce());
     if (this.versions.length > 0) this.#task.later(0);
   }
@@ -106,12 +102,11 @@ export class Withdrawals {
   async #enforce(): Promise<void> {
     const { version, fallback, endTrial, logger, onChange } = this.#options;
     try {
-      const previous = fallback.previous();
-      if ("version" in previous && this.versions.includes(previous.version)) {
-        fallback.discardPrevious();
+      fallback.discardWithdrawn(this.versions);
+      if (!this.versions.includes(version)) {
         this.obstacle = null;
+        return;
       }
-      if (!this.versions.includes(version)) return;
       if (endTrial !== null) return endTrial();
       await fallback.returnToPrevious(`Version ${version} was withdrawn`);
       this.obstacle = null;
@@ -124,4 +119,18 @@ export class Withdrawals {
       onChange();
     }
   }
+}
+
+/** The versions that this host knows to be withdrawn. */
+export function withdrawnVersions(files: NodeFiles): readonly string[] {
+  return readContent(files).versions;
+}
+
+/** If the file is damaged, number 0 makes the leader send all statements again. */
+function readContent(files: NodeFiles): Content {
+  return new JsonFile<Content>(files, WITHDRAWALS_FILE).tryRead((
+    { number, versions },
+  ): Content | null =>
+    Number.isSafeInteger(number) ? { v: 1, number, versions: versions.map(String) } : null
+  ) ?? { v: 1, number: 0, versions: [] };
 }

@@ -46,7 +46,9 @@ function newHost() {
         fallback: {
           previous: () => previous,
           lastFallback: () => host.lastFallback,
-          discardPrevious: () => previous = { obstacle: "It is gone" },
+          discardWithdrawn(versions) {
+            if (versions.includes(previous.version)) previous = { obstacle: "It is gone" };
+          },
           returnToPrevious() {
             const failure = previous.obstacle ?? host.failure;
             if (failure !== null) throw new Error(failure);
@@ -164,4 +166,15 @@ Deno.test("a report leaves out the log line that the fallback script of 0.7.0 ha
   const cause = "It failed 5 times after its trial. The last time, it exited with status 1";
   host.lastFallback = { version: "9.0.3", reason: `${cause}: {'password':'hunter2'}` };
   assert.equal(host.report().fallback.reason, `${cause}. See \`agent node logs\``);
+});
+
+Deno.test("a withdrawn program that is installed again is a fault", async () => {
+  const host = newHost();
+  await host.receive(withdrawal(1, "9.0.2"));
+  assert.match(host.start("9.0.1", { installed: "9.0.2" }).faults(), /program-rejected.*withdrawn/);
+});
+
+Deno.test("only a leader that knows the field hears where a withdrawal would lead", () => {
+  assert.equal(newHost().report(Level.tenants).previousVersion, "9.0.1");
+  assert(!("previousVersion" in newHost().report(Level.unattended)));
 });

@@ -147,6 +147,8 @@ export interface ReportedUpgrade {
   readonly returnObstacle?: string | undefined;
   /** The last release that it gave up after a passed trial. */
   readonly fallback?: ReportedFallback | undefined;
+  /** The version to which a withdrawal would return it. Needs format level 14. */
+  readonly previousVersion?: string | undefined;
 }
 
 /** A release from which a host fell back. */

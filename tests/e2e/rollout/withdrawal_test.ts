@@ -61,16 +61,10 @@ Deno.test("only the release key sends a worker back from a release", (t) =>
         );
       },
     );
-    await t.step("a withdrawal sends it back, and on to that release", async () => {
+    await t.step("a withdrawal sends it back to that release", async () => {
       expect(await withdraw(thief.sign(genuine.text)), false, /No host would accept/);
-      expect(await withdraw(genuine), true, /No host runs it/);
+      expect(await withdraw(genuine), true, /No host runs it.\nReturned to 9.0.1: host2/);
       expect(await start("9.0.2"), false, /9.0.2 was withdrawn/);
-      await waitFor("the earlier release", async () => {
-        const { earlier: [{ hosts }] } = await leader.socket.get("/v1/upgrade");
-        return hosts.some(({ state, agentVersion }) =>
-          state === "upgraded" && agentVersion === "9.0.1"
-        );
-      }, 180_000);
     });
     await t.step("a replayed and a forged withdrawal change nothing", async () => {
       await dictate(leader, {

@@ -34,14 +34,14 @@ const OLDEST_READER = Level.fleets;
 
 /** What rollouts need to know about the previous program. */
 export interface FallbackPort {
-  /** The program to which this host can return, or why there is none. */
+  /** The program to which a withdrawal would return this host, or why there is none. */
   previous(): TrialProgram | { readonly obstacle: string };
   /** Restores that program and its unit, and restarts the agent. Not for a program on trial. @throws with the cause */
   returnToPrevious(reason: string): Promise<void>;
   /** The release from which this host last fell back, until it runs that version or a later one. */
   lastFallback(): Pick<FileTrials, "version" | "sha256" | "rolloutId" | "reason"> | null;
-  /** The previous program was withdrawn, so no crash may bring it back. @throws if it cannot be deleted */
-  discardPrevious(): void;
+  /** Deletes the kept programs of these versions, so that no crash brings them back. @throws if one cannot be deleted */
+  discardWithdrawn(versions: readonly string[]): void;
 }
 
 /** What {@linkcode Fallback} needs. */
@@ -55,7 +55,7 @@ export interface FallbackOptions extends FallbackHost {
 /** The running agent's side of a fallback. It discards a previous program as soon as that could not safely take over. */
 export class Fallback implements FallbackPort {
   readonly #options: FallbackOptions;
-  readonly #point: RestorePoint | undefined;
+  readonly #points: readonly RestorePoint[];
   readonly #last: FileTrials | undefined;
   readonly #gap: FallbackGap | null;
   readonly #exclusions: Exclusions;
@@ -63,9 +63,9 @@ export class Fallback implements FallbackPort {
 
   constructor(options: FallbackOptions) {
     const { stateDir, version } = this.#options = options;
-    this.#point = RestorePoint.find(stateDir, version);
+    this.#points = RestorePoint.allOf(stateDir, version);
     this.#last = new TrialLog(new StateFiles(stateDir)).lastFallback;
-    this.#gap = findGap(options, version, this.#point);
+    this.#gap = findGap(options, version, RestorePoint.find(stateDir, version));
     this.#exclusions = new Exclusions(options);
     if (Deno.lstatSync(stateDir).isSymlink) {
       const cause = "does not start if the state directory is a symbolic link";
@@ -86,8 +86,9 @@ export class Fallback implements FallbackPort {
 
   previous(): ReturnType<FallbackPort["previous"]> {
     if (hasStore(this.#options)) return { obstacle: "A manager cannot fall back" };
-    if (this.#point === undefined) return { obstacle: "This host has no previous program" };
-    const { obstacle, record: { previous: { version, sha256 } } } = this.#point;
+    const point = this.#points.findLast(({ obstacle }) => obstacle === null) ?? this.#points.at(-1);
+    if (point === undefined) return { obstacle: "This host has no previous program" };
+    const { obstacle, record: { previous: { version, sha256 } } } = point;
     return obstacle === null ? { version, sha256 } : { obstacle };
   }
 
@@ -103,9 +104,8 @@ export class Fallback implements FallbackPort {
     return last && compareVersions(last.version, this.#options.version) > 0 ? last : null;
   }
 
-  discardPrevious(): void {
-    const withdrawn = this.#point?.record.previous.version;
-    this.#exclusions.add("was withdrawn", ({ version }) => version === withdrawn);
+  discardWithdrawn(versions: readonly string[]): void {
+    this.#exclusions.add("was withdrawn", ({ version }) => versions.includes(version));
     this.#exclusions.enforce();
   }
 

@@ -7,6 +7,7 @@ import { bootId, identifyProcess } from "../../../lib/sys/mod.ts";
 import { Level, OWN_LEVEL } from "../../../protocol/mod.ts";
 import { StateFiles } from "../../files/mod.ts";
 import { judge } from "../judge.ts";
+import { prepareReplacement } from "../rejected.ts";
 import { RESTART_CODE, TrialLog } from "../trial.ts";
 import { Fallback } from "./fallback.ts";
 import { keepPrevious } from "./keep.ts";
@@ -14,7 +15,8 @@ import { startInstalled, startOnTrial, watchFirstStart } from "./startup.ts";
 
 const HOUR_MS = 3_600_000;
 const [read, write] = [Deno.readTextFileSync, Deno.writeTextFileSync];
-const programOf = (version) => `#!/bin/sh\n# ${version} ${hashOf(version)}\n`;
+const programOf = (version) =>
+  `#!/bin/sh\n# agent ${version} (${hashOf(version)}) for any Linux, in one file\n`;
 const termsOf = (version) => ({ version, sha256: hashOf(programOf(version)), rolloutId: "one" });
 
 /** A worker with 0.6.0, real files and the real script. Its programs do nothing. */
@@ -55,7 +57,7 @@ class Box {
   }
 
   get version() {
-    return /# (\S+)/.exec(read(this.program))[1];
+    return /# agent (\S+)/.exec(read(this.program))[1];
   }
 
   get log() {
@@ -64,6 +66,20 @@ class Box {
 
   get fallback() {
     return new Fallback({ ...this, version: this.version });
+  }
+
+  /** Number of distinct files among the kept programs. */
+  get keptPrograms() {
+    const home = `${this.stateDir}/fallback`;
+    const paths = readdirSync(home).map((name) => `${home}/${name}/program`).filter(existsSync);
+    return new Set(paths.map((path) => Deno.statSync(path).ino)).size;
+  }
+
+  async withdraw(...versions) {
+    const { fallback } = this;
+    fallback.discardWithdrawn(versions);
+    await fallback.returnToPrevious("It was withdrawn");
+    await this.start();
   }
 
   fake(name, script) {
@@ -231,7 +247,7 @@ Deno.test("neither failures nor a withdrawal bring back a program that", async (
   const kept = (box) => `${box.stateDir}/fallback/${termsOf("0.7.0").sha256}`;
   const cases = [
     ["ignores pins that the host needs", /cleartext/, (box) => box.fallback.requirePins()],
-    ["was withdrawn", /withdrawn/, (box) => box.fallback.discardPrevious()],
+    ["was withdrawn", /withdrawn/, (box) => box.fallback.discardWithdrawn(["0.6.0"])],
     ["may not read a manager's store", /manager/, (box) => Deno.mkdirSync(`${box.stateDir}/store`)],
     ["has an unreadable record", /no previous/, (box) => {
       const { fallback } = box;
@@ -256,16 +272,119 @@ Deno.test("neither failures nor a withdrawal bring back a program that", async (
   }
 });
 
-Deno.test("a worker keeps the last program that survived a boot, also across a failed trial", async () => {
+Deno.test("without a boot, a withdrawal undoes one release, and failures undo all", async (t) => {
+  const cases = [
+    ["a withdrawal", "0.7.2", (box) => box.withdraw("0.7.3")],
+    ["failures", "0.6.0", (box) => box.end("watchdog", 2)],
+    ["failures after a withdrawal", "0.6.0", async (box) => {
+      await box.withdraw("0.7.3");
+      box.end("watchdog", 2);
+    }],
+    ["a withdrawal of both", "0.6.0", (box) => box.withdraw("0.7.2", "0.7.3")],
+    ["failures when the oldest was withdrawn", "0.7.2", async (box) => {
+      box.fallback.discardWithdrawn(["0.6.0"]);
+      box.end("watchdog", 2);
+      await box.start();
+      box.end("watchdog", 2);
+    }],
+    ["a withdrawal after a failed trial", "0.7.2", async (box) => {
+      await box.fallback.prepareFor(termsOf("0.7.4"), box.program);
+      await box.start();
+      await box.withdraw("0.7.3");
+    }],
+    ["an interrupted withdrawal", "0.7.2", (box) => {
+      write(`${box.stateDir}/fallback/${termsOf("0.7.3").sha256}.undo/reason`, "It was withdrawn");
+      box.boot();
+    }],
+  ];
+  for (const [name, expected, happen] of cases) {
+    await t.step(name, async () => {
+      using box = await Box.upgraded();
+      for (const version of ["0.7.1", "0.7.2", "0.7.3"]) await box.upgrade(version);
+      assert.deepEqual([box.fallback.previous().version, box.keptPrograms], ["0.7.2", 2]);
+      await happen(box);
+      assert.equal(box.version, expected);
+    });
+  }
+});
+
+/** A box that runs 0.7.0, which has survived a boot, after it has left 0.7.1. */
+async function afterWithdrawal() {
+  const box = await Box.upgraded();
+  box.boot();
+  await box.upgrade("0.7.1");
+  rmSync(`${box.stateDir}/fallback/${termsOf("0.7.1").sha256}/probation`);
+  await box.withdraw("0.7.1");
+  return box;
+}
+
+Deno.test("a withdrawn release strands no box when it returns", async (t) => {
+  const ways = {
+    "by a rename": (box) => box.install("0.7.1"),
+    "by a copy in place": (box) => write(box.program, programOf("0.7.1")),
+    "after the next rollout": async (box) => {
+      await box.upgrade("0.7.2");
+      assert.equal(box.keptPrograms, 1);
+      box.install("0.7.1");
+    },
+    "by `install`, after 0.7.0 has deleted the restore point": async (box) => {
+      rmSync(`${box.stateDir}/fallback`, { recursive: true });
+      write(`${box.stateDir}/withdrawn-releases.json`, '{"v":1,"number":1,"versions":["0.7.1"]}');
+      const source = `${box.root}/source`;
+      write(source, programOf("0.7.1"));
+      const prepare = (version) =>
+        prepareReplacement(box, { source, version, target: box.program });
+      assert.equal(await prepare("0.7.2"), null);
+      assert.match(await prepare("0.7.1"), /0.7.1 was withdrawn.* returns to 0.7.0/);
+      box.install("0.7.1");
+      assert.match(await prepare("0.7.1"), /returns to 0.7.0/, "installed twice");
+    },
+  };
+  for (const [name, arrive] of Object.entries(ways)) {
+    await t.step(name, async () => {
+      using box = await afterWithdrawal();
+      await arrive(box);
+      box.boot();
+      box.end("exit-code", 5);
+      assert.equal(box.version, "0.7.0");
+    });
+  }
+});
+
+Deno.test("a release that has failed its trial falls back when it is installed anyway", async () => {
+  using box = await Box.upgraded();
+  box.boot();
+  await box.fallback.prepareFor(termsOf("0.7.1"), box.program);
+  box.log.count(termsOf("0.7.1"), { kind: "failed", reason: "It crashed" });
+  await box.start();
+  const replacement = { source: box.program, version: "0.7.1", target: `${box.root}/private` };
+  assert.match(await prepareReplacement(box, replacement), /has failed on this host/);
+  box.install("0.7.1");
+  box.end("watchdog", 2);
+  assert.equal(box.version, "0.7.0");
+});
+
+Deno.test("a kill for lack of memory is named, although systemd reports only the signal", async () => {
+  for (const [kills, cause] of [[1, /ran out of memory/], [0, /killed by SIGKILL/]]) {
+    using box = await Box.upgraded();
+    write(`${box.root}/memory.events`, `oom 3\noom_kill ${kills}\n`);
+    const guard = `${box.stateDir}/fallback/guard`;
+    write(guard, read(guard).replace("/sys/fs/cgroup", box.root));
+    box.fake("sed", "");
+    box.hook("ExecStopPost", { SERVICE_RESULT: "signal", EXIT_STATUS: "KILL" });
+    assert.match(read(`${box.runDir}/failures`), cause);
+  }
+});
+
+Deno.test("a worker keeps one program after a boot, also across a failed trial", async () => {
   using box = await Box.upgraded();
   await box.upgrade("0.7.1");
-  assert.equal(box.fallback.previous().version, "0.6.0");
   box.boot();
   await box.fallback.prepareFor(termsOf("0.7.2"), box.program);
   await box.start();
-  assert.equal(box.fallback.previous().version, "0.6.0");
+  assert.equal(box.fallback.previous().version, "0.7.0");
   await box.upgrade("0.7.3");
-  assert.equal(readdirSync(`${box.stateDir}/fallback`).length, 2, "the guard and one program");
+  assert.equal(box.keptPrograms, 1);
   box.fallback.requirePins();
   await box.fallback.returnToPrevious("It was withdrawn");
   assert.deepEqual([box.version, box.told.at(-1)], ["0.7.1", RESTART_CODE]);
@@ -277,9 +396,9 @@ Deno.test("a discarded program does not return by way of a later release", async
   await box.fallback.prepareFor(termsOf("0.7.1"), box.program);
   box.fallback.requirePins();
   box.install("0.7.1");
-  assert.match(box.fallback.previous().obstacle, /cleartext/);
   await box.upgrade("0.7.2");
-  assert.equal(box.fallback.previous().version, "0.7.1");
+  box.end("watchdog", 2);
+  assert.equal(box.version, "0.7.0");
 });
 
 Deno.test("after a trial under 0.6.0, a program that never starts again is replaced", async () => {
@@ -335,7 +454,7 @@ Deno.test("the judge starts the watchdog only for a program that will feed it", 
   const cases = [
     ["a worker", ["WATCHDOG_USEC=120000000"], () => {}],
     ["promoted during the trial", [], (box) => Deno.mkdirSync(`${box.stateDir}/store`)],
-    ["previous program discarded", [], (box) => box.fallback.requirePins()],
+    ["previous programs discarded", [], (box) => box.fallback.discardWithdrawn(["0.6.0", "0.7.0"])],
     ["no restore point", [], (box) => rmSync(`${box.stateDir}/fallback`, { recursive: true })],
   ];
   for (const [name, expected, happen] of cases) {
@@ -395,10 +514,10 @@ function onReadOnlyDisk(work) {
 }
 
 Deno.test("an unsafe program that cannot be deleted does not return when the disk recovers", async () => {
-  for (const exclude of ["requirePins", "discardPrevious"]) {
+  for (const exclude of ["requirePins", "discardWithdrawn"]) {
     using box = await Box.upgraded();
     onReadOnlyDisk(() => {
-      assert.throws(() => box.fallback[exclude](), /Cannot delete.*Read-only/);
+      assert.throws(() => box.fallback[exclude](["0.6.0"]), /Cannot delete.*Read-only/);
       assert.deepEqual(codesOf(box.fallback), ["fallback-not-deleted"], "after a restart");
     });
     assert.match(box.end("watchdog", 2), /no longer safe/);

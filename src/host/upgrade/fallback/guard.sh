@@ -4,7 +4,7 @@
 #
 #   guard stopped         counts the run that has just ended, if it failed
 #   guard start           falls back after too many failures, or completes an interrupted fallback
-#   guard return REASON   falls back now
+#   guard return REASON   undoes the last release now
 set -u
 umask 077
 PATH=${PATH:+$PATH:}/usr/bin:/bin
@@ -51,9 +51,16 @@ is_private() {
   case $(stat -L -c %u:%A "$1") in "$(id -u)":?????-??-?) ;; *) return 1 ;; esac
 }
 
+# With OOMPolicy=continue, systemd reports only the signal. The service's cgroup, which this script shares, has the count.
+has_run_out_of_memory() {
+  grep -qs '^oom_kill [1-9]' "/sys/fs/cgroup$(sed -n 's/^0:://p' /proc/self/cgroup)/memory.events"
+}
+
 # A power cut runs no ExecStopPost, so it never counts.
 count_failure() {
-  case ${SERVICE_RESULT:-} in
+  result=${SERVICE_RESULT:-}
+  if [ "$result ${EXIT_STATUS:-}" = 'signal KILL' ] && has_run_out_of_memory; then result=oom-kill; fi
+  case $result in
     success) return ;;
     timeout | watchdog) kind=hang cause='it stopped responding' ;;
     oom-kill) kind=crash cause='it ran out of memory' ;;
@@ -127,7 +134,9 @@ finish() {
   # For the previous runtime, and for the next release: 0.6.0 never frees any.
   free_space
   echo "Restored the previous program. $(cat "$kept/reason")"
-  rm -rf "$failures" "$home"
+  # The restore point stays in force, because the same file may be installed again.
+  echo 0 >"$kept/probation"
+  rm -f "$failures" "$kept/reason"
 }
 
 fall_back() {
@@ -140,17 +149,27 @@ fall_back() {
 before_start() {
   for decision in "$home"/*/reason; do
     [ -e "$decision" ] || continue
-    kept=${decision%/reason}
+    kept=${decision%/reason} name=${kept##*/}
     case $(hash_of "$program") in
-      "${kept##*/}") fall_back "$(cat "$decision")" ;;
+      "${name%.undo}") fall_back "$(cat "$decision")" ;;
       "$(cat "$kept/sha256")") finish ;;
+      *) rm -f "$decision" && continue ;;
     esac
     return
   done
   is_failing || return 0
-  kept=$home/$(hash_of "$program")
-  [ ! -e "$kept/probation" ] || fall_back "$reason"
+  point=$home/$(hash_of "$program")
+  for kept in "$point" "$point.undo"; do
+    [ -e "$kept/probation" ] && fall_back "$reason" && break
+  done
   rm -f "$failures"
+}
+
+# Goes back one release, or further if that one must not return.
+undo() {
+  kept=$home/$(hash_of "$program")
+  [ ! -e "$kept.undo/program" ] || kept=$kept.undo
+  fall_back "$1"
 }
 
 is_private "$state" && is_private "$home" || fail 'Other users can change the state directory' || exit
@@ -161,5 +180,5 @@ flock 8
 case $1 in
   stopped) count_failure ;;
   start) before_start ;;
-  return) kept=$home/$(hash_of "$program") && fall_back "$2" ;;
+  return) undo "$2" ;;
 esac

@@ -1,6 +1,10 @@
 /**
  * A **restore point** holds what a worker needs to leave one program. It is the directory `fallback/HASH`, named after that
  * program's file, so the rename that installs the program also puts its restore point into effect.
+ * It outlasts a fallback, because the same file may be installed again.
+ *
+ * `HASH` leads to the last program that survived a boot. If that is not the outgoing one, `HASH.undo` leads there. Failures
+ * prefer the first, and a withdrawal prefers the second.
  *
  * | file         | content                                                          |
  * | ------------ | ---------------------------------------------------------------- |
@@ -18,7 +22,7 @@
  */
 import { readdirSync } from "node:fs";
 import { encodeUtf8 } from "../../../base/mod.ts";
-import { fsyncDirectory } from "../../../lib/sys/mod.ts";
+import { freeBytes, fsyncDirectory } from "../../../lib/sys/mod.ts";
 import {
   FALLBACK_DIRECTORY,
   isThere,
@@ -28,6 +32,9 @@ import {
   StateFiles,
 } from "../../files/mod.ts";
 import type { TrialProgram } from "../trial.ts";
+
+/** Ends the name of the restore point that undoes exactly one release. */
+export const UNDO_SUFFIX = ".undo";
 
 /** The two programs of a restore point. */
 export interface RestoreRecord {
@@ -62,15 +69,25 @@ export class RestorePoint {
     this.probationHours = new JsonFile(this.#files, "probation");
   }
 
-  /** The restore point for leaving this version. */
+  /** All restore points with a readable record. */
+  static all(stateDir: string): readonly RestorePoint[] {
+    return finishedIn(stateDir).toSorted().flatMap((path) => RestorePoint.#read(path) ?? []);
+  }
+
+  /** The restore points for leaving this version. The one that goes back furthest comes first. */
+  static allOf(stateDir: string, version: string): readonly RestorePoint[] {
+    return RestorePoint.all(stateDir).filter(({ record }) => record.version === version);
+  }
+
+  /** The restore point that failures of this version would use. If none has a program, the first. */
   static find(stateDir: string, version: string): RestorePoint | undefined {
-    return finishedIn(stateDir).flatMap((path) => RestorePoint.#read(path) ?? [])
-      .find(({ record }) => record.version === version);
+    const points = RestorePoint.allOf(stateDir, version);
+    return points.find(({ obstacle }) => obstacle === null) ?? points[0];
   }
 
   /**
-   * The restore points of the installed program and of a candidate. One with an unreadable record loses its program, because the guard
-   * would still restore it.
+   * Like {@linkcode all}, but a restore point with an unreadable record loses its program, because the guard would still
+   * restore it.
    */
   static sweep(stateDir: string): readonly RestorePoint[] {
     return finishedIn(stateDir).flatMap((path) => {
@@ -86,8 +103,8 @@ export class RestorePoint {
     );
   }
 
-  /** Creates the restore point for the program with this hash, completely or not at all. */
-  static async create(stateDir: string, sha256: string, content: RestoreContent): Promise<void> {
+  /** Creates a restore point, completely or not at all. Older ones with the same program then share its file. */
+  static async create(stateDir: string, name: string, content: RestoreContent): Promise<void> {
     const { program, unit, trials, ...record } = content;
     const home = `${stateDir}/${FALLBACK_DIRECTORY}`;
     const draft = `${home}/new`;
@@ -99,17 +116,38 @@ export class RestorePoint {
         if (text !== null) new StateFiles(draft).write(name, encodeUtf8(text));
       }
       recordFile(draft).write(record);
-      Deno.renameSync(draft, `${home}/${sha256}`);
+      Deno.renameSync(draft, `${home}/${name}`);
       fsyncDirectory(home);
     } finally {
       removeIfThere(draft);
     }
+    for (const point of RestorePoint.all(stateDir)) {
+      if (point.record.previous.sha256 === record.previous.sha256) {
+        point.#linkProgram(`${home}/${name}/program`);
+      }
+    }
   }
 
-  /** Removes all but `kept`. Without one, the guard goes too. */
-  static prune(stateDir: string, kept: RestorePoint | undefined): void {
-    if (kept === undefined) return removeIfThere(`${stateDir}/${FALLBACK_DIRECTORY}`);
-    directoriesIn(stateDir).filter((path) => path !== kept.#directory).forEach(removeIfThere);
+  /**
+   * Keeps the restore points of the running version, and others that need no further program. Without any, the guard goes too.
+   *
+   * @param renewed a version whose restore points are about to be created again
+   */
+  static prune(stateDir: string, version: string, renewed?: string): void {
+    const points = RestorePoint.all(stateDir).filter(({ record }) => record.version !== renewed);
+    const own = points.filter(({ record }) => record.version === version);
+    const programs = [version, ...own.map(({ record }) => record.previous.version)];
+    const others = points.filter(({ record, obstacle }) =>
+      obstacle === null && programs.includes(record.previous.version)
+    );
+    const kept = [...own, ...others].map((point) => point.#directory);
+    if (kept.length === 0) return RestorePoint.removeAll(stateDir);
+    directoriesIn(stateDir).filter((path) => !kept.includes(path)).forEach(removeIfThere);
+  }
+
+  /** Removes the guard, too. */
+  static removeAll(stateDir: string): void {
+    removeIfThere(`${stateDir}/${FALLBACK_DIRECTORY}`);
   }
 
   get unit(): string | null {
@@ -137,6 +175,34 @@ export class RestorePoint {
     this.probationHours.write(null);
     new JsonFile(this.#files, "obstacle").tryWrite(obstacle);
   }
+
+  /** Replaces a link to the installed program with a copy, if there is room: `cp` over that program would destroy both. */
+  async detachFrom(installed: string): Promise<void> {
+    if (this.obstacle !== null || !isSameInode(this.program, installed)) return;
+    if (freeBytes(this.#directory) < 2 * Deno.statSync(installed).size) return;
+    const draft = `${this.program}.new`;
+    try {
+      removeIfThere(draft);
+      await Deno.copyFile(this.program, draft);
+      await syncFile(draft);
+      Deno.renameSync(draft, this.program);
+    } finally {
+      removeIfThere(draft);
+    }
+  }
+
+  /** Saves space. A file system without links keeps the copy. */
+  #linkProgram(source: string): void {
+    if (this.obstacle !== null || isSameInode(this.program, source)) return;
+    const draft = `${this.program}.new`;
+    removeIfThere(draft);
+    try {
+      Deno.linkSync(source, draft);
+    } catch {
+      return;
+    }
+    Deno.renameSync(draft, this.program);
+  }
 }
 
 function recordFile(directory: string): JsonFile<RestoreRecord> {
@@ -157,6 +223,15 @@ function directoriesIn(stateDir: string): readonly string[] {
 /** A link takes no space, but works only within one file system. */
 async function linkOrCopy(source: string, target: string): Promise<void> {
   await Deno.link(source, target).catch(() => Deno.copyFile(source, target));
-  const file = await Deno.open(target);
+  await syncFile(target);
+}
+
+async function syncFile(path: string): Promise<void> {
+  const file = await Deno.open(path);
   await file.sync().finally(() => file.close());
+}
+
+function isSameInode(one: string, other: string): boolean {
+  const [first, second] = [Deno.statSync(one), Deno.statSync(other)];
+  return first.dev === second.dev && first.ino === second.ino;
 }

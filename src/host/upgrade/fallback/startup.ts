@@ -38,7 +38,7 @@ export function watchFirstStart(
   if (point !== undefined) Probation.arm(point, host);
 }
 
-/** The installed program drops what failed trials have left, and writes its unit after a rollout. Never rejects. */
+/** The installed program drops the programs that it no longer needs, and writes its unit after a rollout. Never rejects. */
 export async function startInstalled(
   host: FallbackHost & ProbationOptions,
   { path, version }: { readonly path: () => string; readonly version: string },
@@ -48,11 +48,16 @@ export async function startInstalled(
   try {
     const point = restorePointOf(host, version);
     if (point !== undefined) probation = Probation.resume(point, host);
-    RestorePoint.prune(stateDir, point);
+    if (hasStore(host)) RestorePoint.removeAll(stateDir);
+    else RestorePoint.prune(stateDir, version);
+    const log = new TrialLog(new StateFiles(stateDir));
     const service = InstalledService.find(systemd) && InstalledService.running(systemd, path());
     // A passed trial stays open until the new agent has heard from the leader.
-    if (new TrialLog(new StateFiles(stateDir)).open?.version === version) await service?.update();
+    if (log.open?.version === version) await service?.update();
     else if (!systemd.isReadOnly()) await service?.secureGuard();
+    for (const left of RestorePoint.allOf(stateDir, log.lastFallback?.version ?? "")) {
+      await left.detachFrom(path());
+    }
   } catch (error) {
     logger.warn("Cannot complete the last upgrade", { reason: messageOf(error) });
   }

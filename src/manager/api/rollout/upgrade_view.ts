@@ -68,13 +68,17 @@ function returnStatusOf(
   if (report?.progress?.phase === "trial") return ["returning"];
   if (facts.featureLevel < Level.unattended) return ["unable", "Its agent is older than 0.7.0"];
   if (report?.returnObstacle !== undefined) return ["unable", report.returnObstacle];
-  if (report?.withdrawn?.includes(facts.agentVersion)) return ["returning"];
+  const previous = report?.previousVersion;
+  const isTarget = previous !== undefined &&
+    !view.state.rollouts.withdrawals.some(({ version }) => version === previous);
+  const returning = ["returning", isTarget ? `It returns to ${previous}` : ""] as const;
+  if (report?.withdrawn?.includes(facts.agentVersion)) return returning;
   const trusted = statements.filter(({ signer }) => report?.keys.includes(signer));
   if (trusted.length === 0) {
     return ["unable", "It does not trust the key that signed the withdrawal"];
   }
   const last = report?.withdrawalNumber ?? 0;
   return trusted.some(({ number }) => number > last)
-    ? ["returning"]
+    ? returning
     : ["unable", `It needs a withdrawal with a number above ${last}`];
 }

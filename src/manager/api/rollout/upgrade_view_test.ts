@@ -22,6 +22,7 @@ Deno.test("the status names each host that still runs a withdrawn release, and w
   assert.equal(statusOf({}, { agentVersion: "9.0.1" }), "");
   assert.equal(statusOf({}), "returning: ");
   assert.equal(statusOf({ withdrawalNumber: 2, withdrawn: ["9.0.2"] }), "returning: ");
+  assert.equal(statusOf({ previousVersion: "9.0.1" }), "returning: It returns to 9.0.1");
   assert.equal(statusOf({}, { alive: false }), "unreachable: ");
   assert.equal(statusOf({ returnObstacle: "No program" }), "unable: No program");
   assert.match(statusOf({}, { featureLevel: 12 }), /unable: .* older than 0.7.0/);

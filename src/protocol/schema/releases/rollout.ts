@@ -38,6 +38,7 @@ export const reportedUpgrade = modelShape("ReportedUpgrade", {
   returnObstacle: lineOfText(0, 1024).optional(),
   fallback: modelShape("ReportedFallback", { version: word, reason: lineOfText(0, 1024) })
     .optional(),
+  previousVersion: word.optional(),
 });
 
 export const upgradeOrder = modelShape("UpgradeOrder", {

@@ -41,7 +41,7 @@ import {
   type StartPlan,
   warningsOf,
 } from "./start_plan.ts";
-import { formatHosts, formatUpgrade, formatWithdrawal } from "./upgrade_text.ts";
+import { formatHosts, formatReturned, formatUpgrade, formatWithdrawal } from "./upgrade_text.ts";
 
 /** Time between two looks at a rollout. */
 const LOOK_MS = 2_000;
@@ -238,7 +238,15 @@ const withdraw = command("withdraw", {
     const stored = await agent.withdrawRelease(statement);
     const view = wait ? await followReturn(ports, agent, stored, version) : stored;
     const withdrawal = withdrawalIn(view, version);
-    print(ports, format, view, () => formatWithdrawal(withdrawal));
+    const former = new Set(withdrawalIn(stored, version).hosts.map(({ nodeId }) => nodeId));
+    // The withdrawal has succeeded even if the leader is away by now.
+    const nodes = wait && former.size > 0
+      ? await agent.nodes().catch((error) => isAway(error) ? [] : Promise.reject(error))
+      : [];
+    const returned = nodes.filter(({ id, agentVersion }) =>
+      former.has(id) && agentVersion !== version
+    );
+    print(ports, format, view, () => formatWithdrawal(withdrawal) + formatReturned(returned));
     return wait && withdrawal.hosts.length > 0 ? EXIT_CODES.failed : EXIT_CODES.ok;
   },
 });

@@ -36,6 +36,15 @@ export function formatWithdrawal({ version, number, hosts }: WithdrawalView): st
   }`;
 }
 
+/** The versions that hosts run after a withdrawal, one on each line. */
+export function formatReturned(
+  hosts: readonly { readonly hostname: string; readonly agentVersion: string }[],
+): string {
+  return [...Map.groupBy(hosts, ({ agentVersion }) => agentVersion)].map(([version, all]) =>
+    `Returned to ${version}: ${all.map(({ hostname }) => hostname).join(", ")}\n`
+  ).join("");
+}
+
 /** A table of a rollout's hosts. */
 export function formatHosts(hosts: RolloutView["hosts"]): string {
   return formatTable(
