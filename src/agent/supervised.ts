@@ -22,5 +22,5 @@ export async function runAgentOrJudge(
   // `init --foreground` and `join --foreground` cannot be repeated with a different program.
   const isService = socket !== undefined && !Deno.args.includes("--foreground");
   const run = (onStarted: () => void) => runDaemon({ ...options, isService, onStarted });
-  return restartIfAsked(verdict ?? await guarded(host, isService ? tell : null, run), socket);
+  return restartIfAsked(verdict ?? await guarded(host, { socket, isService }, run), socket);
 }

@@ -30,7 +30,7 @@ Deno.test("a release that hangs gives way to the real 0.6.0 on a full disk, and 
           60e6 &&
         await show("ActiveState") === "active",
     );
-    assert.deepEqual([await show("NRestarts"), await show("WatchdogUSec")], ["0", "2min"]);
+    assert.deepEqual([await show("NRestarts"), await show("WatchdogUSec")], ["0", "2min 10s"]);
     await cloud.sh("systemctl start agent");
     await answers();
 
@@ -42,7 +42,7 @@ Deno.test("a release that hangs gives way to the real 0.6.0 on a full disk, and 
     assert.match(await failure(), /Fell back to 0\.6\.0.* 2 times.* stopped responding/);
     assert.equal(await unit(), oldUnit);
     assert.equal(await show("NeedDaemonReload"), "no");
-    assert.notEqual(await show("WatchdogUSec"), "2min");
+    assert.notEqual(await show("WatchdogUSec"), "2min 10s");
     const after = await sas();
     assert.deepEqual(before.filter((one) => !after.includes(one)), [], "no SA is installed again");
 

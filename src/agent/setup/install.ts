@@ -29,15 +29,8 @@ export async function installProgram(
   say: Say,
 ): Promise<readonly string[]> {
   const own = { source: ownProgram(), version: AGENT_VERSION, level: OWN_LEVEL };
-  return await installInto(ownInstallation(request.prefix), {
-    ...own,
-    ...request,
-    say,
-    prepare: async (directories, target) => {
-      const { prepareInstall } = await import("../../host/upgrade/mod.ts");
-      return prepareInstall(directories, { ...own, target }, say);
-    },
-  });
+  const { prepareInstall: prepare } = await import("../../host/upgrade/mod.ts");
+  return await installInto(ownInstallation(request.prefix), { ...own, ...request, say, prepare });
 }
 
 /** Undoes {@linkcode installProgram}. Returns the paths of the files. @throws while the service needs them */

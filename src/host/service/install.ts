@@ -14,6 +14,13 @@ import { PREINSTALLED_PATH, systemd, UNIT_PATH } from "./systemd.ts";
 /** The format of `node.json` that this program reads. */
 const NODE_FORMAT = 1;
 
+/** A program that is about to replace the one at `target`. */
+export interface Replacement {
+  readonly source: string;
+  readonly version: string;
+  readonly target: string;
+}
+
 /** What {@linkcode installInto} needs. */
 export interface InstallOptions {
   /** Path of the program to install. */
@@ -26,8 +33,12 @@ export interface InstallOptions {
   readonly stateDir: string | undefined;
   /** Whether to install the service before the host joins. */
   readonly service: boolean;
-  /** Called before the program at `target` is replaced. Resolves with a warning, or null. */
-  readonly prepare: (directories: Directories, target: string) => Promise<string | null>;
+  /** Called before the installed program is replaced. Resolves with a warning, or null. */
+  readonly prepare: (
+    directories: Directories,
+    replacement: Replacement,
+    say: InstallOptions["say"],
+  ) => Promise<string | null>;
   /** Prints a warning. */
   readonly say: (line: string) => void;
 }
@@ -55,7 +66,7 @@ export async function installInto(
   service?.checkPreinstall();
   const warning = checkDowngrade(files.program, options, directories);
   if (warning !== null) say(warning);
-  const rejection = await options.prepare(directories, files.program);
+  const rejection = await options.prepare(directories, { ...options, target: files.program }, say);
   if (rejection !== null) say(rejection);
   const paths = [...files.write(source), ...chosen ? location.select(chosen, "installation") : []];
   if (service !== null) {

@@ -8,7 +8,7 @@ export { AgentStart } from "./agent_start.ts";
 export { checkContainer, checkLeave } from "./container.ts";
 export { ownCommand } from "./background.ts";
 export { isSameFile, ProgramFiles, versionOfProgram } from "./program_files.ts";
-export { installInto } from "./install.ts";
+export { installInto, type Replacement } from "./install.ts";
 export { InstalledService } from "./installed_service.ts";
 export { lastingProgram } from "./lasting_program.ts";
 export {
@@ -23,3 +23,4 @@ export { Service, type ServiceMachine } from "./service.ts";
 export { hasGuard, READY_STATUS, RUN_GUARD, UNIT } from "./service_unit.ts";
 export { systemd, UNIT_PATH } from "./systemd.ts";
 export { mayRestart, POLICY_PATH } from "./restart_policy.ts";
+export { armForStart, type Notify, type StartPace, Watchdog } from "./watchdog.ts";

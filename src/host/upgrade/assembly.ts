@@ -2,10 +2,10 @@ import { ProgramStore, ReleaseKeys, touchOwnRuntime } from "../../lib/releases/m
 import { bootId, systemClock } from "../../lib/sys/mod.ts";
 import type { Directories } from "../../model/mod.ts";
 import { StateFiles } from "../files/mod.ts";
-import { systemd, UNIT_PATH } from "../service/mod.ts";
+import { type Notify, type Replacement, systemd, UNIT_PATH, Watchdog } from "../service/mod.ts";
 import { installedVersion } from "./downgrade.ts";
 import { Fallback, type FallbackOptions } from "./fallback/fallback.ts";
-import { startInstalled, startOnTrial } from "./fallback/startup.ts";
+import { startInstalled, startOnTrial, startPaceOf } from "./fallback/startup.ts";
 import {
   becomeInstalled,
   installedProgram,
@@ -13,7 +13,7 @@ import {
   type ThisMachineOptions,
 } from "./machine.ts";
 import { type BaselineOptions, findProbes } from "./probes/baseline.ts";
-import { prepareReplacement, type Replacement } from "./rejected.ts";
+import { prepareReplacement } from "./rejected.ts";
 import { RESTART_CODE, trialOfProcess } from "./trial.ts";
 import { Upgrades, type UpgradesOptions } from "./upgrades.ts";
 
@@ -57,24 +57,41 @@ export function prepareInstall(
   return prepareReplacement(host, replacement);
 }
 
-/**
- * Runs the agent, with a way back to the previous program. Resolves with its exit code.
- *
- * @param notify sd_notify(3); null: this process is not a service
- */
+/** How a service manager supervises this process. */
+export interface Supervision {
+  /** The value of `NOTIFY_SOCKET`. */
+  readonly socket: string | undefined;
+  /** Whether the service manager could start a different program with the same arguments. */
+  readonly isService: boolean;
+}
+
+/** Runs the agent, with a watchdog and a way back to the previous program. Resolves with its exit code. */
 export async function guarded(
-  options: Omit<FallbackSetup, "stop">,
-  notify: ((state: string) => void) | null,
+  options: Omit<FallbackSetup, "stop"> & { readonly notify: Notify },
+  { socket, isService }: Supervision,
   run: (onStarted: () => void) => Promise<number>,
 ): Promise<number> {
   const host = { ...options, bootId: bootId(), systemd, unitPath: UNIT_PATH, clock: systemClock };
+  const { version } = options;
   const trial = trialOfProcess();
   touchOwnRuntime();
   if (trial !== null) await startOnTrial(host, trial.level);
-  const probation = trial === null && notify !== null
-    ? await startInstalled({ ...host, notify }, { path: installedProgram, version: host.version })
+  // A background agent may have inherited the socket of an unrelated service, which its watchdog would kill.
+  const watchdog = trial === null && socket !== undefined && !Deno.args.includes("--ready-fd")
+    ? new Watchdog(host, isService ? startPaceOf(host, version) : "slow")
     : null;
-  return run(() => probation?.started()).finally(() => probation?.close());
+  const probation = trial === null && isService
+    ? await startInstalled(host, { path: installedProgram, version })
+    : null;
+  try {
+    return await run(() => {
+      watchdog?.started();
+      probation?.started();
+    });
+  } finally {
+    probation?.close();
+    watchdog?.close();
+  }
 }
 
 /** Returns an exit code, unless it asks for a restart. A program on trial leaves that to its judge. */

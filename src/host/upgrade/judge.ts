@@ -11,8 +11,9 @@ import {
 } from "../../lib/sys/mod.ts";
 import type { Directories } from "../../model/mod.ts";
 import { StateFiles } from "../files/mod.ts";
+import { armForStart, type Notify, Watchdog } from "../service/mod.ts";
 import { CandidateProcess, signalGroup } from "./candidate_process.ts";
-import { watchFirstStart } from "./fallback/startup.ts";
+import { startPaceOf } from "./fallback/startup.ts";
 import { installedProgram, stagedProgram } from "./machine.ts";
 import { probeName } from "./probes/probe_watch.ts";
 import { candidateIn, type OpenTrial, RESTART_CODE, TrialLog, trialOfProcess } from "./trial.ts";
@@ -24,8 +25,7 @@ const START_FACTOR = 10;
 
 /** What {@linkcode judge} needs. */
 export interface JudgeOptions extends WatchOptions, Directories {
-  /** sd_notify(3). Never throws. */
-  readonly notify: (state: string) => void;
+  readonly notify: Notify;
   /** This program's version. */
   readonly version: string;
   readonly onBegin: (version: string) => void;
@@ -56,12 +56,16 @@ export async function judge(
   options.onBegin(trial.version);
   let isStopped = false;
   onStopSignal(() => isStopped = true);
+  const watchdog = new Watchdog({ ...options, clock: systemClock }, "slow");
+  watchdog.started();
   const end = await run(options, trial, log, () => isStopped).catch((error): TrialOutcome => (
     { kind: "interrupted", reason: `The trial broke off: ${messageOf(error)}` }
   ));
+  watchdog.close();
   if (end === "passed") {
     logger.info("The new program passed its trial and was installed", { version: trial.version });
-    watchFirstStart(options, trial.version);
+    // The service is already active, so no start timeout would end an early hang.
+    armForStart(options.notify, startPaceOf(options, trial.version));
   } else {
     logger.warn("This host goes back to its program", {
       version: trial.version,

@@ -15,7 +15,7 @@
  * - pings between workloads, on a network without rules;
  * - `Plugin.Activate` on Docker's plugin socket.
  *
- * A program on probation inherits a running systemd watchdog from its judge, and must feed or stop it within two minutes.
+ * A program that has passed its trial inherits a running systemd watchdog, and must feed or stop it within two minutes.
  *
  * A release that detects more problems must report them with new fault codes: those in `regressions.ts` fail its trial.
  *

@@ -4,7 +4,7 @@ import { hashOfFile } from "../../lib/releases/mod.ts";
 import { systemRandom } from "../../lib/sys/mod.ts";
 import { Level } from "../../protocol/mod.ts";
 import { StateFiles } from "../files/mod.ts";
-import { InstalledService, versionOfProgram } from "../service/mod.ts";
+import { InstalledService, type Replacement, versionOfProgram } from "../service/mod.ts";
 import { type FallbackHost, hasStore, keepPrevious } from "./fallback/keep.ts";
 import { RestorePoint } from "./fallback/restore_point.ts";
 import { TrialLog } from "./trial.ts";
@@ -12,13 +12,6 @@ import { withdrawnVersions } from "./withdrawals.ts";
 
 /** The oldest program that `install` keeps, and the format level that every later one has at least. */
 const OLDEST_KEPT = { version: "0.7.0", level: Level.unattended } as const;
-
-/** A program that is about to replace the one at `target`. */
-export interface Replacement {
-  readonly source: string;
-  readonly version: string;
-  readonly target: string;
-}
 
 /** Why this host should not run a version, as the rest of "Version X …"; null if nothing is known against it. */
 export function rejectionOf(

@@ -129,6 +129,9 @@ export const SIG_IGN = 1n;
 // sys/resource.h
 export const RLIMIT_NOFILE = 7;
 
+// sys/prctl.h
+export const PR_SET_DUMPABLE = 4;
+
 // asm-generic/unistd.h; numbers since 424 are the same on every architecture. Called by number, because
 // only glibc 2.36 and newer have a wrapper.
 export const SYS_pidfd_open = 434;

@@ -4,6 +4,8 @@ import { closeDescriptor, openDescriptor, readSmallFile, writeDescriptor } from 
 import { check, checkUninterrupted, isErrno } from "./errors.ts";
 import { cString, ffiBytes, libc } from "./libc.ts";
 
+const syncListeners = new Set<() => void>();
+
 /** A lock that this process holds. */
 export interface FileLock {
   /** Releases the lock. The kernel also releases it when the process ends, in whatever way. */
@@ -77,7 +79,7 @@ export function writeFileDurably(path: string, bytes: Uint8Array, mode: number):
     try {
       check(libc.fchmod(fd, mode), "fchmod", temporary);
       writeDescriptor(fd, ffiBytes(bytes), temporary);
-      check(libc.fsync(fd), "fsync", temporary);
+      fsync(fd, temporary);
     } finally {
       closeDescriptor(fd);
     }
@@ -93,8 +95,19 @@ export function writeFileDurably(path: string, bytes: Uint8Array, mode: number):
 export function fsyncDirectory(path: string): void {
   const fd = openDescriptor(path, O_RDONLY);
   try {
-    check(libc.fsync(fd), "fsync", path);
+    fsync(fd, path);
   } finally {
     closeDescriptor(fd);
   }
+}
+
+/** Calls `listener` each time that this module has waited for the disk. Returns a function that ends the calls. */
+export function onFileSynced(listener: () => void): () => void {
+  syncListeners.add(listener);
+  return () => syncListeners.delete(listener);
+}
+
+function fsync(fd: number, path: string): void {
+  check(libc.fsync(fd), "fsync", path);
+  for (const listener of syncListeners) listener();
 }

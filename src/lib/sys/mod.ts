@@ -31,9 +31,15 @@ export {
   fsyncDirectory,
   type LockAnswer,
   lockFile,
+  onFileSynced,
   writeFileDurably,
 } from "./file.ts";
-export { descriptorUse, freeBytes, raiseOpenFileLimit } from "./processes/resources.ts";
+export {
+  descriptorUse,
+  forbidCoreDumps,
+  freeBytes,
+  raiseOpenFileLimit,
+} from "./processes/resources.ts";
 export {
   captureSent,
   type FrameChannel,

@@ -35,7 +35,7 @@ export class LightUpgrades {
       ...ports,
       version,
       keys: new ReleaseKeys(KEYS_DIRECTORY),
-      fallback: { lastFallback: () => null },
+      fallback: { lastFallback: () => null, previous: () => ({ obstacle: "It keeps none" }) },
       installedVersion: () => null,
       isManager: () => false,
       store: {

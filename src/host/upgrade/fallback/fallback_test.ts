@@ -11,7 +11,7 @@ import { prepareReplacement } from "../rejected.ts";
 import { RESTART_CODE, TrialLog } from "../trial.ts";
 import { Fallback } from "./fallback.ts";
 import { keepPrevious } from "./keep.ts";
-import { startInstalled, startOnTrial, watchFirstStart } from "./startup.ts";
+import { startInstalled, startOnTrial, startPaceOf } from "./startup.ts";
 
 const HOUR_MS = 3_600_000;
 const [read, write] = [Deno.readTextFileSync, Deno.writeTextFileSync];
@@ -436,37 +436,28 @@ Deno.test("on a full disk, the runtime of the failed program makes room for a fa
   assert.equal(box.version, "0.6.0");
 });
 
-Deno.test("the watchdog is fed only once the agent has started, and not by the next program", async () => {
-  using box = await Box.upgraded();
-  box.told.length = 0;
-  const probation = await box.start();
-  box.clock.pass(HOUR_MS);
-  assert.deepEqual(box.told.splice(0), ["WATCHDOG_USEC=120000000"]);
-  probation.started();
-  box.clock.pass(120_000);
-  assert(box.told.filter((state) => state === "WATCHDOG=1").length >= 4);
-  probation.close();
-  assert.match(box.told.at(-1), /^WATCHDOG_USEC=\d{16}$/);
-  assert.equal(box.clock.timers, 0);
-});
-
-Deno.test("the judge starts the watchdog only for a program that will feed it", async () => {
+Deno.test("only a program on probation must start promptly", async () => {
   const cases = [
-    ["a worker", ["WATCHDOG_USEC=120000000"], () => {}],
-    ["promoted during the trial", [], (box) => Deno.mkdirSync(`${box.stateDir}/store`)],
-    ["previous programs discarded", [], (box) => box.fallback.discardWithdrawn(["0.6.0", "0.7.0"])],
-    ["no restore point", [], (box) => rmSync(`${box.stateDir}/fallback`, { recursive: true })],
+    ["a worker", "prompt", () => {}],
+    ["promoted during the trial", "slow", (box) => Deno.mkdirSync(`${box.stateDir}/store`)],
+    ["previous program discarded", "slow", (box) => box.fallback.requirePins()],
+    ["no restore point", "slow", (box) => rmSync(`${box.stateDir}/fallback`, { recursive: true })],
   ];
   for (const [name, expected, happen] of cases) {
     using box = await Box.upgraded();
-    await box.fallback.prepareFor(termsOf("0.7.1"), box.program);
     happen(box);
-    box.install("0.7.1");
-    box.told.length = 0;
-    watchFirstStart(box, "0.7.1");
-    assert.deepEqual(box.told, expected, name);
-    assert.equal(await box.start() !== null, expected.length > 0, name);
+    assert.equal(startPaceOf(box, "0.7.0"), expected, name);
   }
+});
+
+Deno.test("probation ends for both restore points of a version", async () => {
+  using box = await Box.upgraded();
+  await box.upgrade("0.7.1");
+  box.boot();
+  (await box.start()).started();
+  box.clock.pass(169 * HOUR_MS);
+  box.end("watchdog", 2);
+  assert.deepEqual([box.version, box.clock.timers], ["0.7.1", 0]);
 });
 
 Deno.test("probation lasts for a boot and a week, and the previous program stays after it", async () => {
@@ -488,15 +479,19 @@ Deno.test("probation lasts for a boot and a week, and the previous program stays
   }
 });
 
-Deno.test("the judge arms the watchdog after a passed trial, and not after a failed one", async () => {
+Deno.test("the judge has a watchdog, and leaves it armed only after a passed trial", async () => {
   const failed = { kind: "failed", reason: "It crashed" };
-  for (const [verdict, told] of [["passed", ["WATCHDOG_USEC=120000000"]], [failed, []]]) {
+  for (const [verdict, told] of [["passed", /=130000000$/], [failed, /=\d{16}$/]]) {
     using box = await Box.upgraded();
     await box.fallback.prepareFor(termsOf("0.7.1"), box.program);
     box.log.setOpen({ ...termsOf("0.7.1"), bootId: bootId(), judge: identifyProcess(Deno.pid) });
     box.told.length = 0;
-    const code = await judge({ ...box, onBegin() {} }, () => Promise.resolve(verdict));
-    assert.deepEqual([code, box.told], [RESTART_CODE, told]);
+    const code = await judge({ ...box, onBegin() {} }, () => {
+      assert.deepEqual(box.told.slice(-2), ["WATCHDOG_USEC=130000000", "WATCHDOG=1"]);
+      return Promise.resolve(verdict);
+    });
+    assert.equal(code, RESTART_CODE);
+    assert.match(box.told.at(-1), told);
   }
 });
 

@@ -3,11 +3,11 @@ import { messageOf, present } from "../../../base/mod.ts";
 import type { Directories } from "../../../model/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
 import { StateFiles } from "../../files/mod.ts";
-import { InstalledService } from "../../service/mod.ts";
+import { InstalledService, type StartPace } from "../../service/mod.ts";
 import { TrialLog } from "../trial.ts";
 import { recordNotKept } from "./gaps.ts";
 import { type FallbackHost, hasStore, keepPrevious } from "./keep.ts";
-import { Probation, type ProbationOptions } from "./probation.ts";
+import { isOnProbation, Probation, type ProbationOptions } from "./probation.ts";
 import { RestorePoint } from "./restore_point.ts";
 
 /** The only release that runs trials, but keeps no program. */
@@ -26,16 +26,14 @@ export async function startOnTrial(host: FallbackHost, judgeLevel: number): Prom
   }
 }
 
-/**
- * The judge calls this before it execs the program that it has installed. The service is already active, so no start timeout
- * would end an early hang.
- */
-export function watchFirstStart(
-  host: Directories & Pick<ProbationOptions, "notify">,
-  version: string,
-): void {
-  const point = restorePointOf(host, version);
-  if (point !== undefined) Probation.arm(point, host);
+/** A program on probation must start promptly, so that a start that never ends causes a fallback. */
+export function startPaceOf(host: Directories, version: string): StartPace {
+  try {
+    return restorePointsOf(host, version).some(isOnProbation) ? "prompt" : "slow";
+  } catch {
+    // A restore point that cannot be read causes no fallback either.
+    return "slow";
+  }
 }
 
 /** The installed program drops the programs that it no longer needs, and writes its unit after a rollout. Never rejects. */
@@ -46,8 +44,8 @@ export async function startInstalled(
   const { stateDir, systemd, logger } = host;
   let probation: Probation | null = null;
   try {
-    const point = restorePointOf(host, version);
-    if (point !== undefined) probation = Probation.resume(point, host);
+    const points = restorePointsOf(host, version);
+    if (points.some(isOnProbation)) probation = new Probation(points, host);
     if (hasStore(host)) RestorePoint.removeAll(stateDir);
     else RestorePoint.prune(stateDir, version);
     const log = new TrialLog(new StateFiles(stateDir));
@@ -64,8 +62,8 @@ export async function startInstalled(
   return probation;
 }
 
-function restorePointOf(host: Directories, version: string): RestorePoint | undefined {
-  return hasStore(host) ? undefined : RestorePoint.find(host.stateDir, version);
+function restorePointsOf(host: Directories, version: string): readonly RestorePoint[] {
+  return hasStore(host) ? [] : RestorePoint.allOf(host.stateDir, version);
 }
 
 /** A judge has inherited this variable from the agent that it replaced. */

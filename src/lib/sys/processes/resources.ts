@@ -1,4 +1,4 @@
-import { O_PATH, RLIMIT_NOFILE } from "../constants.ts";
+import { O_PATH, PR_SET_DUMPABLE, RLIMIT_NOFILE } from "../constants.ts";
 import { closeDescriptor, openDescriptor, readSmallFile } from "../descriptor.ts";
 import { check } from "../errors.ts";
 import { libc, pinnedBytes } from "../libc.ts";
@@ -45,4 +45,12 @@ export function setOpenFileLimit(soft: bigint | "hard"): bigint {
   limits[0] = soft === "hard" ? hard : soft;
   if (limits[0] !== former) check(libc.setrlimit(RLIMIT_NOFILE, limits), "setrlimit", "open files");
   return former;
+}
+
+/**
+ * Makes the kernel dump no core of this process until its next exec. `RLIMIT_CORE` would not do: it does not apply if
+ * `core_pattern` is a pipe. @throws {SyscallError}
+ */
+export function forbidCoreDumps(): void {
+  check(libc.prctl(PR_SET_DUMPABLE, 0n, 0n, 0n, 0n), "prctl", "PR_SET_DUMPABLE");
 }

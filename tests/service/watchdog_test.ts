@@ -1,0 +1,86 @@
+// needs: root netns by-name
+import assert from "node:assert/strict";
+import { availableCpus } from "../../scripts/runner/child.ts";
+import { AUTOLOCK_FILE } from "../../src/lib/autolock/mod.ts";
+import { AGENT } from "../lab/cluster/cluster.ts";
+import { pause, waitFor } from "../lab/cluster/wait.ts";
+import { TestLab } from "../lab/hosts.ts";
+import { Server } from "./server.ts";
+
+const RESTART_MS = 300_000;
+
+/** An agent of the server, with a unit and a network namespace of its own. `setUp` makes it a member. */
+async function addAgent(server, name, number, setUp) {
+  const flags = `--state-dir /var/lib/${name} --run-dir /run/${name}`;
+  const inside = `nsenter --net=/run/netns/${name}`;
+  await server.sh(`set -e; ip netns add ${name}
+    ip link add ${name} master lan up type veth peer name eth0 netns ${name}
+    ${inside} sh -ec 'ip link set lo up; ip link set eth0 up; ip address add 198.51.100.${number}/24 dev eth0
+      ip route add default via 198.51.100.254'
+    mkdir -m 700 /var/lib/${name}; ln -s /var/lib/agent/runtime /var/lib/${name}/runtime`);
+  const said = await server.sh(`${inside} agent ${setUp} ${flags} --no-service 2>&1`);
+  await server.sh(`set -e; kill $(cat /var/lib/${name}/lock); flock /var/lib/${name}/lock true
+    sed 's,/var/lib/agent,/var/lib/${name},g; s,/run/agent,/run/${name},
+      /^Type=/a NetworkNamespacePath=/run/netns/${name}' /root/unit >/etc/systemd/system/${name}.service`);
+  return said;
+}
+
+Deno.test("systemd restarts a frozen worker and a frozen manager, and leaves a locked manager alone", async () => {
+  await using lab = await TestLab.start();
+  const options = { number: 1, cpu: availableCpus()[0], directory: Deno.makeTempDirSync() };
+  const server = await Server.install(lab, options);
+  const show = async (unit, name) =>
+    (await server.sh(`systemctl show -p ${name} --value ${unit}`)).trim();
+  const until = (what, condition) => waitFor(what, () => pause(3000).then(condition), RESTART_MS);
+  try {
+    await server.start();
+    await server.copy(AGENT, "/root/agent");
+    await server.sh(`set -e; ./agent install --service; cp /etc/systemd/system/agent.service unit
+      ip link add lan up type bridge; ip address add 198.51.100.254/24 dev lan`);
+
+    await addAgent(server, "locked", 3, "init");
+    const [token] = /AGTKN\S+/.exec(await addAgent(server, "manager", 1, "init"));
+    await server.sh("systemctl start locked manager");
+    await until("a leader", async () => await show("locked", "StatusText") === "Ready");
+    await server.sh("agent autolock enable --run-dir /run/locked");
+    await until("the locked disk", () => server.sh(`ls /var/lib/locked/${AUTOLOCK_FILE}`));
+    await server.sh("systemctl restart locked");
+    await addAgent(server, "worker", 2, `join 198.51.100.1 --token ${token}`);
+    // The worker has the unit of an older release, whose signal would dump core.
+    await server.sh(
+      `set -e; sed -i 's/^WatchdogSignal=.*/LimitCORE=infinity/' /etc/systemd/system/worker.service
+      mkdir /cores; echo /cores/%p >/proc/sys/kernel/core_pattern
+      systemctl daemon-reload; systemctl start worker`,
+    );
+    const frozen = ["manager", "worker"];
+    const areReady = async () => {
+      for (const unit of frozen) if (await show(unit, "StatusText") !== "Ready") return false;
+      return true;
+    };
+    await until("both agents", areReady);
+    assert.match(await show("locked", "StatusText"), /This manager is locked/);
+
+    await server.sh(`kill -STOP $(cat ${frozen.map((unit) => `/var/lib/${unit}/lock`).join(" ")})`);
+    for (const unit of frozen) {
+      await until(`a restart of the ${unit}`, async () => await show(unit, "NRestarts") === "1");
+      assert.match(await server.sh(`journalctl -u ${unit}`), /Watchdog timeout/);
+    }
+    await until("both agents to work again", areReady);
+    assert.equal(await server.sh("ls /cores"), "");
+
+    assert.equal(await show("locked", "NRestarts"), "0");
+    assert.match(await show("locked", "StatusText"), /This manager is locked/);
+    const fedUs = await show("locked", "WatchdogTimestampMonotonic") -
+      await show("locked", "ActiveEnterTimestampMonotonic");
+    assert(fedUs > 100e6, "the locked manager keeps feeding its watchdog");
+
+    // Only a rollout creates the fallback script, and only real systemd shows that the unit quotes its call correctly.
+    await server.sh(`set -e; mkdir -m 700 /var/lib/locked/fallback; cd /var/lib/locked/fallback
+      echo 'echo "$1" >>/run/guard-calls' >guard; chmod 600 guard; systemctl restart locked
+      chown 1 guard; systemctl stop locked`);
+    assert.equal(await server.sh("cat /run/guard-calls"), "stopped\nstart\n");
+  } catch (error) {
+    console.error((await server.output("journalctl -n 80 -u manager -u worker -u locked")).stdout);
+    throw error;
+  }
+});
