@@ -58,7 +58,7 @@ import {
   publicCleartextFaults,
   transportProbesOn,
 } from "../host/underlay/mod.ts";
-import { replaceableFileFaults, volatileStateFaults } from "../host/service/mod.ts";
+import { fileFaults } from "../host/service/mod.ts";
 import {
   deleteTunnelsIfDowngraded,
   fallbackOf,
@@ -338,8 +338,7 @@ export async function startHost(
     { faults: () => faultIf("store-unusable", manager.fault), close: () => manager.close() },
     new LimitWatch({ host, clock: systemClock, leads: () => manager.leads() }),
     { faults: () => resourceFaults(readResources(options)) },
-    { faults: volatileStateFaults(options) },
-    { faults: replaceableFileFaults(options) },
+    { faults: fileFaults(options) },
     { faults: () => nameFaults(nameServer, podman, agent.projection()) },
     { faults: () => publicCleartextFaults(agent.projection()) },
     new BlockedPeers({ host, clock: systemClock, overlay, nameServers: readNameServers }),

@@ -40,17 +40,26 @@ export function releaseStateDirectory({ stateDir }: Directories): void {
   new StateLocation().release(resolve(stateDir));
 }
 
+/** Reports what is wrong with the places of the agent's files. */
+export function fileFaults(
+  directories: Directories,
+  machine: ServiceMachine = systemd,
+): () => readonly KnownFault[] {
+  const checks = [volatileStateFaults(directories), replaceableFileFaults(directories, machine)];
+  return () => checks.flatMap((check) => check());
+}
+
 /** Reports a state directory that a reboot may erase. It reads the mounts once. */
-export function volatileStateFaults({ stateDir: path }: Directories): () => readonly KnownFault[] {
+function volatileStateFaults({ stateDir: path }: Directories): () => readonly KnownFault[] {
   const reason = Mounts.read().volatilityOf(path);
   return () =>
     reason === null ? [] : [{ code: "state-volatile", subject: null, arguments: { path, reason } }];
 }
 
 /** Reports the agent's files that another user can replace. A host that had none at startup reads nothing more. */
-export function replaceableFileFaults(
+function replaceableFileFaults(
   directories: Directories,
-  machine: ServiceMachine = systemd,
+  machine: ServiceMachine,
 ): () => readonly KnownFault[] {
   let found = replaceableFiles(directories, machine);
   return () => {

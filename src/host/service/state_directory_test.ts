@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { unitText } from "./service_unit.ts";
-import { adoptStateDirectory, replaceableFileFaults } from "./state_directory.ts";
+import { adoptStateDirectory, fileFaults } from "./state_directory.ts";
 
 Deno.test("files that another user can replace are reported until that is corrected", () => {
   const root = Deno.realPathSync(Deno.makeTempDirSync());
@@ -17,8 +17,11 @@ Deno.test("files that another user can replace are reported until that is correc
     assert.equal(warnings.filter((line) => line.includes(`can change ${data},`)).length, 1);
 
     const machine = { readUnit: () => unitText([`${bin}/agent`], directories) };
-    const faults = replaceableFileFaults(directories, machine);
-    const found = () => faults().map(({ subject, arguments: { path } }) => [subject, path]);
+    const faults = fileFaults(directories, machine);
+    const found = () =>
+      faults().filter(({ code }) => code === "files-replaceable").map((
+        { subject, arguments: { path } },
+      ) => [subject, path]);
     assert.deepEqual(found(), [[data, directories.stateDir], [bin, `${bin}/agent`]]);
     for (const path of [data, bin]) Deno.chmodSync(path, 0o755);
     assert.deepEqual(found(), []);
