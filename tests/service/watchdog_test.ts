@@ -9,11 +9,12 @@ import { Server } from "./server.ts";
 
 const RESTART_MS = 300_000;
 
-/** An agent of the server, with a unit and a network namespace of its own. `setUp` makes it a member. */
+/** An agent of the server, with a unit, a hostname and a network namespace of its own. `setUp` makes it a member. */
 async function addAgent(server, name, number, setUp) {
   const flags = `--state-dir /var/lib/${name} --run-dir /run/${name}`;
-  const inside = `nsenter --net=/run/netns/${name}`;
+  const inside = `nsenter --net=/run/netns/${name} --uts=/run/${name}.uts`;
   await server.sh(`set -e; ip netns add ${name}
+    touch /run/${name}.uts; unshare --uts=/run/${name}.uts hostname ${name}
     ip link add ${name} master lan up type veth peer name eth0 netns ${name}
     ${inside} sh -ec 'ip link set lo up; ip link set eth0 up; ip address add 198.51.100.${number}/24 dev eth0
       ip route add default via 198.51.100.254'
@@ -21,7 +22,7 @@ async function addAgent(server, name, number, setUp) {
   const said = await server.sh(`${inside} agent ${setUp} ${flags} --no-service 2>&1`);
   await server.sh(`set -e; kill $(cat /var/lib/${name}/lock); flock /var/lib/${name}/lock true
     sed 's,/var/lib/agent,/var/lib/${name},g; s,/run/agent,/run/${name},
-      /^Type=/a NetworkNamespacePath=/run/netns/${name}' /root/unit >/etc/systemd/system/${name}.service`);
+      s,^ExecStart=,&${inside} ,' /root/unit >/etc/systemd/system/${name}.service`);
   return said;
 }
 
