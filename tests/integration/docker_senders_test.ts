@@ -53,7 +53,7 @@ class Scene {
   skewMs = 0;
   part: DockerSendersPart;
   #attached: readonly Addresses[] = [];
-  #desired = this.#desire("node");
+  desired = this.#desire("node");
 
   constructor(readonly host, readonly machine: MachineHost, readonly namespace) {
     this.part = this.#newPart();
@@ -79,13 +79,13 @@ class Scene {
 
   attach(attached: readonly Addresses[], nodeId = "node"): Promise<void> {
     this.#attached = attached;
-    this.#desired = this.#desire(nodeId);
+    this.desired = this.#desire(nodeId);
     return this.round();
   }
 
   async round(): Promise<void> {
     const options = { names: new Set(), full: false, isNewest: () => true };
-    const round = new Round({ ...options, desired: this.#desired, problems: new Problems() });
+    const round = new Round({ ...options, desired: this.desired, problems: new Problems() });
     await this.part.finder.look(round);
     await this.part.apply(round);
   }
@@ -303,6 +303,25 @@ Deno.test("a container sends on Docker's bridge only with the addresses that Doc
     await scene.sh("ip link delete veth-late");
     assert.deepEqual(await scene.passing(SWARM, claims(SWARM, LATE)), everyClaim);
   });
+
+  await step(
+    "the wait for a port that never comes ends after a while, or with the agent",
+    async () => {
+      const isWaiting = async () => (await scene.sh("nft list ruleset")).includes('"veth*"');
+      await scene.attach([SHOP, addressesOf("portless", 6)]);
+      assert(await isWaiting());
+      scene.skewMs += 60_000;
+      scene.part.readAgain();
+      await scene.part.finder.look({ desired: scene.desired });
+      assert.deepEqual(await scene.part.plan(), []);
+      await scene.until("the end of the wait", async () => !await isWaiting());
+      await scene.restart();
+      assert(await isWaiting());
+      scene.part.close();
+      assert(!await isWaiting());
+      await scene.restart();
+    },
+  );
 
   await step("a flush cuts nothing off, and is repaired", async () => {
     await scene.sh("nft flush ruleset");

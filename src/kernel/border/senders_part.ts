@@ -45,6 +45,8 @@ export class DockerSendersPart implements KernelPart {
   #sinceMs: ReadonlyMap<string, number> = new Map();
   /** When the passing of time alone changes the table or a fault. */
   #dueMs = Infinity;
+  /** Waits end only at a poll, which a round follows at once. So a plan shows no change that is merely about to be made. */
+  #polledMs = -Infinity;
   #planned: readonly NftTable[] = [];
   #expectsPort = false;
   #isApplied = true;
@@ -86,8 +88,8 @@ export class DockerSendersPart implements KernelPart {
   }
 
   poll(): readonly string[] {
-    this.#hasNews ||= this.#readFailure !== null ||
-      this.#options.clock.monotonicMs() >= this.#dueMs;
+    this.#polledMs = this.#options.clock.monotonicMs();
+    this.#hasNews ||= this.#readFailure !== null || this.#polledMs >= this.#dueMs;
     return [];
   }
 
@@ -169,7 +171,7 @@ export class DockerSendersPart implements KernelPart {
 
   /** Plans the table, and finds what follows from the ports. */
   #judge(): void {
-    const nowMs = this.#options.clock.monotonicMs();
+    const nowMs = this.#polledMs;
     const ports = this.#ports.all;
     const withPort = new Set(ports.flatMap(({ path }) => path ?? []));
     const startsEndMs = [...this.#containers]
