@@ -22,6 +22,7 @@ import type { ClosingPrefix, PrefixUse } from "../model/mod.ts";
 import { MAX_USES_OF_KIND } from "../protocol/mod.ts";
 import { connected, type Host } from "./access/mod.ts";
 import { dumpRoutesInSubnets, planSubnetGuard } from "./filters/mod.ts";
+import { readOwnAddresses } from "./host_interfaces/mod.ts";
 import { hostInterfaces, type UnderlayInterface } from "./route.ts";
 
 /** By custom, the Service for names has this place in the range. Some installers give it to the nodes, too. */
@@ -59,6 +60,17 @@ export async function findPrefixUses(
   closing: readonly ClosingPrefix[],
   { nameServers, slicer }: { readonly nameServers: readonly string[]; readonly slicer: Slicer },
 ): Promise<readonly PrefixUse[]> {
+  // The leader asks about sources in orders of their own.
+  if (closing.some(({ role }) => role === "source")) {
+    const own = connected(host, readOwnAddresses);
+    return closing.map(({ prefix }, index) => (
+      {
+        index,
+        kind: own.has(`${Cidr.parse(prefix).address}`) ? "own-address" : "foreign-address",
+        prefix,
+      }
+    ));
+  }
   const prefixes = closing.map(({ prefix }) => prefix);
   const flows = await readFlows(host, prefixes.map((prefix) => Cidr.parse(prefix)), slicer);
   const sight = connected(host, (connection): UseSight => ({
@@ -143,6 +155,8 @@ function effectOf(
     case "route":
     case "own-lan":
       return { closed: guard.closed, routes: [] };
+    case "source":
+      return { closed: [], routes: [] };
     case "pod-range": {
       // flannel's device has an address there before it has a route.
       const addresses = interfaces.flatMap(({ name, addresses }) =>

@@ -321,7 +321,7 @@ export interface CommandBodies
   readonly "operator.delete": { readonly id: Id; readonly ifRevision?: number };
   /** Rejected while the network has other endpoints than spares. Its routes and rules are deleted, too. */
   readonly "network.delete": { readonly id: Id; readonly ifRevision?: number };
-  /** Its endpoint need not exist. For a route that exists with the same endpoint, it sets `keepsSource`. */
+  /** Its endpoint need not exist. For a route that exists with the same endpoint, it sets `keepsSource` and `source`. */
   readonly "route.add": TagCondition & NewNetworkRoute;
   /** Rejected for the prefix of a node that has pods. With `nodeId`, only the router on that node goes. */
   readonly "route.delete": TagCondition & Pick<NetworkRoute, "networkId" | "prefix"> & {

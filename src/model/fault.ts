@@ -82,6 +82,10 @@ export interface FaultArguments {
   "lan-unreachable": never;
   /** The same for the real prefix of the mapped route that is the subject. */
   "mapped-lan-unreachable": "to";
+  /** The host lacks the address that is the fixed source of the route that is the subject. */
+  "source-missing": "source";
+  /** It has that address, but not even a default route to the subject, or no carrier there. */
+  "source-unrouted": "source";
   /** The host is a standby router of the prefix that is the subject, and has taken it over. */
   "route-taken-over": "network";
   /** On the network that is the subject, the kernel does not answer the echoes by which peers watch the host. */

@@ -4,16 +4,16 @@ import type { Id } from "../base/mod.ts";
 export type ClosingPrefix = {
   /** IPv4. */
   readonly prefix: string;
-  /** What it becomes. `own-lan`: a route by the interface of the host that is asked. `route`: any other route. */
-  readonly role: "subnet" | "route" | "own-lan" | "pod-range" | "service-range";
+  /** What it becomes. `own-lan`: a route by the interface of the host that is asked. `route`: any other route. `source`: a /32 that is to be the fixed source of a route, which closes nothing. */
+  readonly role: "subnet" | "route" | "own-lan" | "pod-range" | "service-range" | "source";
 };
 
 /** Something that a host has in such a prefix, and would lose. */
 export interface PrefixUse {
   /** The index of that prefix in the request, from 0. */
   readonly index: number;
-  /** `connection`: one that is open, or was within the last minutes. */
-  readonly kind: "route" | "name-server" | "connection";
+  /** `connection`: one that is open, or was within the last minutes. A `source` gets one use: `own-address` or `foreign-address`. */
+  readonly kind: "route" | "name-server" | "connection" | "own-address" | "foreign-address";
   /** The destination of the route, or the other machine as a /32. */
   readonly prefix: string;
   /** Where a route leads. */

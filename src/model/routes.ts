@@ -12,6 +12,8 @@ export interface NetworkRoute {
   readonly via: string | null;
   /** True when connections from the network keep their source address behind a host. */
   readonly keepsSource?: boolean;
+  /** The address of the first router's host that connections from the network get. Then each standby has one, too. Absent: the kernel chooses. */
+  readonly source?: string;
   /** The real prefix of a LAN, to which its routers map `prefix` one to one. Other routes may have the same. Absent: it is not mapped. */
   readonly to?: string;
   /** True when it is the node's part of the network's pod range. */
@@ -29,7 +31,7 @@ export interface NewNetworkRoute extends Omit<NetworkRoute, "isPods" | "isDevice
 }
 
 /** A router that takes over. */
-export interface StandbyRouter extends RouteTarget {
+export interface StandbyRouter extends RouteTarget, Pick<NetworkRoute, "source"> {
   /** The revision of the state when it was added. Absent: that was below the format level of spokes. */
   readonly since?: number;
 }
@@ -74,6 +76,8 @@ export interface ProjectedRouter {
   readonly via?: string;
   /** Null: it has no endpoint now. */
   readonly endpointId: Id | null;
+  /** As {@linkcode NetworkRoute.source}. A route with several routers has it only here. */
+  readonly source?: string;
   /** As {@linkcode StandbyRouter.since}. */
   readonly since?: number;
 }

@@ -154,6 +154,7 @@ export {
   resolveRoute,
   type RouterOfRoute,
   routersOf,
+  setsSource,
 } from "./routes.ts";
 export {
   activeRouterOf,

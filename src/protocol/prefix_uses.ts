@@ -18,6 +18,7 @@ export const CLOSING_ROLES = [
   "own-lan",
   "pod-range",
   "service-range",
+  "source",
 ] as const satisfies readonly ClosingPrefix["role"][];
 
 /** Maximum number of uses that a refusal names. */
@@ -73,6 +74,10 @@ function wordsOf({ kind, prefix, interfaceName }: PrefixUse): string {
       return `the name server ${address}`;
     case "connection":
       return `a connection with ${address}`;
+    case "own-address":
+      return `the address ${address}`;
+    case "foreign-address":
+      return `no address ${address}`;
   }
 }
 

@@ -21,8 +21,15 @@ export const MAX_ROUTES_OF_HOST = 256;
 export const MAX_STANDBYS = 7;
 
 /** The first router of a route, and then its standbys. */
-export function routersOf({ nodeId, via, standbys = [] }: NetworkRoute): readonly StandbyRouter[] {
-  return [{ nodeId, via }, ...standbys];
+export function routersOf(
+  { nodeId, via, source, standbys = [] }: Omit<NetworkRoute, "networkId">,
+): readonly StandbyRouter[] {
+  return [{ nodeId, via, ...(source !== undefined && { source }) }, ...standbys];
+}
+
+/** Whether a node is a router of this route, and gives its traffic a fixed source. */
+export function setsSource(route: Omit<NetworkRoute, "networkId">, nodeId: Id): boolean {
+  return route.source !== undefined && routersOf(route).some((one) => one.nodeId === nodeId);
 }
 
 /** A router as a projection has it. The only router of a route names its node only if it is a workload. */

@@ -147,8 +147,9 @@ function byRouter(route: RouteView): readonly Routed[] {
   return [route, ...standbys].map((one) => ({ ...route, ...one, isStandby: one !== active }));
 }
 
-function plainRoute({ prefix, kind, isStandby }: Routed): string {
-  return kind === "pods" ? `${prefix} to its pods` : isStandby ? `${prefix} as a standby` : prefix;
+function plainRoute({ prefix, kind, source, isStandby }: Routed): string {
+  if (kind === "pods") return `${prefix} to its pods`;
+  return prefix + (source ? ` with source ${source}` : "") + (isStandby ? " as a standby" : "");
 }
 
 function* routeRemarks(

@@ -100,9 +100,9 @@ export function find(
   ].map(({ id }) => id));
   for (const { counts } of rulesOfPort) matching.add(counts.networkId);
   const routers = new Set(
-    routes.filter(({ prefix }) => matches(prefix)).flatMap((
-      route,
-    ) => [route, ...route.standbys ?? []]).map(({ endpointId }) => endpointId),
+    routes.flatMap((route) =>
+      [route, ...route.standbys ?? []].filter(({ source = "" }) => matches(route.prefix, source))
+    ).map(({ endpointId }) => endpointId),
   );
   const isFound = (one: EndpointView) =>
     routers.has(one.id) || matching.has(one.nodeId) || matching.has(one.networkId) ||

@@ -167,6 +167,25 @@ export const PACKET_FAULTS = {
       command: `${ssh}ip route add ${to} via ROUTER`,
     }),
   },
+  "source-missing": {
+    notice: ({ host, subject, source, ssh }) => ({
+      subject: "hosts",
+      tone: "bad",
+      title: `${host} routes ${subject} with the source ${source}, but does not have that address`,
+      text: "It forwards nothing to the prefix. Add the address to the host's network " +
+        "configuration, or repeat `agent route add` with another --source.",
+      command: `${ssh}ip -brief address`,
+    }),
+  },
+  "source-unrouted": {
+    notice: ({ host, subject, source, ssh }) => ({
+      subject: "hosts",
+      tone: "bad",
+      title: `${host} routes ${subject} with the source ${source}, but has no route to it`,
+      text: "Check the host's uplink, its cable and its default route.",
+      command: `${ssh}ip route show default`,
+    }),
+  },
   "route-taken-over": {
     notice: ({ host, subject, network }) => ({
       subject: "workloads",

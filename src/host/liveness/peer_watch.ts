@@ -24,6 +24,14 @@ import { decodeNotices, encodeNotices } from "./notice.ts";
 import { RouterElection } from "./router_election.ts";
 import { LineWitnesses } from "./witnesses.ts";
 
+/** The faults by which a router says that it cannot forward to the prefix that is their subject. */
+const CANNOT_ROUTE: readonly string[] = [
+  "lan-unreachable",
+  "mapped-lan-unreachable",
+  "source-missing",
+  "source-unrouted",
+];
+
 /** How often a watched peer is asked. */
 const BEAT_MS = 500;
 /** After how many beats a host repeats the takeovers to the routers that it asks. All of them may have booted since. */
@@ -164,7 +172,7 @@ export class PeerWatch {
       canRoute: (prefix, id) =>
         agent().workloads.localEndpoints().some(({ endpointId }) => endpointId === id) &&
         !kernelFaults().some(({ code, subject }) =>
-          (code === "lan-unreachable" || code === "mapped-lan-unreachable") && subject === prefix
+          CANNOT_ROUTE.includes(code) && subject === prefix
         ),
     });
     if (election.isAnnouncing) tell(watched, echoes.hosts);

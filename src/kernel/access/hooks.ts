@@ -66,11 +66,14 @@ const ON_HOST = {
 
   onlyBridged: filter("postrouting", FILTER, "only_bridged"),
   podsAfter: nat("postrouting", BEFORE_NAT, "pods_after_others"),
+  // Before other programs masquerade.
+  fixedSource: nat("postrouting", BEFORE_NAT + 1, "fixed_source"),
   postrouting: nat("postrouting", SRCNAT),
   // It sees only what kube-proxy has left.
   latePostrouting: nat("postrouting", SRCNAT + 1, "late_postrouting"),
   anchor: nat("postrouting", SRCNAT + 2, "anchor"), // agent_nat
   passedOut: filter("postrouting", AFTER_OTHERS, "passed_out"), // agent_vxlan
+  onlyFixedSource: filter("postrouting", LAST, "only_fixed_source"),
   subnets: filter("postrouting", LAST), // agent_subnets
   guardOut: filter("postrouting", LAST, "egress"), // agent_guard
 

@@ -43,6 +43,9 @@ export function buildSubnets(
     ...links.flatMap(({ pods }) => pods?.realPrefixes ?? []),
   ];
   const routedHere = links.flatMap((link) => link.lans).map(({ prefix }) => prefix);
+  const withSource = links.flatMap(({ lans }) => lans).flatMap(({ prefix, source }) =>
+    source ? prefix : []
+  );
   const routed = isUnknown
     ? [...lans ?? [], ...projection.behindEndpoints ?? []]
     : networks.filter(({ id }) => attached.has(id)).flatMap(routesOf);
@@ -53,6 +56,7 @@ export function buildSubnets(
     ...(lans && { lans }),
     ...(routed.length > 0 && { routed }),
     ...(routedHere.length > 0 && { routedHere }),
+    ...(withSource.length > 0 && { withSource }),
     ...(forwarded.length > 0 && { forwarded }),
   };
 }

@@ -41,6 +41,7 @@ export {
   guardedFinder,
   guardRoute,
   guardRoutes,
+  isDefaultRoute,
   isGuardRoute,
   leadsSomewhere,
   type OwnRoute,

@@ -120,9 +120,16 @@ export function planSubnetGuard(
         link.name === POD_BRIDGE && isOfPods(destination);
     });
   const ownLans = routedHere.map(parse);
-  const foreign = routes.filter((route) =>
-    leadsSomewhere(route) && isInSubnets(route.destination) && !isOurs(route)
-  ).flatMap((route) => countingParts(route, ownLans));
+  const withSource = (desired.withSource ?? []).map(parse);
+  const foreign = [
+    ...routes.filter((route) =>
+      leadsSomewhere(route) && isInSubnets(route.destination) && !isOurs(route)
+    ).flatMap((route) => countingParts(route, ownLans)),
+    ...routes.filter((route) => isDefaultRoute(route) && !isOurs(route)).flatMap((route) =>
+      withSource.filter((one) => one.overlaps(route.destination))
+        .map((destination) => ({ ...route, destination }))
+    ),
+  ];
   const toLans = lanBridges(links);
   const wayBy = ({ name, info }: Link): Omit<OwnRoute, "prefix"> => ({
     interfaceName: name,
@@ -154,6 +161,11 @@ function countingParts(route: Route, ownLans: readonly Cidr[]): readonly Route[]
     .map((lan) =>
       lan.prefixLength > destination.prefixLength ? { ...route, destination: lan } : route
     );
+}
+
+/** Whether it is a default route, or a VPN's half of one. It is the way only to a prefix with a fixed source. */
+export function isDefaultRoute({ type, destination }: Route): boolean {
+  return type === "unicast" && destination.prefixLength < MIN_SUMMARY_LENGTH;
 }
 
 /** Whether a route may name addresses that are in use outside the networks. */

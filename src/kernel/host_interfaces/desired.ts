@@ -1,10 +1,12 @@
-import type { ProjectedNetwork, Projection } from "../../model/mod.ts";
-import { subnetsOf } from "../../protocol/mod.ts";
+import type { Id } from "../../base/mod.ts";
+import type { ProjectedNetwork, ProjectedRoute, Projection } from "../../model/mod.ts";
+import { projectedRoutersOf, subnetsOf } from "../../protocol/mod.ts";
 import { POD_BRIDGE } from "../access/mod.ts";
 import { endpointRoutes } from "../networks/mod.ts";
 import {
   type DesiredEndpoint,
   type DesiredInterface,
+  type HostLan,
   type HostPods,
   reachedBy,
   realPrefixesOf,
@@ -47,12 +49,17 @@ export function buildHostInterfaces(
       prefixes: [...subnetsOf(network), ...reachedBy(network)],
       routes: [...endpointRoutes(endpoint), ...toServices],
       lans: behind.filter(({ isPods }) => !isPods)
-        .map(({ prefix, to, keepsSource = false }) =>
-          to === undefined ? { prefix, keepsSource } : { prefix: to, mapped: prefix, keepsSource }
-        ),
+        .map((route) => buildLan(route, id)),
       pods,
     }];
   });
+}
+
+function buildLan(route: ProjectedRoute, endpointId: Id): HostLan {
+  const { prefix, to, keepsSource = false } = route;
+  if (to !== undefined) return { prefix: to, mapped: prefix, keepsSource };
+  const source = projectedRoutersOf(route).find((one) => one.endpointId === endpointId)?.source;
+  return { prefix, keepsSource, ...(source !== undefined && { source }) };
 }
 
 function buildPods(

@@ -43,9 +43,16 @@ import type {
   Desired,
   DesiredEndpoint,
   DesiredInterface,
+  HostLan,
   KernelPart,
   Round,
 } from "../round/mod.ts";
+import {
+  fixedSourcesOf,
+  readOwnAddresses,
+  staleSourceFinder,
+  withMissingSources,
+} from "./fixed_sources.ts";
 import { endFlows } from "./mapped_flows.ts";
 import { planIpv6Share } from "./plan_ipv6_share.ts";
 import { staleFlowFinder } from "./plan_mapping.ts";
@@ -84,10 +91,12 @@ export class HostInterfacePart implements KernelPart {
   #isDue = false;
   #surplus: readonly Step[] = [];
   #failure: string | null = null;
+  /** The desired interfaces as of the last reading, which has marked the sources that the host lacks. */
+  #links: readonly DesiredInterface[] = [];
   /** Names of the interfaces that lead to routed LANs. */
   #lanLinks: ReadonlySet<string> = new Set();
   #faults: readonly KnownFault[] = [];
-  /** The mapping to which the host's flows were last compared, as text. */
+  /** The mapping and the fixed sources to which the host's flows were last compared, as text. */
   #mapping = "";
 
   constructor(options: HostInterfaceOptions) {
@@ -153,6 +162,9 @@ export class HostInterfacePart implements KernelPart {
       const surplus = this.#readLinks().filter((link) =>
         !all.some(({ name }) => name === link.name)
       );
+      this.#links = fixedSourcesOf(all).length === 0
+        ? all
+        : withMissingSources(all, readOwnAddresses(this.#options.connection));
       this.#offer(desired);
       this.#surplus = surplus.map(deleteInterface);
       this.#failure = null;
@@ -188,13 +200,13 @@ export class HostInterfacePart implements KernelPart {
     const failure = await this.#endStaleFlows(all).then(() => null, messageOf);
     round.problems.set(
       "mapped flows",
-      "the flows of mapped routes",
+      "the flows of translated routes",
       failure === null ? [] : [failure],
     );
     if (isComplete && failure === null) {
       this.#kept.complete(all.flatMap(planLinkSettings).map(([name]) => name));
     }
-    this.#faults = this.#findFaults(all);
+    this.#faults = this.#findFaults(this.#links);
   }
 
   faults(): readonly KnownFault[] {
@@ -205,9 +217,9 @@ export class HostInterfacePart implements KernelPart {
     this.#kept.close();
   }
 
-  #offer({ hostInterfaces = [], gateway: { vxlanPorts } }: Desired): void {
+  #offer({ gateway: { vxlanPorts } }: Desired): void {
     const { hostNamespace, support, subnets: { guard }, subnets6 } = this.#options;
-    const links = support.lacks("members") ? [] : hostInterfaces;
+    const links = support.lacks("members") ? [] : this.#links;
     if (links.length > 0 && guard === null) throw new Error("the host's routes cannot be read");
     const share = guard && links.length > 0 ? planShare({ links, guard, vxlanPorts }) : null;
     hostNamespace.offer("interfaces", 4, share);
@@ -282,14 +294,19 @@ export class HostInterfacePart implements KernelPart {
     ];
   }
 
-  /** It takes a dump of all flows, so it runs only at the start and when the mapping has changed. */
+  /** It takes a dump of all flows, so it runs only at the start and when the mapping or a fixed source has changed. */
   async #endStaleFlows(all: readonly DesiredInterface[]): Promise<void> {
     const { host, slicer, subnets: { guard } } = this.#options;
     const own = guard?.own ?? [];
-    const mapping = all.flatMap((link) => planLanWays(link, own))
-      .flatMap(({ prefix, mapped }) => mapped === undefined ? [] : `${mapped} ${prefix}`).join();
+    const sources = fixedSourcesOf(all);
+    const mapping = [
+      ...all.flatMap((link) => planLanWays(link, own))
+        .flatMap(({ prefix, mapped }) => mapped === undefined ? [] : `${mapped} ${prefix}`),
+      ...sources.map(({ prefix, address }) => `${prefix} from ${address}`),
+    ].join();
     if (mapping !== "" && mapping !== this.#mapping) {
-      await endFlows(host, slicer, staleFlowFinder(all, own));
+      const finders = [staleFlowFinder(all, own), staleSourceFinder(sources)];
+      await endFlows(host, slicer, (flow) => finders.some((isStale) => isStale(flow)));
     }
     this.#mapping = mapping;
   }
@@ -309,16 +326,22 @@ export class HostInterfacePart implements KernelPart {
     const isUnbridged = all.some(({ pods }) => pods !== null) &&
       this.#kept.readSettings([BRIDGE_NETFILTER]).size === 0;
     return [
-      ...unreached.map(({ prefix, mapped }): KnownFault =>
-        mapped === undefined
-          ? { code: "lan-unreachable", subject: prefix, arguments: {} }
-          : { code: "mapped-lan-unreachable", subject: mapped, arguments: { to: prefix } }
-      ),
+      ...unreached.map(faultOfUnreached),
       ...(isUnbridged
         ? [{ code: "no-bridge-netfilter", subject: null, arguments: {} } as const]
         : []),
     ];
   }
+}
+
+function faultOfUnreached({ prefix, mapped, source, lacksSource }: HostLan): KnownFault {
+  if (source !== undefined) {
+    const code = lacksSource ? "source-missing" : "source-unrouted";
+    return { code, subject: prefix, arguments: { source } };
+  }
+  return mapped === undefined
+    ? { code: "lan-unreachable", subject: prefix, arguments: {} }
+    : { code: "mapped-lan-unreachable", subject: mapped, arguments: { to: prefix } };
 }
 
 function deleteInterface({ name, index }: Link): Step {

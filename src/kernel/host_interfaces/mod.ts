@@ -15,6 +15,7 @@
  * @module
  */
 export { buildHostInterfaces } from "./desired.ts";
+export { readOwnAddresses } from "./fixed_sources.ts";
 export { HostInterfacePart } from "./interface_part.ts";
 export { planPassing } from "./plan_ways.ts";
 export { deleteUnguardedLinks } from "./unguarded.ts";

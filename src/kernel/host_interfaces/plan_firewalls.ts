@@ -9,7 +9,9 @@ const MAX_RICH_RULES = 4;
 /** What to type so that firewalld lets the LANs of these links in. It has such policies only in its permanent settings. */
 export function firewalldRemedy(links: readonly DesiredInterface[]): string {
   const permanent = "firewall-cmd --permanent";
-  const lans = links.flatMap(({ lans }) => lans).map(({ prefix }) => Cidr.parse(prefix));
+  const lans = links.flatMap(({ lans }) => lans).filter(({ source }) => source === undefined).map((
+    { prefix },
+  ) => Cidr.parse(prefix));
   const rules = mergePrefixes(lans, MAX_RICH_RULES)
     .map((lan) => `--add-rich-rule='rule family=ipv4 source address=${lan} accept'`);
   const policy = `${permanent} --policy=agent-lans`;

@@ -141,9 +141,10 @@ function into({ name, link, ways }: Side): readonly NftRule[] {
     ...ways.filter(({ mapped }) => mapped).map((
       { prefix },
     ): NftRule => [{ field: ipSaddr, is: prefix }, HAS_NO_CONNECTION, "drop"]),
-    ...ways.map(({ prefix, interfaceName }): NftRule => [
+    ...ways.map(({ prefix, interfaceName, isOutbound }): NftRule => [
       from(interfaceName),
       { field: ipSaddr, is: prefix },
+      ...isOutbound ? [IS_ANSWER] : [],
       "accept",
     ]),
     // From a router on the way to a LAN. Port security gives it the host's address.
@@ -163,7 +164,9 @@ function toLan({ prefix, interfaceName }: LanWay): NftRule {
 }
 
 function translateToLans({ name, ways }: Side): readonly NftRule[] {
-  return ways.map((way) => [from(name), ...toLan(way), way.keepsSource ? "accept" : "masquerade"]);
+  return ways.filter(({ isOutbound }) => !isOutbound).map((
+    way,
+  ) => [from(name), ...toLan(way), way.keepsSource ? "accept" : "masquerade"]);
 }
 
 function translatePods({ name, ip, lans }: DesiredInterface, pods: HostPods): readonly NftRule[] {

@@ -27,6 +27,7 @@ import {
 } from "../host_namespace/mod.ts";
 import type { DesiredInterface, HostPods } from "../round/mod.ts";
 import { forwards, guardedNames } from "./desired.ts";
+import { fixedSourcesOf, planFixedSources } from "./fixed_sources.ts";
 import { firewalldRemedy } from "./plan_firewalls.ts";
 import { planForwarding, toLinkLocal } from "./plan_forwarding.ts";
 import { planMapping } from "./plan_mapping.ts";
@@ -66,6 +67,7 @@ export function planShare(facts: InterfaceFacts): HostShare {
   const { links, guard, vxlanPorts } = facts;
   const { first, forward, translations, chains } = planForwarding(links, guard);
   const mapping = planMapping(links, guard.own);
+  const sources = planFixedSources(fixedSourcesOf(links));
   const hasPods = links.some(({ pods }) => pods !== null);
   const toLans = links.flatMap((link) => planLanWays(link, guard.own)).map((way) =>
     way.interfaceName
@@ -88,10 +90,11 @@ export function planShare(facts: InterfaceFacts): HostShare {
       output: mapping.output,
       latePostrouting: [...mapping.postrouting, ...translations],
     },
-    anchored: mapping.postrouting,
+    anchored: [...mapping.postrouting, ...sources.translations],
     chains: [
       ...inputChains(links, guard),
       ...chains,
+      ...sources.chains,
       ...links.flatMap(({ name, pods }) => pods === null ? [] : podCounters(name, pods)),
     ],
     forwarding: { at: hasPods ? [...toLans, POD_BRIDGE] : toLans, atWaysOut: hasPods },
@@ -132,9 +135,12 @@ function arriving({ links, guard }: InterfaceFacts): readonly NftRule[] {
       [from(POD_BRIDGE), "drop"],
     ]
   );
+  // Answers to a fixed source are still addressed to the host here.
+  const inboundWays = (link: DesiredInterface) =>
+    planLanWays(link, guard.own).filter(({ isOutbound }) => !isOutbound);
   // A LAN reaches what lies on the network, but not the host's own address there, and no Service.
   const ofLans = links.flatMap((link) =>
-    planLanWays(link, guard.own).flatMap(({ prefix, interfaceName }) =>
+    inboundWays(link).flatMap(({ prefix, interfaceName }) =>
       toNetwork(link).map((inside): NftRule => [
         from(interfaceName),
         { field: ipSaddr, is: prefix },
@@ -146,7 +152,7 @@ function arriving({ links, guard }: InterfaceFacts): readonly NftRule[] {
   );
   // A router on the way to a LAN may have any address. Conntrack checks such an error later.
   const ofRouters = links.flatMap((link) => {
-    const ways = planLanWays(link, guard.own);
+    const ways = inboundWays(link);
     return [...new Set(ways.map(({ interfaceName }) => interfaceName))].flatMap((name) =>
       subnetsOf(link).flatMap((subnet) =>
         ICMP_ERRORS.map((error): NftRule => [

@@ -10,25 +10,33 @@ import { guardedNames } from "./desired.ts";
 /** A part of a LAN, and the interface that leads there. */
 export interface LanWay extends OwnRoute {
   readonly keepsSource: boolean;
+  /** It has a fixed source, so only answers come in. */
+  readonly isOutbound?: true;
   /** The addresses by which the network knows this part. Absent: the same. */
   readonly mapped?: Cidr;
 }
 
 /**
- * The ways to the LANs behind a link. Only a route of the host's own counts: a default route leads to no LAN. Nor does the
- * bridge of a runtime that merely lies in a wider prefix: its containers may be on other networks.
+ * The ways to the LANs behind a link. Only a route of the host's own counts: a default route leads to no LAN, unless the route has
+ * a fixed source. Nor does the bridge of a runtime that merely lies in a wider prefix: its containers may be on other networks.
  */
 export function planLanWays(
   { lans }: DesiredInterface,
   own: readonly OwnRoute[],
 ): readonly LanWay[] {
-  const ways = lans.flatMap(({ prefix: text, mapped, keepsSource }) => {
+  const ways = lans.flatMap(({ prefix: text, mapped, keepsSource, source, lacksSource }) => {
+    if (lacksSource) return [];
     const lan = Cidr.parse(text);
     return own.filter(({ prefix, isOfRuntime }) =>
       prefix.overlaps(lan) && !(isOfRuntime && prefix.prefixLength > lan.prefixLength)
     ).map(({ prefix, interfaceName }): LanWay => {
       const part = prefix.prefixLength > lan.prefixLength ? prefix : lan;
-      const way = { prefix: part, interfaceName, keepsSource };
+      const way: LanWay = {
+        prefix: part,
+        interfaceName,
+        keepsSource,
+        ...(source !== undefined && { isOutbound: true }),
+      };
       if (mapped === undefined) return way;
       const first = mapAddress(part.address, Cidr.parse(mapped));
       return { ...way, mapped: new Cidr(first, part.prefixLength) };

@@ -32,6 +32,7 @@ import {
   guardRoutes,
   HostTable,
   type HostTableOptions,
+  isDefaultRoute,
   isGuardRoute,
   leadsSomewhere,
   planSubnetGuard,
@@ -71,6 +72,7 @@ export class SubnetPart implements KernelPart {
   readonly #options: SubnetPartOptions;
   readonly #kept: KeptNamespace;
   #isInSubnets: (prefix: Cidr) => boolean = () => false;
+  #usesDefaultRoutes = false;
   #guard: SubnetGuard | null = null;
   #wantedTable: NftTable | null = null;
   /** The prefixes of the routes that close them, as text. */
@@ -177,6 +179,7 @@ export class SubnetPart implements KernelPart {
     if (isIdle) this.close();
     else this.#kept.watch();
     this.#isInSubnets = guardedFinder(subnets);
+    this.#usesDefaultRoutes = subnets.withSource !== undefined;
     const asked = dumpRoutesInSubnets(subnets, family);
     const routes = await connection.dumpInParts(asked, () => slicer.pause());
     const hasOwn = !routes.every(isGuardRoute);
@@ -227,6 +230,7 @@ export class SubnetPart implements KernelPart {
     if (notification.kind !== "route") return (this.#guard?.open.length ?? 0) > 0;
     const { route, change } = notification;
     if (isEndpointRoute(route)) return false;
+    if (isDefaultRoute(route)) return this.#usesDefaultRoutes;
     if (!isGuardRoute(route)) return leadsSomewhere(route) && this.#isInSubnets(route.destination);
     return this.#wanted.has(`${route.destination}`) !== (change === "set");
   }

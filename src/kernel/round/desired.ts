@@ -103,6 +103,8 @@ export interface DesiredSubnets {
   readonly routed?: readonly string[];
   /** The LANs behind this host. For them, a summary route is a route of its own. Absent: none. */
   readonly routedHere?: readonly string[];
+  /** Those of them that have a fixed source. For them, a default route counts, too. Absent: none. */
+  readonly withSource?: readonly string[];
   /** Further prefixes that are closed only to its containers. Absent: none. */
   readonly forwarded?: readonly string[];
 }
@@ -271,6 +273,10 @@ export interface HostLan {
   readonly mapped?: string;
   /** False: connections from the network get the host's address on the LAN. */
   readonly keepsSource: boolean;
+  /** The address that they get instead. Then the LAN can only answer. Absent: it has no fixed source. */
+  readonly source?: string;
+  /** The host does not have that address now, so nothing is forwarded. */
+  readonly lacksSource?: true;
 }
 
 /** The pods on this host's bridge. */

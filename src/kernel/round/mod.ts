@@ -28,6 +28,7 @@ export type {
   DesiredSubnets,
   GrantedAddress,
   GrantedHost,
+  HostLan,
   HostPods,
   NameServerAddress,
   RemoteEndpoint,

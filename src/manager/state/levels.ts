@@ -6,6 +6,7 @@ import type {
   CommandBodies,
   CommandKind,
   Network,
+  NetworkRoute,
   NewEndpoint,
   Node,
   NodeConditions,
@@ -29,6 +30,7 @@ import {
   type NetworkOption,
   OPTION_NAMES,
   PUBLIC,
+  routersOf,
   splitSpokeRuleName,
   UNNAMED_LEVEL,
   type WithOptions,
@@ -225,6 +227,13 @@ export const IPV6_PORT: Feature = { level: Level.rules, what: "A port for IPv6 c
 /** An endpoint with `isSpare`. */
 export const SPARE: Feature = NETWORK_OPTIONS.spare;
 
+/** An older router would translate to an address of its own choice. Other hosts need not know it. */
+export const FIXED_SOURCE: Feature = { level: Level.tenants, what: "A route with a fixed source" };
+
+function hasSource(route: Omit<NetworkRoute, "networkId">): boolean {
+  return routersOf(route).some(({ source }) => source !== undefined);
+}
+
 const RECORD = [{ ...NETWORK_OPTIONS.records, isIn: () => true }];
 
 const SERVICE = [{ level: Level.services, what: "A service", isIn: () => true }];
@@ -416,6 +425,7 @@ const COMMAND_FEATURES: {
     UNDERSCORE,
     ...OPTIONS,
     { ...MAPPED_ROUTE, isIn: ({ routes = [] }) => routes.some(isMapped) },
+    { ...FIXED_SOURCE, isIn: ({ routes = [] }) => routes.some(hasSource) },
     { ...MANY_ROUTES, isIn: ({ routes = [] }) => routes.length > FORMER_MAX_ROUTES },
     { ...SPOKE_RULE, isIn: ({ rules = [] }) => rules.some(namesSpoke) },
     { ...SPOKE_HOSTS_RULE, isIn: ({ rules = [] }) => rules.some(namesHosts) },
@@ -430,10 +440,16 @@ const COMMAND_FEATURES: {
       isIn: ({ exclusive }) => exclusive !== undefined,
     },
   ],
-  "route.add": [TAG, { ...STANDBY_ROUTER, isIn: ({ standby }) => standby !== undefined }, {
-    ...ROUTES,
-    isIn: () => true,
-  }, { ...MAPPED_ROUTE, isIn: isMapped }],
+  "route.add": [
+    TAG,
+    { ...STANDBY_ROUTER, isIn: ({ standby }) => standby !== undefined },
+    {
+      ...ROUTES,
+      isIn: () => true,
+    },
+    { ...MAPPED_ROUTE, isIn: isMapped },
+    { ...FIXED_SOURCE, isIn: hasSource },
+  ],
   "route.delete": [TAG, { ...STANDBY_ROUTER, isIn: ({ nodeId }) => nodeId !== undefined }, {
     ...ROUTES,
     isIn: () => true,

@@ -1,8 +1,10 @@
 /** The properties of a network that keep it from older hosts. `projection/older_hosts.ts` says which fields they cover. */
+import type { Id } from "../../base/mod.ts";
 import type { Network, Node } from "../../model/mod.ts";
 import { hasLaterOptions, isBefore, Level } from "../../protocol/mod.ts";
 import {
   type Feature,
+  FIXED_SOURCE,
   FORMER_MAX_ROUTES,
   levelOf,
   MANY_ROUTES,
@@ -55,11 +57,20 @@ export function levelNeededFor(tables: Tables, network: Network): number {
 /** Whether a node enforces every restriction of a network. */
 export function enforces(
   tables: Tables,
-  { facts }: Node,
+  { id, facts }: Node,
   network: Network,
   among: readonly Restriction[] = tables.restrictions,
 ): boolean {
-  return among.every((one) => one.level <= levelOf(facts) || !one.isIn(network, tables));
+  return among.every((one) => one.level <= levelOf(facts) || !one.isIn(network, tables)) &&
+    (FIXED_SOURCE.level <= levelOf(facts) || !networksWithSourceOn(tables, id).has(network.id));
+}
+
+/** The networks for which a node sets a fixed source. That restricts only this node, so it has no row. */
+export function networksWithSourceOn(tables: Tables, nodeId: Id): ReadonlySet<Id> {
+  return new Set(
+    tables.routes.ofNode(nodeId).filter(({ source }) => source !== undefined)
+      .map(({ networkId }) => networkId),
+  );
 }
 
 /** The restrictions by which a command is decided now. */

@@ -91,6 +91,8 @@ export interface NetworkPiece extends Piece {
 export interface ProjectedViews {
   /** For the hosts of hubs. */
   whole?: NetworkPiece;
+  /** The same for those that set a fixed source. It differs only in its level. */
+  withSource?: NetworkPiece;
   /** What all spokes share. */
   ofHubs?: HubsPart;
 }

@@ -261,6 +261,10 @@ export const nodeView = named(
       z.array(z.string()).exactOptional(),
       "Names of the networks whose device host it is. Omitted if empty.",
     ],
+    fixedSources: [
+      z.array(z.string()).optional(),
+      "The node's addresses that routes use as their fixed source. Omitted if empty.",
+    ],
     ruleCount: [
       wholeNumber.exactOptional(),
       "Number of rules that refer to the node as a source, destination or trusted host. Omitted if zero.",

@@ -20,7 +20,7 @@ export const surveyReport: z.ZodType<SurveyReport> = modelShape("SurveyReport", 
   uses: listOf(
     modelShape("PrefixUse", {
       index: z.int().min(0),
-      kind: z.enum(["route", "name-server", "connection"]),
+      kind: z.enum(["route", "name-server", "connection", "own-address", "foreign-address"]),
       prefix,
       interfaceName: z.string().regex(/^\P{Cc}{1,15}$/u).optional(),
     }),
@@ -32,7 +32,7 @@ export const surveyReport: z.ZodType<SurveyReport> = modelShape("SurveyReport", 
 const closingPrefix: z.ZodType<ClosingPrefix> = shape({
   prefix: [prefix, "IPv4."],
   role: [
-    z.enum(CLOSING_ROLES),
+    z.enum(CLOSING_ROLES).exclude(["source"]),
     "How the node uses the prefix. `own-lan` means a route via the node's own interface.",
   ],
 });

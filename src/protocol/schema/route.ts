@@ -8,6 +8,13 @@ const KEEPS_SOURCE =
 const TO = "Actual prefix of the host's LAN, such as `192.168.1.0/24`. " +
   "The host maps `prefix` to it one-to-one.";
 
+/** The field `source` of a router. */
+export const sourceField = [
+  addressText.optional(),
+  "Fixed source: the IPv4 address of the router's host that all connections to the prefix get. " +
+  "Either every router of a route has one, or none has.",
+] as const;
+
 export const routeRequest = named(
   "RouteRequest",
   shape({
@@ -23,6 +30,7 @@ export const routeRequest = named(
     nodeId: [reference.optional(), "Alias for `node`, matching the field name in responses."],
     keepsSource: [z.boolean().optional(), `${KEEPS_SOURCE} False by default.`],
     to: [addressText.optional(), `${TO} By default the route is not mapped.`],
+    source: sourceField,
     standby: [
       z.boolean().optional(),
       "If true, adds this router as a standby for the prefix's existing route.",
@@ -38,6 +46,7 @@ const routerFields = {
     "Name of the router's endpoint, or null for the host's own interface.",
   ],
   endpointId: [id.nullable(), "ID of the router's endpoint, or null while it does not exist."],
+  source: sourceField,
   state: [
     z.enum(["open", "unattached", "closed"]),
     "`closed` means that the route is down because it has no endpoint. " +

@@ -3,6 +3,7 @@ import type { SettingName, SpecLists } from "../../model/mod.ts";
 import { MAX_ROUTES, MAX_RULES, MAX_SERVICES, MAX_STANDBYS } from "../mod.ts";
 import { networkFields } from "./network.ts";
 import { addressText, endpointName, id, listOf, name, reference, wholeNumber } from "./parts.ts";
+import { sourceField } from "./route.ts";
 import { ruleFields } from "./rule.ts";
 import { serviceFields } from "./service.ts";
 import { modelShape, named, shape } from "./shape.ts";
@@ -18,6 +19,7 @@ const routerFields = {
     "Name of the workload on the router's node (default: the host's own interface). " +
     "The workload does not have to exist yet.",
   ],
+  source: sourceField,
 } as const;
 
 const route = shape({

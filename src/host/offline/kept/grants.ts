@@ -41,8 +41,8 @@ const NETWORK: Rows<ProjectedNetwork> = {
   endpoints: endpointGrants,
   routes: ({ routes = [] }) =>
     routes.flatMap((route) =>
-      projectedRoutersOf(route).map(({ nodeId, via, endpointId }) =>
-        `${route.prefix} ${route.to} ${nodeId} ${via} ${endpointId}`
+      projectedRoutersOf(route).map(({ nodeId, via, endpointId, source }) =>
+        `${route.prefix} ${route.to} ${nodeId} ${via} ${endpointId} ${source}`
       )
     ),
   services: ({ services = [] }) => services.map((one) => JSON.stringify(one)),

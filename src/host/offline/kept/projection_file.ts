@@ -5,12 +5,14 @@ import {
   encodeBase64url,
   encodeUtf8,
   FormatError,
+  type Id,
   isObject,
+  itemOf,
   requireFormat,
   sha256,
 } from "../../../base/mod.ts";
-import type { Projection } from "../../../model/mod.ts";
-import { BY_SPOKE, hasBorder, isMapped } from "../../../protocol/mod.ts";
+import type { ProjectedNetwork, Projection } from "../../../model/mod.ts";
+import { BY_SPOKE, hasBorder, isMapped, projectedRoutersOf } from "../../../protocol/mod.ts";
 import { PROJECTION_FILE } from "../../files/mod.ts";
 
 const VERSION = 1;
@@ -20,6 +22,8 @@ const WITH_BORDER = 2;
 const OF_SPOKES = 3;
 /** The version of a file with a ban, an added subnet or a switchover. A program that would ignore them refuses the file. */
 const OF_FLEETS = 4;
+/** The same for the file of a router with a fixed source. */
+const WITH_SOURCE = 5;
 
 /** Content of the file: a line with the format and a checksum, then this as a line. */
 export interface ProjectionFile {
@@ -49,7 +53,8 @@ export function decodeProjectionFile(bytes: Bytes): ProjectionFile {
     const [head = "", body = ""] = decodeUtf8(bytes).split("\n");
     const header: unknown = JSON.parse(head);
     if (isObject(header)) {
-      const v = [WITH_BORDER, OF_SPOKES, OF_FLEETS].find((one) => one === header.v) ?? VERSION;
+      const v = [WITH_BORDER, OF_SPOKES, OF_FLEETS, WITH_SOURCE].find((one) => one === header.v) ??
+        VERSION;
       requireFormat(PROJECTION_FILE, header.v, v);
       if (header.v === v && header.sha256 === checksumOf(encodeUtf8(body))) return JSON.parse(body);
     }
@@ -62,11 +67,18 @@ export function decodeProjectionFile(bytes: Bytes): ProjectionFile {
 }
 
 function versionOf({ networks, sites, node }: Projection): number {
+  if (networks.some((one) => setsSourceOn(one, node.id))) return WITH_SOURCE;
   if (networks.some((one) => one.banned ?? one.addedSubnets ?? one.switchover)) return OF_FLEETS;
   const hasSpoke = node.isSpoke || sites?.hosts.some(({ isSpoke }) => isSpoke) ||
     networks.some(({ endpoints }) => BY_SPOKE.all(endpoints).length > 0);
   if (hasSpoke || networks.some(({ routes = [] }) => routes.some(isMapped))) return OF_SPOKES;
   return networks.some(hasBorder) ? WITH_BORDER : VERSION;
+}
+
+function setsSourceOn({ routes = [], endpoints }: ProjectedNetwork, nodeId: Id): boolean {
+  return routes.flatMap(projectedRoutersOf).some(({ source, endpointId }) =>
+    source !== undefined && endpointId !== null && itemOf(endpoints, endpointId)?.nodeId === nodeId
+  );
 }
 
 function checksumOf(body: Bytes): string {

@@ -8,7 +8,13 @@ import type {
   NetworkRoute,
 } from "../../../model/mod.ts";
 import { ApiProblem, assertOwn, type Route } from "../../../protocol/http/mod.ts";
-import { closingRanges, describeUses, knowEachOther, spokeOf } from "../../../protocol/mod.ts";
+import {
+  closingRanges,
+  describeUses,
+  knowEachOther,
+  setsSource,
+  spokeOf,
+} from "../../../protocol/mod.ts";
 import { nothing } from "../../../protocol/schema/parts.ts";
 import { closingPrefixes, closingSubject } from "../../../protocol/schema/prefix_uses.ts";
 import { isAllowed } from "../../state/mod.ts";
@@ -67,16 +73,12 @@ export function knowsRoute(
   return knowEachOther(spokeOf(nodes.get(hostId)), spokeOf(nodes.get(nodeId)));
 }
 
-/** What a route is to a host that is on its network. */
-export function closingRoute(
-  { prefix, nodeId, via, to, standbys = [] }: Pick<
-    NetworkRoute,
-    "prefix" | "nodeId" | "via" | "to" | "standbys"
-  >,
-  hostId: Id,
-): ClosingPrefix {
+/** What a route closes on a host that is on its network. A router with a fixed source keeps its way to the prefix. */
+export function closedByRoute(route: Omit<NetworkRoute, "networkId">, hostId: Id): ClosingPrefix[] {
+  if (setsSource(route, hostId)) return [];
+  const { prefix, nodeId, via, to, standbys = [] } = route;
   const isRouter = nodeId === hostId || standbys.some((one) => one.nodeId === hostId);
-  return { prefix, role: via === null && to === undefined && isRouter ? "own-lan" : "route" };
+  return [{ prefix, role: via === null && to === undefined && isRouter ? "own-lan" : "route" }];
 }
 
 /**
@@ -139,7 +141,7 @@ export const listClosingPrefixes: Route<ClusterContext> = clusterRoute({
     );
     const items = [
       ...network.kubernetes ? closingRanges(network.kubernetes) : [],
-      ...routes.map((route) => closingRoute(route, node.id)),
+      ...routes.flatMap((route) => closedByRoute(route, node.id)),
     ];
     return { body: { items } };
   },

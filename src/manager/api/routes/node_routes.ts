@@ -6,7 +6,7 @@ import {
   assertOwn,
   type Route,
 } from "../../../protocol/http/mod.ts";
-import { isRelay, lastErrorOf, QUICK_PACE, siteOf } from "../../../protocol/mod.ts";
+import { isRelay, lastErrorOf, QUICK_PACE, routersOf, siteOf } from "../../../protocol/mod.ts";
 import { departureQuery } from "../../../protocol/schema/authority.ts";
 import { managersView } from "../../../protocol/schema/cluster.ts";
 import { logRequest, nodeLog } from "../../../protocol/schema/logs/node_log.ts";
@@ -294,6 +294,9 @@ function viewOf(node: Node, view: View): NodeView {
   const { reportMs } = view.pace(id);
   const unservedPorts = view.state.unservedPortsOf(node);
   const ruleCount = view.state.ruleCountOfNode(node.id);
+  const fixedSources = view.state.routesOfNode(id).flatMap(routersOf).flatMap((
+    { nodeId, source },
+  ) => nodeId === id && source ? source : []);
   const deviceNetworks = view.state.routesOfNode(id).filter(({ isDevices }) => isDevices).flatMap((
     { networkId },
   ) => view.state.networks.get(networkId)?.name ?? []);
@@ -323,6 +326,7 @@ function viewOf(node: Node, view: View): NodeView {
     ...(unservedPorts.length > 0 && { unservedPorts }),
     ...(deviceNetworks.length > 0 && { deviceNetworks }),
     ...(ruleCount > 0 && { ruleCount }),
+    ...(fixedSources.length > 0 && { fixedSources: [...new Set(fixedSources)] }),
     ...(contestedAddresses.length > 0 && { contestedAddresses }),
     ...(withheldNetworks.length > 0 && { withheldNetworks }),
     agentVersion: facts.agentVersion,

@@ -23,7 +23,8 @@ import {
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
 import { pageOf, type PageQuery } from "../page.ts";
-import { closingRoute, knowsRoute, requireUnused } from "./closing.ts";
+import { newSourcesOf, requireOwnSources } from "../sources/source_addresses.ts";
+import { closedByRoute, knowsRoute, requireUnused } from "./closing.ts";
 import { findRouteTarget } from "./route_target.ts";
 
 const IN_PATH = { in: "path", field: "network" } as const;
@@ -49,7 +50,7 @@ const addRoute = clusterRoute({
   query: closingQuery,
   reply: routeView,
   handle: async (call) => {
-    const { prefix, via = null, node: host = call.body.nodeId, keepsSource, to, standby } =
+    const { prefix, via = null, node: host = call.body.nodeId, keepsSource, source, to, standby } =
       call.body;
     const view = await call.context.control.leader().read();
     const found = new Found(view, call);
@@ -65,7 +66,12 @@ const addRoute = clusterRoute({
         field: "/via",
       });
     }
-    const route = { prefix, ...target, ...(to !== undefined && { to }) };
+    const route = {
+      prefix,
+      ...target,
+      ...(source !== undefined && { source }),
+      ...(to !== undefined && { to }),
+    };
     const command: Command = {
       kind: "route.add",
       body: {
@@ -76,6 +82,10 @@ const addRoute = clusterRoute({
         ...found.tagAsked(),
       },
     };
+    const sources = newSourcesOf(view.state, route);
+    if (sources.length > 0 && view.state.wouldChange(command)) {
+      await requireOwnSources(call, sources);
+    }
     if (!view.state.routes(network.id).some((one) => one.prefix === prefix)) {
       const hosts = new Set(
         walk(view.state.endpointsOf(network.id)).filter(({ isHost }) => isHost).map(({ nodeId }) =>
@@ -86,7 +96,7 @@ const addRoute = clusterRoute({
         command,
         prefixes: [{ prefix, role: "route" }],
         prefixesFor: (id) =>
-          hosts.has(id) && knowsRoute(view.state, id, route) ? [closingRoute(route, id)] : [],
+          hosts.has(id) && knowsRoute(view.state, id, route) ? closedByRoute(route, id) : [],
       });
     }
     const value = await submit(call, command, { fieldOf });
@@ -209,14 +219,15 @@ function viewOf(view: View, route: NetworkRoute): RouteView {
 function routerViewOf(
   view: View,
   route: NetworkRoute,
-): Pick<RouteView, "nodeId" | "via" | "endpointId" | "state"> {
-  const { nodeId, via } = route;
+): Pick<RouteView, "nodeId" | "via" | "endpointId" | "source" | "state"> {
+  const { nodeId, via, source } = route;
   const endpointId = view.state.endpointOfRoute(route)?.id ?? null;
   const isAttached = endpointId !== null && view.liveness(nodeId).attached.has(endpointId);
   return {
     nodeId,
     via,
     endpointId,
+    ...(source !== undefined && { source }),
     state: endpointId === null ? "closed" : isAttached ? "open" : "unattached",
   };
 }

@@ -3,9 +3,9 @@ import { Cidr, type Id } from "../../../base/mod.ts";
 import type {
   Network,
   NetworkPut,
-  RouteTarget,
   SpecLists,
   SpelledRule,
+  StandbyRouter,
 } from "../../../model/mod.ts";
 import { formatRule, isManagedRoute, settingsOf, spellRule } from "../../../protocol/mod.ts";
 import type { NetworkSpec, RuleSpec } from "../../../protocol/schema/mod.ts";
@@ -24,9 +24,10 @@ export function specOf(
   network: Network,
 ): NetworkSpec & Record<keyof SpecLists, unknown> {
   const hostnameOf = (id: Id) => state.nodes.get(id)?.facts.hostname ?? id;
-  const routerOf = ({ nodeId, via }: RouteTarget) => ({
+  const routerOf = ({ nodeId, via, source }: StandbyRouter) => ({
     node: hostnameOf(nodeId),
     ...(via !== null && { via }),
+    ...(source !== undefined && { source }),
   });
   const settings = settingsOf(network, network.keys);
   const { allowedNodes: allowed, unguardedNodes, subnet6 } = settings;
@@ -75,9 +76,16 @@ export function putOf(spec: NetworkSpec, found: Found): Omit<NetworkPut, "newId"
   const { state } = found.view;
   const names = new GivenNames(state, state.networkByName(name));
   const routerOf = (
-    { node, via = null }: { readonly node: string; readonly via?: string | null | undefined },
+    { node, via = null, source }: Pick<
+      NonNullable<NetworkSpec["routes"]>[number],
+      "node" | "via" | "source"
+    >,
     at: string,
-  ) => ({ nodeId: found.node(node, { field: `${at}/node` }).id, via });
+  ) => ({
+    nodeId: found.node(node, { field: `${at}/node` }).id,
+    via,
+    ...(source !== undefined && { source }),
+  });
   return {
     name,
     ...given({

@@ -14,16 +14,17 @@ import {
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
 import {
+  closedByRoute,
   type Closing,
   closingOf,
   closingOfGrowth,
-  closingRoute,
   knowsRoute,
   requireUnused,
 } from "../routes/closing.ts";
 import { specPortWarnings } from "./port_warnings.ts";
 import { mayBeShared, refuseTakeover, sharingWarning } from "./set_warnings.ts";
 import { placeHostsFor, previewPlacement } from "./placement_warnings.ts";
+import { newSourcesOf, requireOwnSources } from "../sources/source_addresses.ts";
 import { putOf, specOf } from "./spec_form.ts";
 import { adviseSubnets } from "../subnets/advice.ts";
 import { switchoverWarnings } from "../switchover/risks.ts";
@@ -125,10 +126,15 @@ const putSpec = clusterRoute({
     const put = { ...asked, ...advice.fields };
     const closing = closingBy(state, put);
     const growth = { prefixes: closingOfGrowth(state, network, put.addedSubnets) };
-    const tried = dryRun === "true" || closing.prefixes.length + growth.prefixes.length > 0 ||
+    const sources = (put.routes ?? []).flatMap((one, at) =>
+      newSourcesOf(state, one, `/routes/${at}`)
+    );
+    const tried =
+      dryRun === "true" || closing.prefixes.length + growth.prefixes.length + sources.length > 0 ||
         (network && mayBeShared(network, put))
-      ? state.tryPut(put)
-      : null;
+        ? state.tryPut(put)
+        : null;
+    if (tried?.ok) await requireOwnSources(call, sources);
     for (const one of tried?.ok ? [closing, growth] : []) await requireUnused(call, one);
     const isDryRun = dryRun === "true" && tried !== null;
     const risks = network && put.encrypted ? switchoverWarnings(found.view, network) : [];
@@ -204,15 +210,16 @@ function closingBy(
   const closed = routes.filter((route) => {
     const before = present.get(route.prefix);
     return hosts.values().some((id) =>
-      before === undefined || closingRoute(before, id).role !== closingRoute(route, id).role
+      before === undefined ||
+      closedByRoute(before, id)[0]?.role !== closedByRoute(route, id)[0]?.role
     );
   });
   return {
     prefixes: closed.map(({ prefix }) => ({ prefix, role: "route" })),
     prefixesFor: (id) =>
       hosts.has(id)
-        ? closed.filter((route) => knowsRoute(state, id, route)).map((route) =>
-          closingRoute(route, id)
+        ? closed.filter((route) => knowsRoute(state, id, route)).flatMap((route) =>
+          closedByRoute(route, id)
         )
         : [],
   };

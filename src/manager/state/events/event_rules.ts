@@ -333,7 +333,8 @@ function showRoute(tables: Tables, { prefix }: { readonly prefix: string }): Sho
     node: hostnames(tables, [route.nodeId]),
     via: route.via,
     standbys: route.standbys && hostnames(tables, route.standbys.map(({ nodeId }) => nodeId)),
-    source: isLan(route) ? (route.keepsSource ? "kept" : "translated") : null,
+    source: route.source ?? (isLan(route) ? (route.keepsSource ? "kept" : "translated") : null),
+    standbySources: route.standbys?.flatMap(({ source }) => source ?? []).join() || null,
     to: route.to,
     isPods: route.isPods,
   };

@@ -117,9 +117,12 @@ const ENCRYPTION: Rows<ProjectedEncryption> = {
   }],
 };
 
+const SOURCE = ignored(Level.tenants, "nothing: an older router does not get the network");
+
 const ROUTE: Rows<ProjectedRoute> = {
   prefix: known,
   keepsSource: known,
+  source: SOURCE,
   to: withheld(Level.spokes),
   isPods: known,
   endpointId: known,
@@ -129,6 +132,7 @@ const ROUTE: Rows<ProjectedRoute> = {
     nodeId: known,
     via: known,
     endpointId: known,
+    source: SOURCE,
     since: ignored(Level.spokes, "the age of a standby"),
   }],
 };

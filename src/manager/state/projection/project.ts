@@ -2,7 +2,7 @@ import { type Id, makePiece, namePieces, type Piece, present } from "../../../ba
 import type { Endpoint, Projection } from "../../../model/mod.ts";
 import { Level, siteOf, type Spoke, spokeOf } from "../../../protocol/mod.ts";
 import { type ClusterState, internalsOf } from "../cluster_state.ts";
-import { enforces } from "../restrictions.ts";
+import { enforces, networksWithSourceOn } from "../restrictions.ts";
 import { keepsPlaces } from "../networks/kept_places.ts";
 import { knowsSites } from "../nodes/sites.ts";
 import { projectIngress, projectPublished } from "./project_ingress.ts";
@@ -47,7 +47,10 @@ export function project(
   );
   const sites = projectSites(tables, node);
   const transit = projectTransit(tables, node);
-  const networks = ids.map((networkId) => projectNetwork(tables, networkId, spoke));
+  const withSource = networksWithSourceOn(tables, nodeId);
+  const networks = ids.map((id) =>
+    projectNetwork(tables, id, spoke, { setsSource: withSource.has(id) })
+  );
   const levelled = networks.filter(({ level }) => level > Level.rules);
   const extended = networks.filter(({ level }) => level === Level.rules);
   const basic = networks.filter(({ level }) => level < Level.rules);

@@ -1,5 +1,6 @@
 import { type Id, makePiece, namePieces, present } from "../../../base/mod.ts";
 import { isBefore, Level, projectedOptionsOf, type Spoke } from "../../../protocol/mod.ts";
+import { FIXED_SOURCE } from "../levels.ts";
 import { projectRecords } from "../records/project_records.ts";
 import { levelNeededFor } from "../restrictions.ts";
 import { areInSeveralSites } from "../nodes/sites.ts";
@@ -10,13 +11,30 @@ import { encryptedPort, projectEncryption } from "./project_keys.ts";
 import { projectBorder, projectRules } from "./project_rules.ts";
 import { projectServices } from "./project_services.ts";
 
-/** A list with this network alone, as the hosts of the hubs or of a spoke see it. */
-export function projectNetwork(tables: Tables, networkId: Id, spoke: Spoke): NetworkPiece {
+/**
+ * A list with this network alone, as the hosts of the hubs or of a spoke see it.
+ *
+ * @param options `setsSource`: the host is a router with a fixed source. If it has just gone back to an older program, that must
+ * leave the network out, although the leader does not know yet.
+ */
+export function projectNetwork(
+  tables: Tables,
+  networkId: Id,
+  spoke: Spoke,
+  { setsSource = false }: { readonly setsSource?: boolean } = {},
+): NetworkPiece {
+  const least = setsSource ? FIXED_SOURCE.level : 0;
   if (spoke !== undefined) {
-    return makeNetwork(tables, networkId, partsOfSpoke(tables, networkId, spoke), spoke);
+    return makeNetwork(tables, networkId, partsOfSpoke(tables, networkId, spoke), spoke, least);
   }
   const views = tables.networkIndex(networkId).projected ??= {};
-  return views.whole ??= makeNetwork(tables, networkId, [wholePart(tables, networkId)], spoke);
+  return views[setsSource ? "withSource" : "whole"] ??= makeNetwork(
+    tables,
+    networkId,
+    [wholePart(tables, networkId)],
+    spoke,
+    least,
+  );
 }
 
 function makeNetwork(
@@ -24,6 +42,7 @@ function makeNetwork(
   networkId: Id,
   parts: readonly ListsPart[],
   spoke: Spoke,
+  leastLevel: number,
 ): NetworkPiece {
   const network = present(tables.networks.get(networkId), "The network of an endpoint");
   const { id, name, vni, subnet, internal, keys, unguardedNodes, kubernetes, spare } = network;
@@ -38,7 +57,7 @@ function makeNetwork(
   const lists = parts.map((part) => part.rules);
   const rules = projectRules(network, lists, nodes);
   const border = projectBorder(network, lists, nodes);
-  const level = levelNeededFor(tables, network);
+  const level = Math.max(leastLevel, levelNeededFor(tables, network));
   const hasSpares = spare !== undefined || parts.some((part) => part.endpoints.highestRank > 0);
   const spareHosts = hasSpares ? parts.flatMap((part) => part.spareHosts.pieces) : null;
   const { step = "done", vni: detourVni, formerMtuBytes = network.mtuBytes } = network.switchover ??

@@ -20,14 +20,21 @@ export function routeSources(tables: Tables, networkId: Id): NodeSources<Network
 }
 
 function projectRoute(tables: Tables, route: NetworkRoute): ProjectedRoute {
-  const { prefix, keepsSource, to, isPods } = route;
-  const routers = routersOf(route).map(({ nodeId, via, since }) => (
-    { nodeId, ...(via !== null && { via }), endpointId: null, ...(since && { since }) }
+  const { prefix, keepsSource, source, to, isPods } = route;
+  const routers = routersOf(route).map(({ nodeId, via, source, since }) => (
+    {
+      nodeId,
+      ...(via !== null && { via }),
+      endpointId: null,
+      ...(source && { source }),
+      ...(since && { since }),
+    }
   ));
   const unresolved = {
     prefix,
     endpointId: null,
     ...(keepsSource && { keepsSource }),
+    ...(source && routers.length === 1 && { source }),
     ...(to !== undefined && { to }),
     ...(isPods && { isPods }),
     ...(routers.length > 1 ? { routers } : route.via !== null && routers[0]),

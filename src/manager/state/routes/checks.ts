@@ -1,10 +1,11 @@
 /** The checks of routes and of Kubernetes' ranges that need no state. */
+import { Cidr, IpAddress } from "../../../base/mod.ts";
 import type { KubernetesRanges, NetworkRoute, NewNetworkRoute } from "../../../model/mod.ts";
 import { MAX_STANDBYS } from "../../../protocol/mod.ts";
 import { array, type Check, flag, nullable, object } from "../check.ts";
 import { subnet } from "../networks/subnet.ts";
 import { rejectValue } from "../rejected.ts";
-import { endpointName, id, revision } from "../validate.ts";
+import { address, endpointName, id, revision } from "../validate.ts";
 
 /** The prefix of a route. */
 export const routePrefix: Check<string> = (value, at) => {
@@ -20,6 +21,21 @@ export const routePrefix: Check<string> = (value, at) => {
   return subnet(8, 32)(value, at);
 };
 
+/** No packet to another machine can come from these. */
+const NO_SOURCES = ["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3"];
+
+/** The fixed source of a router. */
+export const routeSource: Check<string> = (value, at) => {
+  const source = address(value, at);
+  if (source.includes(":")) {
+    rejectValue(at, "Routes support only IPv4, so the source must be an IPv4 address");
+  }
+  if (NO_SOURCES.some((prefix) => Cidr.parse(prefix).contains(IpAddress.parse(source)))) {
+    rejectValue(at, `${source} cannot be a source. Use a unicast address on the host's uplink`);
+  }
+  return source;
+};
+
 const target = { nodeId: id, via: nullable(endpointName) };
 const fields = { networkId: id, prefix: routePrefix, ...target };
 
@@ -27,6 +43,7 @@ const fields = { networkId: id, prefix: routePrefix, ...target };
 export const newRoute: Check<NewNetworkRoute> = object(fields, {
   keepsSource: flag,
   to: routePrefix,
+  source: routeSource,
   standby: flag,
 });
 
@@ -34,9 +51,10 @@ export const newRoute: Check<NewNetworkRoute> = object(fields, {
 export const savedRoute: Check<NetworkRoute> = object(fields, {
   keepsSource: flag,
   to: routePrefix,
+  source: routeSource,
   isPods: flag,
   isDevices: flag,
-  standbys: array(object(target, { since: revision }), 1, MAX_STANDBYS),
+  standbys: array(object(target, { since: revision, source: routeSource }), 1, MAX_STANDBYS),
 });
 
 /** The ranges of a pod network. The smallest pod range has four prefixes of 13 pods each. */

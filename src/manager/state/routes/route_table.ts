@@ -11,10 +11,10 @@ export function ipv4Prefix(text: string): Ipv4Prefix {
 /** A route without its router on this node: the others move up. Null: none is left. */
 export function withoutRouter(route: NetworkRoute, nodeId: Id): NetworkRoute | null {
   const [first, ...standbys] = routersOf(route).filter((one) => one.nodeId !== nodeId);
+  if (first === undefined) return null;
   const { standbys: _, ...rest } = route;
-  return first === undefined
-    ? null
-    : { ...rest, nodeId: first.nodeId, via: first.via, ...(standbys.length > 0 && { standbys }) };
+  const { since: __, ...router } = first;
+  return { ...rest, ...router, ...(standbys.length > 0 && { standbys }) };
 }
 
 /** The routes of all networks. No two overlap, so a prefix identifies its route. */

@@ -11,6 +11,7 @@ import { reject, rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 import { lanRoutersOf, requireNoHostsIn, requireOutsidePool, requireUnclaimed } from "./claims.ts";
 import { requireMappable, requireSameMapping, requireSingleMapping } from "./mapping.ts";
+import { requireUsableSource } from "./sources.ts";
 import { requireRoomOnHost, withRouterRemoved, withStandby } from "./standbys.ts";
 
 export const addRoute: Decide<"route.add"> = (
@@ -27,6 +28,7 @@ export const addRoute: Decide<"route.add"> = (
     );
   }
   requireNoRouteToDevices(tables, route);
+  requireUsableSource(tables, network, route, { standby });
   const before = tables.routes.get(route.prefix);
   if (before?.isDevices) requireUnclaimed(tables, route.prefix, "/prefix");
   if (standby) {
@@ -36,7 +38,9 @@ export const addRoute: Decide<"route.add"> = (
   if (before?.networkId === network.id && before.isPods !== true) {
     requireSameEndpoint(tables, network, before, route);
     requireSameMapping(network, before, route);
-    if ((before.keepsSource ?? false) === keepsSource) return { value: before };
+    if ((before.keepsSource ?? false) === keepsSource && before.source === route.source) {
+      return { value: before };
+    }
   } else {
     requireUnclaimed(tables, route.prefix, "/prefix");
     requireOutsidePool(tables, route.prefix, "/prefix");

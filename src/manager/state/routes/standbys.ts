@@ -19,7 +19,7 @@ import { withoutRouter } from "./route_table.ts";
 
 /** The present route of a prefix with one more router; the same object if it has that one. @throws {Rejected} */
 export function withStandby(tables: Tables, network: Network, asked: NetworkRoute): NetworkRoute {
-  const { prefix, nodeId, via } = asked;
+  const { prefix, nodeId, via, source } = asked;
   const route = tables.routes.get(prefix);
   if (route?.networkId !== network.id || route.isPods === true) {
     reject(
@@ -55,7 +55,7 @@ export function withStandby(tables: Tables, network: Network, asked: NetworkRout
     );
   }
   const same = routersOf(route).find((one) => one.nodeId === nodeId);
-  if (same?.via === via) return route;
+  if (same?.via === via) return source === undefined ? route : withSource(route, nodeId, source);
   if (same !== undefined) {
     rejectValue(
       "/nodeId",
@@ -64,7 +64,15 @@ export function withStandby(tables: Tables, network: Network, asked: NetworkRout
     );
   }
   const listed = tables.level >= Level.spokes && { since: tables.revision };
-  const next = { ...route, standbys: [...route.standbys ?? [], { nodeId, via, ...listed }] };
+  const next = {
+    ...route,
+    standbys: [...route.standbys ?? [], {
+      nodeId,
+      via,
+      ...(source !== undefined && { source }),
+      ...listed,
+    }],
+  };
   if (next.standbys.length > MAX_STANDBYS) {
     reject("routes-exhausted", `A route can have at most ${MAX_STANDBYS} standby routers`);
   }
@@ -75,6 +83,16 @@ export function withStandby(tables: Tables, network: Network, asked: NetworkRout
     requireLevel(tables, STANDBY_ROUTER, nodeOf(one.nodeId), "/nodeId");
   }
   return next;
+}
+
+/** The route with this source for its router on a node; the same object if it has that. */
+function withSource(route: NetworkRoute, nodeId: Id, source: string): NetworkRoute {
+  if (routersOf(route).some((one) => one.nodeId === nodeId && one.source === source)) return route;
+  if (route.nodeId === nodeId) return { ...route, source };
+  const standbys = (route.standbys ?? []).map((one) =>
+    one.nodeId === nodeId ? { ...one, source } : one
+  );
+  return { ...route, standbys };
 }
 
 /** Checks that a host can have one more router on a network. @throws {Rejected} */

@@ -6,7 +6,7 @@ import { array, type Check, flag, nullable, object } from "../check.ts";
 import { optionChangeChecks } from "../networks/options.ts";
 import { avoid, subnet } from "../networks/subnet.ts";
 import { reject, rejectValue } from "../rejected.ts";
-import { kubernetesRanges, routePrefix } from "../routes/checks.ts";
+import { kubernetesRanges, routePrefix, routeSource } from "../routes/checks.ts";
 import { terms } from "../rules/checks.ts";
 import { newService } from "../services/checks.ts";
 import { rotationIntervalMs } from "../settings.ts";
@@ -33,7 +33,8 @@ const anyRoute = object(
   {
     keepsSource: flag,
     to: routePrefix,
-    standbys: array(object(router, {}), 1, MAX_STANDBYS),
+    source: routeSource,
+    standbys: array(object(router, { source: routeSource }), 1, MAX_STANDBYS),
   } satisfies Record<Exclude<keyof SpecLists["routes"][number], keyof typeof required>, unknown>,
 );
 

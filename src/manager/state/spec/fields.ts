@@ -65,8 +65,9 @@ export function fieldsOf(
 }
 
 function formatRoute(route: NetworkRoute, hostnameOf: (id: Id) => string): string {
-  const routers = routersOf(route).map(({ nodeId, via }) =>
-    via === null ? `host:${hostnameOf(nodeId)}` : `${via} on ${hostnameOf(nodeId)}`
+  const routers = routersOf(route).map(({ nodeId, via, source }) =>
+    (via === null ? `host:${hostnameOf(nodeId)}` : `${via} on ${hostnameOf(nodeId)}`) +
+    (source === undefined ? "" : ` with source ${source}`)
   );
   const mapping = route.to === undefined ? "" : `, mapped to ${route.to}`;
   return `via ${routers.join(", standby ")}${mapping}${

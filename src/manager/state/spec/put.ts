@@ -182,8 +182,9 @@ function* decideRoutes(tables: Tables, networkId: Id, { routes }: NetworkPut): I
     if (isSameRoute(tables.routes.get(route.prefix), route)) continue;
     const { standbys = [], ...first } = route;
     yield within(`/routes/${at}`, () => addRoute(tables, first));
+    const { source: _, ...common } = first;
     for (const [place, router] of standbys.entries()) {
-      const next = { ...first, ...router, standby: true };
+      const next = { ...common, ...router, standby: true };
       yield within(`/routes/${at}/standbys/${place}`, () => addRoute(tables, next));
     }
   }
@@ -191,7 +192,7 @@ function* decideRoutes(tables: Tables, networkId: Id, { routes }: NetworkPut): I
 
 /** A specification does not say when a standby was added. */
 function isSameRoute(stored: NetworkRoute | undefined, wanted: NetworkRoute | undefined): boolean {
-  const standbys = stored?.standbys?.map(({ nodeId, via }) => ({ nodeId, via }));
+  const standbys = stored?.standbys?.map(({ since: _, ...router }) => router);
   return isSameJson(stored && { ...stored, ...(standbys && { standbys }) }, wanted);
 }
 

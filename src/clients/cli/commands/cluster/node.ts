@@ -27,6 +27,7 @@ import { note, print } from "../../print.ts";
 import { removeEach } from "../../remove.ts";
 import { formatFacts, formatLabels, formatTable } from "../../table.ts";
 import { noteLostDeviceHost } from "../device/device_notes.ts";
+import { lostSourceWarnings } from "../network/route_sources.ts";
 import { formatIpsec } from "../host/ipsec_text.ts";
 import { formatNotices, formatUnguarded } from "../host/notice_text.ts";
 import { noteOpenTokens, tokensAdmitting } from "./admitting_tokens.ts";
@@ -84,6 +85,9 @@ const rm = command("rm", {
       }
       // A host that removes itself can read nothing afterwards. A manager's departure revokes all tokens.
       const open = before?.role === "manager" && !keepRoot ? [] : await admitting();
+      if (before?.fixedSources !== undefined) {
+        for (const one of lostSourceWarnings(before, await agent.routes())) note(ports, one);
+      }
       await repeatOnConflict(() => agent.removeNode(node, { keepRoot }));
       noteOpenTokens(ports, node, open);
       if (before !== null) noteLostDeviceHost(ports, before);

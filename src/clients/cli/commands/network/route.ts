@@ -18,6 +18,7 @@ import { note, print } from "../../print.ts";
 import { removeEach } from "../../remove.ts";
 import { noteStaleFiles } from "../device/device_notes.ts";
 import { namesOf } from "./endpoint_rows.ts";
+import { egressNote } from "./route_sources.ts";
 import { formatRoutes } from "./route_text.ts";
 
 /** A bare address is a prefix of its own, as for `ip route`. The leader checks the rest. */
@@ -45,6 +46,7 @@ const add = command("add", {
     "agent route add shop 192.168.7.0/24 --via host2",
     "agent route add shop 192.168.7.0/24 --via host3 --standby",
     "agent route add shop 10.200.7.0/24 --via host4 --to 192.168.1.0/24",
+    "agent route add shop 203.0.113.0/24 --via host2 --source 198.51.100.7",
     "agent route add shop 172.20.0.0/16 --via vpn",
     "agent route add shop 172.20.0.0/16 --via vpn --node host3",
   ],
@@ -74,13 +76,21 @@ const add = command("add", {
       "Preserve source addresses on connections into the host's LAN. Machines on the LAN then " +
         "need a return route.",
     ),
+    source: option(
+      "--source",
+      text("ADDRESS"),
+      "Give all connections to the prefix this address of the host, which may then use its " +
+        "default route. Machines in the prefix cannot open connections to workloads. Each standby " +
+        "needs its own --source.",
+    ),
     standby: flag(
       "--standby",
       "Add a standby router, which takes over when the active router fails.",
     ),
     force: flag(
       "--force",
-      "Continue even if hosts lose access to addresses that they use in this prefix.",
+      "Continue even if hosts lose access to addresses that they use in this prefix, or if " +
+        "the router does not respond to confirm its --source.",
     ),
   },
   run: async (ports, { runDir, format, network, force, standby, ...request }) => {
@@ -104,6 +114,8 @@ const add = command("add", {
       note(ports, closedUntil(route, owner.name, node.hostname));
     }
     await noteStaleFiles(ports, agent, owner);
+    const exemption = egressNote(route, owner);
+    if (exemption !== null) note(ports, exemption);
     if (route.keepsSource && owner.devices) note(ports, returnRouteWarning(owner.devices.range));
     if (route.keepsSource && route.standbys) {
       note(

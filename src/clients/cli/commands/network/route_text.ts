@@ -6,6 +6,7 @@ import type { Names } from "./endpoint_rows.ts";
 export function formatRoutes(routes: readonly RouteView[], names: Names): string {
   const hasRoles = routes.some(({ standbys }) => standbys);
   const hasMapped = routes.some(({ to }) => to !== undefined);
+  const hasSources = routes.some(({ source }) => source !== undefined);
   const rowOf = (route: RouteView, role: string): string[] => [
     names.get(route.networkId) ?? route.networkId,
     route.prefix,
@@ -14,6 +15,7 @@ export function formatRoutes(routes: readonly RouteView[], names: Names): string
     route.state,
     ...hasRoles ? [role] : [],
     ...hasMapped ? [route.to ?? "-"] : [],
+    ...hasSources ? [route.source ?? "-"] : [],
   ];
   return formatTable(
     [
@@ -24,6 +26,7 @@ export function formatRoutes(routes: readonly RouteView[], names: Names): string
       "STATE",
       ...hasRoles ? ["ROLE"] : [],
       ...hasMapped ? ["TO"] : [],
+      ...hasSources ? ["SOURCE"] : [],
     ],
     routes.flatMap((route) => [
       rowOf(route, "first"),
