@@ -58,7 +58,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "manager/access": "manager/state manager/cluster protocol protocol/trust lib/ca lib/sys lib/tls",
 
   "kernel":
-    "kernel/access kernel/border kernel/build kernel/bursts kernel/check kernel/far kernel/filters kernel/gateway kernel/host_interfaces kernel/host_namespace kernel/ipsec kernel/networks kernel/parts kernel/round kernel/rules kernel/services protocol lib/netlink lib/esp",
+    "kernel/access kernel/border kernel/build kernel/bursts kernel/check kernel/far kernel/filters kernel/gateway kernel/host_interfaces kernel/host_namespace kernel/ipsec kernel/limits kernel/networks kernel/parts kernel/round kernel/rules kernel/services protocol lib/netlink lib/esp",
   "kernel/access": "protocol lib/netlink",
   "kernel/ipsec": "kernel/access protocol lib/netlink lib/esp lib/paths",
   "kernel/far": "kernel/access kernel/ipsec protocol lib/netlink lib/paths:type",
@@ -79,6 +79,8 @@ export const allowed: Readonly<Record<string, string>> = {
     "kernel/access kernel/gateway kernel/networks kernel/round kernel/rules protocol lib/netlink",
   "kernel/border":
     "kernel/access kernel/filters kernel/gateway kernel/host_namespace kernel/networks kernel/round kernel/rules protocol lib/netlink",
+  "kernel/limits":
+    "kernel/access kernel/filters kernel/gateway kernel/networks kernel/round lib/netlink",
   "kernel/devices":
     "kernel/access kernel/host_namespace kernel/networks kernel/round kernel/rules protocol lib/esp lib/netlink lib/wireguard",
   "kernel/build":

@@ -336,7 +336,7 @@ export async function startHost(
     { update: () => agent.overlayChanged(overlay.status), close: () => agent.close() },
     servers,
     { faults: () => faultIf("store-unusable", manager.fault), close: () => manager.close() },
-    new LimitWatch({ host, clock: systemClock, leads: () => manager.leads() }),
+    new LimitWatch({ host, clock: systemClock, overlay, leads: () => manager.leads() }),
     { faults: () => resourceFaults(readResources(options)) },
     { faults: fileFaults(options) },
     { faults: () => nameFaults(nameServer, podman, agent.projection()) },

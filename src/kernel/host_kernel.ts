@@ -30,6 +30,7 @@ import { HostGateway } from "./gateway/mod.ts";
 import { HostInterfacePart } from "./host_interfaces/mod.ts";
 import { HostNamespace } from "./host_namespace/mod.ts";
 import { HostIpsec, type KeyRing } from "./ipsec/mod.ts";
+import { ConnectionUsers } from "./limits/mod.ts";
 import {
   DropPart,
   EndpointPart,
@@ -88,6 +89,7 @@ export class HostKernel {
   readonly subnets: Pick<SubnetPart, "hide" | "guard">;
   readonly subnets6: Pick<SubnetPart, "guard">;
   readonly refusals: Pick<RefusalPart, "counts">;
+  readonly connectionUsers: Pick<ConnectionUsers, "findLargest">;
   readonly devices: Pick<
     LazyDevicePart,
     "load" | "noteLeaderTime" | "useFile" | "hasStrayTunnel" | "deleteTunnels"
@@ -200,6 +202,7 @@ export class HostKernel {
       hostNamespace,
       clock,
     });
+    const users = this.connectionUsers = new ConnectionUsers(host, clock, dockerSenders);
     const phases: Phases = {
       support: [support],
       hostGuards: [
@@ -243,7 +246,7 @@ export class HostKernel {
         interfaces,
         new DropPart({ host, clock, tablesOf: (name) => sandboxes.get(name)?.portTables }),
       ],
-      gateway: [new GatewayPart(gateway, border)],
+      gateway: [new GatewayPart(gateway, border), users],
     };
     this.#parts = PHASES.flatMap((phase) => phases[phase]);
   }

@@ -126,6 +126,11 @@ export class Reconciler {
     return this.#kernel.refusals.counts;
   }
 
+  /** Finds out who fills a connection table. */
+  get connectionUsers(): HostKernel["connectionUsers"] {
+    return this.#kernel.connectionUsers;
+  }
+
   /** Sets the desired state. The newest wins; nothing is done before the first. */
   setDesired(desired: Desired): void {
     if (this.#state !== "open") return;

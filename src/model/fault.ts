@@ -178,7 +178,9 @@ export interface FaultArguments {
   "arp-table-filling": never;
   /** The kernel tracks nearly as many connections as it may. */
   "connection-table-filling": "share";
-  /** The same for the rules of the network that is the subject. */
+  /** The network that is the subject has opened that share of the connections in a table that is filling. */
+  "connection-table-user": "workload" | "share" | "capacity";
+  /** The table for the rules of the network that is the subject is nearly full. */
   "rules-table-filling": "share";
   /** The workload that is the subject is on a network that denies egress, and on one that does not. */
   "egress-undone": "network" | "other";

@@ -164,6 +164,15 @@ export const RESOURCE_FAULTS = {
       command: `${ssh}sysctl net.netfilter.nf_conntrack_max=1048576`,
     }),
   },
+  "connection-table-user": {
+    notice: ({ host, subject, workload, share, capacity }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `Network ${subject} has opened ${share} of the connections on ${host}`,
+      text: `Its largest user is ${workload}. All networks share the host's ${capacity} entries. ` +
+        `If ${workload} leaks connections, restart it.`,
+    }),
+  },
   "rules-table-filling": {
     notice: ({ host, subject, share, ssh }) => ({
       subject: "limits",

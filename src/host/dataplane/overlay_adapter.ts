@@ -187,6 +187,11 @@ export class ReconciledOverlay implements Overlay {
     return this.#reconciler.refusedFrames;
   }
 
+  /** Finds out who fills a connection table. */
+  get connectionUsers(): Reconciler["connectionUsers"] {
+    return this.#reconciler.connectionUsers;
+  }
+
   /** Removes everything of the agent from the kernel. */
   removeAll(): ReturnType<Reconciler["removeAll"]> {
     this.#names?.closeUnused();

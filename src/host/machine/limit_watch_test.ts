@@ -3,7 +3,7 @@ import { HandClock } from "../../base/testing/clock.ts";
 import { LimitWatch, type LimitWatchOptions, readThreadMs } from "./limit_watch.ts";
 
 /** A watch over namespaces that track these numbers of 1,000 connections, and over a thread with this share. */
-function setUp() {
+function setUp(users = { host: () => null, gateway: () => null }) {
   const clock = new HandClock();
   const machine = { host: 0, gateway: 0, threadShare: 0, threadMs: 0, leads: true, open: 0 };
   const open = (
@@ -18,6 +18,7 @@ function setUp() {
   const watch = new LimitWatch({
     host,
     clock,
+    overlay: { connectionUsers: { findLargest: (place) => Promise.try(users[place]) } },
     leads: () => machine.leads,
     threadMs: () => machine.threadMs,
   });
@@ -41,6 +42,28 @@ Deno.test("a connection table is named from 80 %, in the host and in its gateway
   Object.assign(machine, { host: 0, gateway: 970 });
   assert.deepEqual(after(10), ["connection-table-filling 90%"]);
   assert.equal(machine.open, 0);
+});
+
+Deno.test("the largest user of a full table is named, if it has a large part", async () => {
+  let share = 0.87;
+  const { machine, after } = setUp({
+    host: () => ({ network: "zeta", workload: "box", share }),
+    gateway: () => ({ network: "acme", workload: "crawler", share }),
+  });
+  const users = async () => {
+    after(60);
+    await new Promise((resolve) => setTimeout(resolve));
+    return after(10).filter((one) => one.startsWith("connection-table-user"));
+  };
+  Object.assign(machine, { host: 900, gateway: 850 });
+  assert.deepEqual(await users(), ["connection-table-user crawler,80%,1000"]);
+  machine.gateway = 100;
+  assert.deepEqual(await users(), ["connection-table-user box,80%,1000"]);
+  share = 0.1;
+  assert.deepEqual(await users(), []);
+  share = 0.9;
+  machine.host = 700;
+  assert.deepEqual(await users(), []);
 });
 
 Deno.test("a leader's thread is named after five busy minutes, and not after a burst", () => {

@@ -191,7 +191,9 @@ export class DockerSendersPart implements KernelPart {
     });
     this.#verified = ports.flatMap(({ path, checked }) => {
       const networkIds = endpointsAt(path).map(({ networkId }) => networkId);
-      return checked && networkIds.length > 0 ? [{ addresses: checked.addresses, networkIds }] : [];
+      const [first] = endpointsAt(path);
+      if (!checked || !first) return [];
+      return [{ title: first.name ?? first.ip, addresses: checked.addresses, networkIds }];
     });
     this.#overdue = unverified.filter(({ sinceMs }) => nowMs >= sinceMs + UNVERIFIED_MS)
       .flatMap(({ path }) => endpointsAt(path).slice(0, 1))

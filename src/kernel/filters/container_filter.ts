@@ -39,6 +39,8 @@ export const DOCKER_WAY_OUT = "docker_gwbridge";
 
 /** A container whose packets the host can tell from all others by their source. */
 export interface VerifiedContainer {
+  /** Its name, or else its address. */
+  readonly title: string;
   /** On {@linkcode DOCKER_WAY_OUT}. */
   readonly addresses: readonly IpAddress[];
   readonly networkIds: readonly Id[];

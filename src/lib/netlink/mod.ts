@@ -214,7 +214,13 @@ export {
 } from "./nft/table.ts";
 export { decodeNftTrace, dumpNftHandles, type NftTraceEvent } from "./nft/trace.ts";
 export type { NftKey, NftType, NftValue } from "./nft/value.ts";
-export { deleteFlow, dumpFlows, type Flow, type FlowFilter } from "./conntrack/flow.ts";
+export {
+  deleteFlow,
+  dumpAllFlows,
+  dumpFlows,
+  type Flow,
+  type FlowFilter,
+} from "./conntrack/flow.ts";
 export type { NftTimeoutPolicy } from "./conntrack/timeout_policy.ts";
 export type { Aead, AeadInfo } from "./xfrm/aead.ts";
 export {

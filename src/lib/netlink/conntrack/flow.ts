@@ -74,6 +74,19 @@ export function dumpFlows(
   };
 }
 
+/** Asks for the flows with ports, in both families. */
+export function dumpAllFlows(): Dump<Flow> {
+  return {
+    answer: "many",
+    describe: () => "dump all flows",
+    type: c.IPCTNL_MSG_CT_GET,
+    flags: NLM_F_REQUEST | NLM_F_DUMP,
+    // The family is `AF_UNSPEC`.
+    payload: new Uint8Array(NFGENMSG_BYTES),
+    decode: decodeFlow,
+  };
+}
+
 /** Makes the kernel forget a flow: its next packet meets the rules as a new one. `ENOENT` when there is none. */
 export function deleteFlow(
   flow: Omit<Flow, "answeredBy" | "answeredByPort" | "answeredTo" | "mark">,

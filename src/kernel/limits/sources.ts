@@ -1,0 +1,44 @@
+/** Which workloads are behind the source addresses of egress. */
+import { type Id, IpAddress } from "../../base/mod.ts";
+import type { Host, Namespace } from "../access/mod.ts";
+import type { VerifiedContainer } from "../filters/mod.ts";
+import { GATEWAY } from "../gateway/mod.ts";
+import { formatTarget } from "../networks/mod.ts";
+import type { Desired } from "../round/mod.ts";
+
+/** Where a workload's packets still have its own address: in the host's namespace for Docker's containers, else in the gateway. */
+export type EgressPlace = "host" | "gateway";
+
+/** A workload, as one of these places sees it. The place has checked that the addresses are its own. */
+export interface EgressSource {
+  /** Its name, or else its address. */
+  readonly title: string;
+  readonly addresses: readonly IpAddress[];
+  readonly networkIds: readonly Id[];
+}
+
+/** Knows the addresses of Docker's containers. */
+export interface DockerSources {
+  readonly verified: readonly VerifiedContainer[];
+}
+
+/** Null: the host has no gateway. */
+export function openPlace(host: Host, place: EgressPlace): Namespace | null {
+  return place === "host" ? host.openHostNamespace() : host.openNamed(GATEWAY);
+}
+
+/** The workloads of one place. */
+export function sourcesAt(
+  place: EgressPlace,
+  { endpoints }: Pick<Desired, "endpoints">,
+  docker: DockerSources,
+): readonly EgressSource[] {
+  if (place === "host") return docker.verified;
+  const routed = endpoints.filter(({ target: { kind } }) => kind !== "handover" && kind !== "host");
+  return [...Map.groupBy(routed, ({ target }) => formatTarget(target))].map(([target, own]) => ({
+    title: own[0]?.name ?? own[0]?.ip ?? target,
+    addresses: own.flatMap(({ ip, ip6 }) => ip6 === undefined ? [ip] : [ip, ip6])
+      .map((address) => IpAddress.parse(address)),
+    networkIds: own.map(({ networkId }) => networkId),
+  }));
+}
