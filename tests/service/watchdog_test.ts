@@ -76,9 +76,11 @@ Deno.test("systemd restarts a frozen worker and a frozen manager, and leaves a l
     assert(fedUs > 100e6, "the locked manager keeps feeding its watchdog");
 
     // Only a rollout creates the fallback script, and only real systemd shows that the unit quotes its call correctly.
-    await server.sh(`set -e; mkdir -m 700 /var/lib/locked/fallback; cd /var/lib/locked/fallback
-      echo 'echo "$1" >>/run/guard-calls' >guard; chmod 600 guard; systemctl restart locked
-      chown 1 guard; systemctl stop locked`);
+    // A manager deletes the script when it starts.
+    await server.sh(`set -e; cd /var/lib/locked; umask 077
+      plant() { mkdir fallback; echo 'echo "$1" >>/run/guard-calls' >fallback/guard; }
+      plant; systemctl restart locked
+      plant; chown 1 fallback/guard; systemctl stop locked`);
     assert.equal(await server.sh("cat /run/guard-calls"), "stopped\nstart\n");
   } catch (error) {
     console.error((await server.output("journalctl -n 80 -u manager -u worker -u locked")).stdout);

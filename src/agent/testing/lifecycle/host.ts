@@ -102,7 +102,7 @@ export class SimulatedHost {
       ...ports,
       version: this.#facts.agentVersion,
       keys: { verify: ({ text }) => text },
-      fallback: { previous: () => ({ obstacle: "There is none" }) },
+      fallback: { discardWithdrawn() {} },
       onChange() {},
     });
     const ledger = new DeviceLedger(new JsonFile(this.#disk, DEVICES_FILE), clock);
