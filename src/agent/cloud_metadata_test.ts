@@ -5,7 +5,7 @@ import { gatewayTable } from "../kernel/gateway/tables.ts";
 import { planForwarding } from "../kernel/host_interfaces/plan_forwarding.ts";
 import { conntrackState, packetField } from "../lib/netlink/mod.ts";
 import { projectWhole } from "../manager/state/testing/projection.ts";
-import { METADATA_ADDRESSES, NOT_PUBLIC } from "../protocol/mod.ts";
+import { matcherOf, METADATA_ADDRESSES, parseRuleEnd } from "../protocol/mod.ts";
 import { Scene } from "./testing/cli_scene.ts";
 
 const [ALIBABA, AZURE, ORACLE] = ["100.100.100.200", "168.63.129.16", "192.0.0.192"];
@@ -87,10 +87,22 @@ Deno.test("pods: the setting opens a link-local metadata address", () => {
   assert.equal(guardsWith(["169.254.169.254"]).pods(packet), "accept");
 });
 
-Deno.test("outside:public has no metadata address", () => {
+Deno.test("outside:public has no metadata service, but has Azure's name server", () => {
+  const [from, to] = ["any", "outside:public"].map((end) => parseRuleEnd(end));
+  const party = (address, isOutside) => ({
+    address: IpAddress.parse(address),
+    names: [],
+    isOutside,
+  });
+  const isPublic = (address, port) =>
+    matcherOf({ from, to, protocol: "any", ports: [] })(
+      { protocol: "tcp", port },
+      party("10.64.0.2", false),
+      party(address, true),
+    );
+  assert.ok(isPublic(AZURE, 53));
   for (const address of [...METADATA_ADDRESSES, "64:ff9b::a9fe:a9fe", "64:ff9b::a83f:8110"]) {
-    const covering = NOT_PUBLIC.filter((one) => Cidr.parse(one).contains(IpAddress.parse(address)));
-    assert.equal(covering.length, 1, address);
+    assert.equal(isPublic(address, 80), false, address);
   }
 });
 

@@ -1,5 +1,9 @@
 import { Cidr, IpAddress } from "../base/mod.ts";
-import { metadataPrefixes } from "./border/cloud_metadata.ts";
+import {
+  metadataPrefixes,
+  type MetadataService,
+  metadataServices,
+} from "./border/cloud_metadata.ts";
 
 /** RFC 1918, RFC 6598, RFC 4193, loopback and link-local addresses. */
 const PRIVATE: readonly string[] = [
@@ -19,10 +23,15 @@ const NOT_INTERNET: readonly string[] = [
   ...["0.0.0.0/8", "192.0.0.0/24", "198.18.0.0/15", "224.0.0.0/3", "64:ff9b:1::/48", "ff00::/8"],
 ];
 
+/** The addresses of which `outside:public` leaves out only some TCP ports. */
+export const NOT_PUBLIC_PORTS: readonly MetadataService[] = metadataServices().blocked
+  .filter(({ tcpPorts }) => tcpPorts !== undefined);
+
 /** What `outside:public` leaves out on every host. Each prefix costs a rule, so none lies inside another. */
 export const NOT_PUBLIC: readonly string[] = [
   ...NOT_INTERNET,
-  ...without(metadataPrefixes(), NOT_INTERNET.map((one) => Cidr.parse(one))),
+  ...without(metadataPrefixes(), NOT_INTERNET.map((one) => Cidr.parse(one)))
+    .filter((prefix) => !NOT_PUBLIC_PORTS.some(({ address }) => prefix.startsWith(`${address}/`))),
 ];
 
 function without(prefixes: readonly string[], covering: readonly Cidr[]): readonly string[] {

@@ -80,7 +80,7 @@ export {
   parseRecordName,
   parseRecordTarget,
 } from "./records/syntax.ts";
-export { NOT_PUBLIC, scopeOf } from "./address_scope.ts";
+export { NOT_PUBLIC, NOT_PUBLIC_PORTS, scopeOf } from "./address_scope.ts";
 export { Level, OWN_LEVEL, UNNAMED_LEVEL } from "./levels.ts";
 export { isDialable, isManagerList } from "./manager_list.ts";
 export {

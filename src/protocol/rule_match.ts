@@ -1,7 +1,7 @@
 /** Whether a rule fits a connection. The kernel decides that by itself: this is for telling people. */
 import { Cidr, type Id, type IpAddress } from "../base/mod.ts";
 import type { RuleEnd, RuleTerms } from "../model/mod.ts";
-import { NOT_PUBLIC } from "./address_scope.ts";
+import { NOT_PUBLIC, NOT_PUBLIC_PORTS } from "./address_scope.ts";
 import { coversName, PUBLIC, UNKNOWN_ADDRESS } from "./border/ends.ts";
 
 /** One end of a connection, as rules see it. */
@@ -31,8 +31,12 @@ export function matcherOf(rule: Omit<RuleTerms, "trusted">): RuleMatcher {
   const hasPort = (port: number | null) =>
     rule.ports.length === 0 ||
     (port !== null && rule.ports.some(({ first, last }) => first <= port && port <= last));
+  const excluded = rule.to.kind === "outside" && rule.to.name === PUBLIC ? NOT_PUBLIC_PORTS : [];
   return ({ protocol, port }, from, to) =>
     isFrom(from) && isTo(to) && hasPort(port) &&
+    !excluded.some(({ address, tcpPorts = [] }) =>
+      protocol === "tcp" && address === `${to.address}` && tcpPorts.some((one) => one === port)
+    ) &&
     (rule.protocol === "any" || rule.protocol === protocol);
 }
 

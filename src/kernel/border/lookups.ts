@@ -18,6 +18,7 @@ import { Cidr, type Id, type IpAddress, type IpFamily } from "../../base/mod.ts"
 import {
   conntrackStatus,
   conntrackTuple,
+  IPPROTO,
   netmask,
   type NftChain,
   type NftElement,
@@ -30,7 +31,13 @@ import {
   packetField,
 } from "../../lib/netlink/mod.ts";
 import type { BorderDirection } from "../../model/mod.ts";
-import { BORDER_DIRECTIONS, coversName, NOT_PUBLIC, PUBLIC } from "../../protocol/mod.ts";
+import {
+  BORDER_DIRECTIONS,
+  coversName,
+  NOT_PUBLIC,
+  NOT_PUBLIC_PORTS,
+  PUBLIC,
+} from "../../protocol/mod.ts";
 import { Numbers, serviceFieldsOf, type ServiceMap, servicesOf } from "../rules/mod.ts";
 import type { BorderPolicy, DesiredBorder, GuardedWorkload, Permit } from "../round/mod.ts";
 
@@ -169,6 +176,13 @@ export class BorderLookups {
         ...direction === "ingress" ? proxies.map(skip) : [],
         ...prefixes.flatMap(allow),
         ...internet.length === 0 ? [] : [...NOT_PUBLIC.map(Cidr.parse), ...lans].map(skip),
+        ...(internet.length === 0 ? [] : NOT_PUBLIC_PORTS).flatMap(({ address, tcpPorts = [] }) =>
+          tcpPorts.map((is): NftRule => [
+            { field: packetField.l4proto, is: IPPROTO.tcp },
+            { field: ENDS[direction].port, is },
+            ...skip(Cidr.parse(`${address}/${address.includes(":") ? 128 : 32}`)),
+          ])
+        ),
         ...internet.flatMap(allow),
       ],
     }, {

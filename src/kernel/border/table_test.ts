@@ -12,6 +12,7 @@ import { planBorderTable } from "./table.ts";
 Deno.test("a host's ruleset with every kind of rule at the border can be saved and loaded again", async () => {
   const permits = [
     "any",
+    "public",
     "0.0.0.0/0",
     "192.0.2.0/24",
     "192.0.2.1",
