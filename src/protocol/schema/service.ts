@@ -268,7 +268,7 @@ export const portReport: z.ZodType<PortReport> = named(
       listOf(
         shape({
           index: [wholeNumber, "Index of the port in the leader's request."],
-          holder: [z.string().max(MAX_HOLDER_LENGTH), "The programs that use the port."],
+          holder: [lineOfText(0, MAX_HOLDER_LENGTH), "The programs that use the port."],
         }),
         0,
         MAX_SERVICE_ITEMS,
