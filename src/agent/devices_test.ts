@@ -229,7 +229,8 @@ Deno.test("a move stores the blocks of the old host, until the devices are renew
   assert.equal(await stateOf(""), "expired");
   assert.equal(JSON.parse(await scene.must("device inspect pos alice --json")).state, "blocked");
   assert.match((await scene.run("device enable pos --port 443")).stderr, /stale files: bob\./);
-  await scene.must("device renew pos alice");
+  assert.equal((await scene.ask("GET", "/v1/networks/pos")).json.devices.expiredCount, 0);
+  assert.match((await scene.run("device renew pos alice")).stderr, /alice was blocked, and now/);
   assert.deepEqual(admitted(), ["alice", "bob"]);
 });
 

@@ -98,7 +98,7 @@ const renew = clusterRoute({
       warnings.push(
         `${name} has expired. To extend its access, run: agent device renew ${network.name} ${name}`,
       );
-    } else if (ended?.reason === "blocked" && publicKey !== undefined) {
+    } else if (ended?.reason === "blocked") {
       warnings.push(`${name} was blocked, and now has access again.`);
     }
     return { body: { ...view, warnings } };

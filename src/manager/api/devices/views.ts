@@ -66,7 +66,7 @@ export class DeviceViews {
 
   summary(): NonNullable<NetworkView["devices"]> {
     const { gateway: { range, port }, size: count } = this.devices;
-    const expiredCount = this.devices.all().filter((one) => this.#stateOf(one) !== "active").length;
+    const expiredCount = this.devices.all().filter((one) => this.#isExpired(one)).length;
     return {
       nodeId: this.host?.id ?? null,
       range,
@@ -130,12 +130,16 @@ export class DeviceViews {
 
   /** The API promises a status with `blocked`. Without one, a stored block is reported as `expired`. */
   #stateOf(device: StoredDevice, status?: DeviceStatus): DeviceView["state"] {
+    if (this.#isExpired(device)) return "expired";
+    if (device.ended === undefined) return status?.isBlocked ? "blocked" : "active";
+    return status === undefined ? "expired" : "blocked";
+  }
+
+  /** A suspension by a recovery counts as an expiry, but a block does not. */
+  #isExpired(device: StoredDevice): boolean {
     const { expiresAtMs, ended } = device;
-    if (expiresAtMs <= this.#view.stateTimeMs() || isPastDeadline(device, this.#view.state.now)) {
-      return "expired";
-    }
-    if (ended === undefined) return status?.isBlocked ? "blocked" : "active";
-    return ended.reason === "blocked" && status !== undefined ? "blocked" : "expired";
+    return (ended !== undefined && ended.reason !== "blocked") ||
+      expiresAtMs <= this.#view.stateTimeMs() || isPastDeadline(device, this.#view.state.now);
   }
 
   #profile(): DeviceProfile {
