@@ -201,3 +201,23 @@ Deno.test("an extension under a clock that is ahead lasts no longer than was ask
   const corrected = { timeMs: timeMs + 20 * DAY_MS, steadyMs: steadyMs + 20 * DAY_MS };
   assert.equal(operatorRemainingMs(state.operators.get(id), corrected), 10 * DAY_MS);
 });
+
+Deno.test("a short extension of an old login raises no alarm, but that of an image's token does", async () => {
+  await using scene = new Years();
+  await scene.operator("guest", 1);
+  const id = await scene.token({ ...IMAGE, lifetimeMs: 30 * DAY_MS });
+  await scene.pass(40);
+  await scene.must("operator extend guest");
+  await scene.must(`token extend ${id} --lifetime 3d`);
+  assert.deepEqual(await scene.titles(), [`The join token ${id} expires in 3 days`]);
+});
+
+Deno.test("the advice for an operator and then for that operator's token succeeds", async () => {
+  await using scene = new Years();
+  const id = await scene.token(IMAGE, await scene.operator("alice"));
+  await scene.pass(85);
+  await scene.must("operator extend alice");
+  scene.control.nowMs += 10_000;
+  await scene.must(`token extend ${id}`);
+  assert.deepEqual([await scene.daysLeft(id), await scene.titles()], [90, []]);
+});

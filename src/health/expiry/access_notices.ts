@@ -22,7 +22,7 @@ export function watchedOperators({ operators = [] }: Observation): readonly Oper
 /** The tokens whose end is announced. An ordinary one has done its job when it is used up. */
 export function watchedTokens({ tokens = [] }: Observation): readonly TokenView[] {
   return tokens.filter((one) =>
-    isLongLived(one) && !one.dead &&
+    isLongLivedToken(one) && !one.dead &&
     (one.usesLeft > 0 || (isInImages(one) && one.usesGranted !== 1))
   );
 }
@@ -52,13 +52,22 @@ export function* accessNotices(observation: Observation): Iterable<Notice> {
       yield say.tokenRunsOut(id, usesLeft, granted);
     }
   }
-  for (const token of tokens.filter((one) => one.dead && isInImages(one) && isLongLived(one))) {
+  for (
+    const token of tokens.filter((one) => one.dead && isInImages(one) && isLongLivedToken(one))
+  ) {
     if (token.usesLeft > 0 && Date.parse(token.expiresAt) > nowMs) yield say.tokenRevoked(token.id);
   }
 }
 
-function isLongLived({ createdAt, expiresAt }: Dated): boolean {
-  return Date.parse(expiresAt) - Date.parse(createdAt) > SHORT_LIVED_MS;
+/** Only the last lifetime counts. A guest who is let in for another day is still meant to expire. */
+function isLongLived({ createdAt, extendedAt, expiresAt }: Dated): boolean {
+  return Date.parse(expiresAt) - Date.parse(extendedAt ?? createdAt) > SHORT_LIVED_MS;
+}
+
+/** Images keep their token, however short its last extension was. */
+function isLongLivedToken(token: TokenView): boolean {
+  const { createdAt, expiresAt } = token;
+  return isLongLived(isInImages(token) ? { createdAt, expiresAt } : token);
 }
 
 /** Whether hosts join with it unattended, so that nobody would see a refusal. */

@@ -132,7 +132,8 @@ function withinRights(tables: Tables, token: Token, wantedMs: number): number {
   if (token.operatorId === undefined) return wantedMs;
   const operator = findOperator(tables, token.operatorId);
   const limitMs = operatorRemainingMs(operator, tables.now);
-  if (wantedMs <= limitMs) return wantedMs;
+  // Moments after the operator was extended, the same duration is slightly too long.
+  if (wantedMs <= limitMs + SAME_END_MS && limitMs > 0) return Math.min(wantedMs, limitMs);
   if (limitMs > Math.max(0, remainingMs(token, tables.now)) + SAME_END_MS) return limitMs;
   reject(
     "token-expired",
