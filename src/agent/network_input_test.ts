@@ -171,3 +171,27 @@ Deno.test("each way to grow warns about routed LANs, broadcasts and prefix rules
     assert.doesNotMatch((await scene.run(line, file)).stderr, /LAN|broadcast/);
   }
 });
+
+Deno.test("inspect and the doctor name the hosts that hold up a lower MTU", async () => {
+  await using scene = new Scene();
+  await scene.must("network create shop");
+  for (const node of ["host2", "host3"]) {
+    await scene.ask("POST", "/v1/networks/shop/endpoints", { body: { node } });
+  }
+  const titles = async () =>
+    [...networkNotices((await scene.ask("GET", "/v1/networks/shop")).json)].map(({ title }) =>
+      title
+    );
+  assert.doesNotMatch((await scene.run("network update shop --mtu 5")).stderr, /new MTU/);
+  // The underlay carries less than this, so no interface changes.
+  await scene.must("network update shop --mtu 9000");
+  assert.deepEqual(await titles(), []);
+  assert.match((await scene.run("network update shop --mtu 1400")).stderr, /new MTU/);
+  assert.match((await titles()).join(), /^The lower MTU of shop is waiting for .*host3$/);
+  assert.match(
+    await scene.must("network inspect shop"),
+    /Interface MTU +1450, waiting for .*host3/,
+  );
+  await scene.must("network update shop --mtu 1450");
+  assert.deepEqual(await titles(), []);
+});

@@ -18,7 +18,7 @@ export function formatSwitchover(
 
 /** What a network as a whole needs of a person. */
 export function* networkNotices(network: NetworkView): Iterable<Notice> {
-  const { name, addresses, kubernetes, switchover, encrypted } = network;
+  const { name, addresses, kubernetes, switchover, encrypted, mtuReduction } = network;
   if (switchover !== undefined) {
     const isTest = switchover.step === "test";
     yield {
@@ -32,6 +32,18 @@ export function* networkNotices(network: NetworkView): Iterable<Notice> {
           "to the leader. If it is permanently gone, remove it."
         : adviceFor(name, switchover),
       command: `agent network ${isTest ? "check" : "inspect"} ${name}`,
+    };
+  }
+  if (mtuReduction !== undefined) {
+    const { formerMtuBytes, waitsFor } = mtuReduction;
+    yield {
+      subject: "workloads",
+      tone: "warn",
+      title: `The lower MTU of ${name} is waiting for ${listed(waitsFor)}`,
+      text: `Routes already use it, but interfaces keep an MTU of ${formerMtuBytes} while a host ` +
+        "is down, or is unable to set up one of its networks or workloads. Remove any host that " +
+        "is permanently gone.",
+      command: `agent network inspect ${name}`,
     };
   }
   // A pod network cannot grow, and has a notice of its own.

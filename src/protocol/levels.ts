@@ -128,6 +128,10 @@ export const Level = {
    *
    * - A network remembers the sets that list it, and can be exclusive to one.
    * - A device has a deadline in steady time, and the cluster stores the end of its access. A renewal can keep its expiry.
+   * - Operators and tokens can be extended. A long-lived token remembers its granted uses, and is kept for a year after it expires.
+   * - A host reuses its kept endpoints early on a crowded network that allows spokes.
+   * - A lower MTU reaches interfaces only once all hosts have confirmed it.
+   * - A host reports the version to which a withdrawal would return it.
    * - A command can list prefixes that an automatic subnet or device range avoids.
    * - The cluster has the setting `openMetadata`.
    * - The leader can ask a host whether ports are in use.

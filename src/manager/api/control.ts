@@ -219,6 +219,8 @@ export interface View {
   waiting(): readonly WaitingHost[];
   /** The hosts that hold up the switchover of a network. */
   waitsFor(network: { readonly id: Id }): readonly Id[];
+  /** The hosts that have not confirmed a network's lower MTU. */
+  mtuWaitsFor(networkId: Id): readonly Id[];
   /** The hosts of a rollout, which need not have begun. */
   rolloutHosts(rollout: NewRollout): readonly RolloutHost[];
   /** What a node says about upgrades; null: it has no release key; undefined: it has not reported to this leader. */

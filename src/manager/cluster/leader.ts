@@ -400,6 +400,7 @@ export class Leader implements LeaderControl {
       faults: (networkId) => this.#checks.faults.of(networkId),
       waiting: () => this.#admission.waiting(),
       waitsFor: (network) => this.#switchovers.waitsFor(network),
+      mtuWaitsFor: (networkId) => this.#mtuReductions.waitsFor(networkId),
       rolloutHosts: (rollout) => this.#rollouts.hostsOf(rollout),
       upgrade: (nodeId) => this.#rollouts.saidBy(nodeId),
       traffic: () => this.#traffic.ask(this.#log.state),

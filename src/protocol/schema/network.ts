@@ -354,6 +354,13 @@ export const networkView = named(
       wholeNumber.optional(),
       "The network's current MTU. Omitted if no host is on the network, and in responses to a `POST`.",
     ],
+    mtuReduction: [
+      shape({
+        formerMtuBytes: [wholeNumber, "The MTU that interfaces keep in the meantime."],
+        waitsFor: [z.array(z.string()), "Names of the hosts that have not confirmed the new MTU."],
+      }).optional(),
+      "Present only in responses to a `GET`, while a lower MTU applies only to routes.",
+    ],
     allowedNodes: [allowedNodes, "Nodes that may attach."],
     unguardedNodes: [ids, UNGUARDED],
     internal: [

@@ -370,6 +370,7 @@ function presentViewOf(network: Network, view: View): NetworkView {
   const serviceCount = view.state.services(network.id).length;
   const ruleCount = view.state.rules(network.id).length;
   const addresses = view.state.addressShortageOf(network);
+  const mtuReduction = mtuReductionOf(network, view);
   const recordsIgnoredBy = network.records ? hostsIgnoringRecords(view.state, network) : [];
   return {
     ...liveViewOf(network, view),
@@ -379,8 +380,21 @@ function presentViewOf(network: Network, view: View): NetworkView {
     ...(serviceCount > 0 && { serviceCount }),
     ...(ruleCount > 0 && { ruleCount }),
     ...(addresses && { addresses }),
+    ...(mtuReduction && { mtuReduction }),
     ...(recordsIgnoredBy.length > 0 && { recordsIgnoredBy }),
   };
+}
+
+/** A reduction that stays above what the underlay carries changes no interface, and is not shown. */
+function mtuReductionOf(network: Network, view: View): NetworkView["mtuReduction"] {
+  if (network.mtuReduction === undefined) return undefined;
+  const { state } = view;
+  const former = { ...network, mtuBytes: network.mtuReduction.formerMtuBytes };
+  const formerMtuBytes = state.mtuBytesOf(former) ?? 0;
+  if (formerMtuBytes <= (state.mtuBytesOf(network) ?? 0)) return undefined;
+  const waitsFor = view.mtuWaitsFor(network.id)
+    .flatMap((id) => state.nodes.get(id)?.facts.hostname ?? []).sort();
+  return waitsFor.length === 0 ? undefined : { formerMtuBytes, waitsFor };
 }
 
 function liveViewOf(network: Network, view: View): NetworkView {

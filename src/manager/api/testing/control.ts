@@ -236,6 +236,7 @@ export class TestControl implements Control, LeaderControl {
       waiting: () => this.waiting,
       rolloutHosts: () => [],
       waitsFor: () => [],
+      mtuWaitsFor: () => [...this.state.nodes.keys()].filter((id) => !this.alive.get(id)?.alive),
       upgrade: () => null,
       faultsOfNode: () => [],
       uncheckedOf: () => undefined,

@@ -42,6 +42,16 @@ export class MtuReductions {
     if (this.#isNeeded) this.#task.later(COLLECT_MS);
   }
 
+  /** The hosts that have not confirmed a network's lower MTU. */
+  waitsFor(networkId: Id): readonly Id[] {
+    for (const [{ id, mtuReduction }, hosts] of this.#log.state.mtuReductions()) {
+      if (id !== networkId) continue;
+      const revision = mtuReduction?.revision ?? 0;
+      return [...hosts.keys()].filter((nodeId) => this.#confirmations.of(nodeId) < revision);
+    }
+    return [];
+  }
+
   forget(nodeId: Id): void {
     this.#confirmations.forget(nodeId);
   }

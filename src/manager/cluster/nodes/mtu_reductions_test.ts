@@ -32,6 +32,7 @@ function scene(level = 14) {
     id,
     settle,
     update: (body) => talk.apply({ kind: "network.update", body: { id, ...body } }),
+    waitsFor: () => leader.waitsFor(id),
     changed: () => leader.changed(),
     newLeader() {
       leader.close();
@@ -83,9 +84,10 @@ Deno.test("a further change needs new confirmations, and keeps the largest size 
 });
 
 Deno.test("the removal of a lagging host ends the wait", async () => {
-  const { talk, update, confirm, changed, settle, sizes } = scene();
+  const { talk, update, confirm, changed, settle, sizes, waitsFor } = scene();
   update({ mtuBytes: 1400 });
   await confirm("host1");
+  assert.deepEqual(waitsFor(), [talk.id("host2")]);
   sayAll(talk, "remove host2");
   changed();
   await settle();

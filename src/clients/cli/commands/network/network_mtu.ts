@@ -2,17 +2,14 @@ import { listed } from "../../../../health/mod.ts";
 import { Level } from "../../../../protocol/mod.ts";
 import type { NetworkView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
-import type { Ports } from "../../ports.ts";
-import { note } from "../../print.ts";
 
-/** Says what a lower MTU means while hosts are unreachable. @param network before the change */
-export async function warnOfLowerMtu(
-  ports: Ports,
+/** What a lower MTU means while hosts are unreachable; otherwise null. @param network before the change */
+export async function lowerMtuWarning(
   agent: AgentClient,
   { id, name, effectiveMtuBytes = 0 }: NetworkView,
   mtuBytes: number,
-): Promise<void> {
-  if (mtuBytes >= effectiveMtuBytes) return;
+): Promise<string | null> {
+  if (mtuBytes >= effectiveMtuBytes) return null;
   const [{ level = 0 }, nodes, endpoints] = await Promise.all([
     agent.cluster(),
     agent.nodes(),
@@ -21,17 +18,14 @@ export async function warnOfLowerMtu(
   const ids = new Set(endpoints.map(({ nodeId }) => nodeId));
   const hosts = nodes.filter((node) => ids.has(node.id));
   const away = hosts.filter(({ alive }) => !alive).map(({ hostname }) => hostname).sort();
-  if (away.length === 0) return;
+  if (away.length === 0) return null;
   // An older host lowers its links at once.
   const isPhased = level >= Level.tenants &&
     hosts.every(({ alive, featureLevel }) => !alive || featureLevel >= Level.unattended);
   const cause = `${listed(away)} ${away.length === 1 ? "is" : "are"} unreachable`;
-  note(
-    ports,
-    isPhased
-      ? `${cause}. Routes on ${name} get the new MTU now, but interfaces keep the old one until ` +
-        "every host has reconnected or been removed."
-      : `Warning: ${cause} and will keep sending packets of the old size. Open connections on ` +
-        `${name} may hang until every host has reconnected.`,
-  );
+  return isPhased
+    ? `${cause}. Routes on ${name} get the new MTU now, but interfaces keep the old one until ` +
+      "every host has reconnected or been removed."
+    : `Warning: ${cause} and will keep sending packets of the old size. Open connections on ` +
+      `${name} may hang until every host has reconnected.`;
 }

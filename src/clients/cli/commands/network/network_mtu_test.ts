@@ -1,10 +1,8 @@
 import assert from "node:assert/strict";
-import { portsOf } from "../../testing/machine.ts";
-import { warnOfLowerMtu } from "./network_mtu.ts";
+import { lowerMtuWarning } from "./network_mtu.ts";
 
 /** host2 is on the network, and host3 is not. */
 async function noteOf({ level = 14, mtuBytes = 1400, alive = false }) {
-  const { ports, said } = portsOf({});
   const nodes = [true, alive, false]
     .map((alive, at) => ({ id: at + 1, hostname: `host${at + 1}`, alive, featureLevel: level }));
   const agent = {
@@ -12,8 +10,7 @@ async function noteOf({ level = 14, mtuBytes = 1400, alive = false }) {
     nodes: () => nodes,
     endpoints: () => [{ nodeId: 1 }, { nodeId: 2 }],
   };
-  await warnOfLowerMtu(ports, agent, { name: "mail", effectiveMtuBytes: 1416 }, mtuBytes);
-  return said.stderr;
+  return await lowerMtuWarning(agent, { name: "mail", effectiveMtuBytes: 1416 }, mtuBytes) ?? "";
 }
 
 Deno.test("a lower MTU names the network's unreachable hosts, and warns if the cluster cannot wait for them", async () => {

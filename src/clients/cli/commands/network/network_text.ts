@@ -31,6 +31,9 @@ export function formatNetwork(network: NetworkView, names: Names, columns?: numb
       : [["Pod range", kubernetes.podRange], ["Service range", kubernetes.serviceRange]] as const),
     ["VNI", String(vni)],
     ["MTU", formatMtu(network)],
+    ...(network.mtuReduction
+      ? [["Interface MTU", formatReduction(network.mtuReduction)] as const]
+      : []),
     ["Internal", internal ? "yes" : "no"],
     ...(multicast === undefined ? [] : [
       [
@@ -89,6 +92,12 @@ function formatMtu({ mtuBytes, effectiveMtuBytes: bytes }: NetworkView): string 
   const carried = "the maximum for the underlay";
   if (bytes === undefined || bytes === mtuBytes) return `${mtuBytes ?? carried}`;
   return mtuBytes === null ? `${bytes}, ${carried}` : `${bytes}, although ${mtuBytes} was chosen`;
+}
+
+function formatReduction(
+  { formerMtuBytes, waitsFor }: NonNullable<NetworkView["mtuReduction"]>,
+): string {
+  return `${formerMtuBytes}, waiting for ${waitsFor.join(", ")}`;
 }
 
 function formatEpochs({ epochs }: EncryptionView, names: Names): string {

@@ -22,7 +22,7 @@ import { namesOf } from "./endpoint_rows.ts";
 import { noteNothingToCancel, untilSwitchoverEnds, warnOfSwitchover } from "./network_encrypt.ts";
 import { extensionOptions, extensionsOf } from "./network_extensions.ts";
 import { warnOfGrowth } from "./network_growth.ts";
-import { warnOfLowerMtu } from "./network_mtu.ts";
+import { lowerMtuWarning } from "./network_mtu.ts";
 import { formatNetwork } from "./network_text.ts";
 import { warnOfRules } from "./rule.ts";
 
@@ -162,9 +162,9 @@ export const update = command("update", {
     const agent = await clusterClient(ports, runDir);
     if (encrypted) await warnOfSwitchover(ports, agent, await agent.network(options.network));
     if (cancelEncryption) noteNothingToCancel(ports, await agent.network(options.network));
-    if (typeof mtuBytes === "number") {
-      await warnOfLowerMtu(ports, agent, await agent.network(options.network), mtuBytes);
-    }
+    const mtuWarning = typeof mtuBytes === "number"
+      ? await lowerMtuWarning(agent, await agent.network(options.network), mtuBytes)
+      : null;
     for (const host of giveUp) note(ports, formatSkipWarning(host));
     const changed = await repeatOnConflict(async () => {
       const before = await agent.network(options.network);
@@ -190,6 +190,7 @@ export const update = command("update", {
         { force },
       );
     });
+    if (mtuWarning !== null) note(ports, mtuWarning);
     const wanted = cancelEncryption ? "plain" : "encrypted";
     const view = wait ? await untilSwitchoverEnds(ports, agent, changed, wanted) : changed;
     const nodes = format === "json" ? [] : await agent.nodes();
