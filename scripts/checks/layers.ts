@@ -80,7 +80,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "kernel/border":
     "kernel/access kernel/filters kernel/gateway kernel/host_namespace kernel/networks kernel/round kernel/rules protocol lib/netlink",
   "kernel/limits":
-    "kernel/access kernel/filters kernel/gateway kernel/networks kernel/round lib/netlink",
+    "kernel/access kernel/filters kernel/gateway kernel/networks kernel/round kernel/rules protocol lib/netlink",
   "kernel/devices":
     "kernel/access kernel/host_namespace kernel/networks kernel/round kernel/rules protocol lib/esp lib/netlink lib/wireguard",
   "kernel/build":

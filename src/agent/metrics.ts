@@ -6,7 +6,8 @@ import { systemClock } from "../lib/sys/mod.ts";
 import type { Attachment, HostStatus, Projection } from "../model/mod.ts";
 
 /** What the running agent knows at one moment. */
-export interface MetricsInput extends Pick<Measurements, "reconciler" | "refusedFrames" | "api"> {
+export interface MetricsInput
+  extends Pick<Measurements, "reconciler" | "refusedFrames" | "limitedConnections" | "api"> {
   readonly machine: Host;
   readonly status: HostStatus;
   readonly attachments: readonly Attachment[];
@@ -17,7 +18,7 @@ export interface MetricsInput extends Pick<Measurements, "reconciler" | "refused
 
 /** Measures the rest, and returns all metrics as text. */
 export async function measure(input: MetricsInput): Promise<string> {
-  const { status: host, attachments, reconciler, refusedFrames, api } = input;
+  const { status: host, attachments, reconciler, refusedFrames, limitedConnections, api } = input;
   // The leader looks at the cluster as `agent doctor` does, so both count the same notices.
   const cluster = host.manager?.role === "leader" ? await observeSocket(input.runDir) : {};
   const { user, system } = process.cpuUsage();
@@ -26,6 +27,7 @@ export async function measure(input: MetricsInput): Promise<string> {
     traffic: await trafficOf(input),
     reconciler,
     refusedFrames,
+    limitedConnections,
     api,
     process: {
       cpuSeconds: (user + system) / 1e6,

@@ -60,6 +60,7 @@ import {
 } from "../host/underlay/mod.ts";
 import { fileFaults } from "../host/service/mod.ts";
 import {
+  deleteLimitsIfDowngraded,
   deleteTunnelsIfDowngraded,
   fallbackOf,
   type Upgrades,
@@ -354,6 +355,7 @@ export async function startHost(
     tracer,
     overlay,
     { close: () => deleteTunnelsIfDowngraded(overlay.devices, logger) },
+    { close: () => deleteLimitsIfDowngraded(overlay.limits, logger) },
     heapRest,
     watcher,
   ], (source) => agent.addFaults(source));
@@ -386,6 +388,7 @@ export async function startHost(
       projection: agent.projection(),
       reconciler: overlay.stats,
       refusedFrames: overlay.refusedFrames,
+      limitedConnections: overlay.limits.refused,
       runDir: options.runDir,
     }),
     close: () => parts.close(),

@@ -8,6 +8,7 @@ import { faultNotices } from "./fault_notices.ts";
 import { packetNotices } from "./host_notices.ts";
 import { networkNotices } from "./network_notices.ts";
 import type { Notice, Observation } from "./notice.ts";
+import { connectionLimitNotices } from "./connection_limit_notices.ts";
 import { contestedNotices } from "./place_notices.ts";
 import { withoutSsh } from "./remote_advice.ts";
 import { routeNotices } from "./route_notices.ts";
@@ -49,6 +50,7 @@ export function* clusterNotices(observation: Observation): Iterable<Notice> {
   yield* deviceNotices(observation);
   yield* serviceNotices(observation);
   yield* recordNotices(observation);
+  yield* connectionLimitNotices(observation);
   yield* observation.nodes?.flatMap(contestedNotices) ?? [];
   yield* ruleNotices(observation);
   yield* keyNotices(observation);

@@ -10,7 +10,7 @@
  * 5. `policy` is all that a workload's first packet must meet: rules, balancers, small tables, names, the border and the devices' tunnels.
  *    Rules come before the balancers, whose frames they let pass.
  * 6. `workloads` get their interfaces, unless a table above was refused. The host's own then get their routes.
- * 7. `gateway` is the way out and in. Its routes need the workloads' addresses.
+ * 7. `gateway` is the way out and in. Its routes need the workloads' addresses, and the connection limits need its namespace.
  */
 import { type Clock, Slicer } from "../base/mod.ts";
 import type { Host } from "./access/mod.ts";
@@ -30,7 +30,7 @@ import { HostGateway } from "./gateway/mod.ts";
 import { HostInterfacePart } from "./host_interfaces/mod.ts";
 import { HostNamespace } from "./host_namespace/mod.ts";
 import { HostIpsec, type KeyRing } from "./ipsec/mod.ts";
-import { ConnectionUsers } from "./limits/mod.ts";
+import { ConnectionUsers, LimitsPart } from "./limits/mod.ts";
 import {
   DropPart,
   EndpointPart,
@@ -89,6 +89,7 @@ export class HostKernel {
   readonly subnets: Pick<SubnetPart, "hide" | "guard">;
   readonly subnets6: Pick<SubnetPart, "guard">;
   readonly refusals: Pick<RefusalPart, "counts">;
+  readonly limits: Pick<LimitsPart, "refused" | "deleteTables">;
   readonly connectionUsers: Pick<ConnectionUsers, "findLargest">;
   readonly devices: Pick<
     LazyDevicePart,
@@ -203,6 +204,7 @@ export class HostKernel {
       clock,
     });
     const users = this.connectionUsers = new ConnectionUsers(host, clock, dockerSenders);
+    const limits = this.limits = new LimitsPart({ ...ofHost, clock, docker: dockerSenders });
     const phases: Phases = {
       support: [support],
       hostGuards: [
@@ -246,7 +248,7 @@ export class HostKernel {
         interfaces,
         new DropPart({ host, clock, tablesOf: (name) => sandboxes.get(name)?.portTables }),
       ],
-      gateway: [new GatewayPart(gateway, border), users],
+      gateway: [new GatewayPart(gateway, border), limits, users],
     };
     this.#parts = PHASES.flatMap((phase) => phases[phase]);
   }

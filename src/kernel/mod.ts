@@ -82,7 +82,7 @@ export {
 export { deleteUnguardedLinks } from "./host_interfaces/mod.ts";
 export { deletePodBridge, type PodBridge, readPodBridge, setPodBridgeMtu } from "./pod_bridge.ts";
 export { findPolicyProgram } from "./policy_programs.ts";
-export type { EgressPlace, LargestUser } from "./limits/mod.ts";
+export type { EgressPlace, LargestUser, LimitedConnections } from "./limits/mod.ts";
 export { BlockedPeers } from "./blocked_peers.ts";
 export { findPrefixUses } from "./prefix_uses.ts";
 export { Reconciler, type ReconcilerOptions } from "./reconciler.ts";

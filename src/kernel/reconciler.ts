@@ -126,6 +126,11 @@ export class Reconciler {
     return this.#kernel.refusals.counts;
   }
 
+  /** The connection limits of the networks. */
+  get limits(): HostKernel["limits"] {
+    return this.#kernel.limits;
+  }
+
   /** Finds out who fills a connection table. */
   get connectionUsers(): HostKernel["connectionUsers"] {
     return this.#kernel.connectionUsers;

@@ -180,6 +180,10 @@ export interface FaultArguments {
   "connection-table-filling": "share";
   /** The network that is the subject has opened that share of the connections in a table that is filling. */
   "connection-table-user": "workload" | "share" | "capacity";
+  /** A limit of the network that is the subject has lately refused connections. */
+  "connection-limit-reached": "option" | "limit";
+  /** The kernel has rejected the rules for a limit of that network. */
+  "connection-limit-unenforced": "option" | "reason";
   /** The table for the rules of the network that is the subject is nearly full. */
   "rules-table-filling": "share";
   /** The workload that is the subject is on a network that denies egress, and on one that does not. */

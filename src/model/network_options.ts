@@ -6,8 +6,19 @@ import type { DnsRecord } from "./records/record.ts";
 import type { KubernetesRanges, NetworkRoute } from "./routes.ts";
 import type { BorderActions, DefaultAction, RuleTerms } from "./rules.ts";
 
+/** Limits on the connections that a network's workloads open to the outside. Each host counts for itself. */
+export interface ConnectionLimits {
+  /** Maximum number of open ones. Absent: any. */
+  readonly maxConnections?: number;
+  /** Maximum number of new ones per second. Absent: any. */
+  readonly maxConnectionRate?: number;
+}
+
+/** One of these limits. */
+export type ConnectionLimitName = keyof ConnectionLimits;
+
 /** The options of a network that its hosts get as they are. */
-export interface ProjectedOptions extends BorderActions {
+export interface ProjectedOptions extends BorderActions, ConnectionLimits {
   /** Its IPv6 prefix, a /64. Absent: it has only IPv4. It can be added later, and then never changes. */
   readonly subnet6?: string;
   /** Absent: it carries no multicast and no broadcast. */

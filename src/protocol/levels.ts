@@ -134,6 +134,7 @@ export const Level = {
    * - A host reports the version to which a withdrawal would return it.
    * - A command can list prefixes that an automatic subnet or device range avoids.
    * - The cluster has the setting `openMetadata`.
+   * - A network can have connection limits.
    * - The leader can ask a host whether ports are in use.
    */
   tenants: 14,

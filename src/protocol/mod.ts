@@ -327,3 +327,9 @@ export {
 export { growthWarnings, labelWarnings } from "./warnings/network_warnings.ts";
 export * from "./devices/terms.ts";
 export * from "./devices/file.ts";
+export {
+  CONNECTION_LIMITS,
+  connectionLimitsOf,
+  formatConnectionLimits,
+  MAX_CONNECTION_LIMIT,
+} from "./border/connection_limits.ts";

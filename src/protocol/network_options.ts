@@ -61,6 +61,18 @@ export const NETWORK_OPTIONS: { readonly [Name in keyof NetworkOptions]-?: Netwo
   banned: { level: Level.fleets, what: "A ban", isRestriction: true, absent: [] },
   addedSubnets: { level: Level.fleets, what: "A further subnet", isRestriction: true, absent: [] },
   records: { level: Level.tenants, what: "A DNS record", isRestriction: false, absent: [] },
+  maxConnections: {
+    level: Level.tenants,
+    what: "A connection limit",
+    isRestriction: false,
+    absent: 0,
+  },
+  maxConnectionRate: {
+    level: Level.tenants,
+    what: "A connection rate limit",
+    isRestriction: false,
+    absent: 0,
+  },
 };
 
 /** Their names, in that order. */
@@ -144,5 +156,7 @@ export function settingsOf(
     banned: network.banned ?? [],
     addedSubnets: network.addedSubnets ?? [],
     records: network.records ?? [],
+    maxConnections: network.maxConnections ?? 0,
+    maxConnectionRate: network.maxConnectionRate ?? 0,
   };
 }

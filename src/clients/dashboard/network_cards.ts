@@ -1,6 +1,6 @@
 import { formatSwitchover, listed } from "../../health/mod.ts";
 import type { Attachment, DirectionVerdict, PublishedPort } from "../../model/mod.ts";
-import { borderActionsOf, restrictionsOf } from "../../protocol/mod.ts";
+import { borderActionsOf, formatConnectionLimits, restrictionsOf } from "../../protocol/mod.ts";
 import type { EndpointView, RouteView, ServiceView } from "../../protocol/schema/mod.ts";
 import { deviceRemarks } from "./device_remarks.ts";
 import { recordRemarks } from "./record_remarks.ts";
@@ -60,6 +60,7 @@ export function networkCards(
         ...Object.entries(borderActionsOf(network.view)).map(([direction, action]) =>
           `${action === "deny" ? "denies" : "counts"} ${direction}`
         ),
+        ...[formatConnectionLimits(network.view) ?? []].flat().map((limits) => `at most ${limits}`),
         ...(kubernetes === undefined ? [] : [`pods in ${kubernetes.podRange}`]),
         ...someLabels(labels),
       ],

@@ -1,6 +1,12 @@
 import { shellQuote } from "../../base/mod.ts";
+import { MAX_CONNECTION_LIMIT } from "../../protocol/mod.ts";
 import { sentence } from "../wording.ts";
 import type { FaultRows } from "./row.ts";
+
+/** How long a closed TCP connection stays in the kernel's table, by default. */
+const CLOSED_SECONDS = 120;
+/** Maximum count that a notice suggests. A higher one slows down each new connection. */
+const SUGGESTED_CONNECTIONS = 5_000;
 
 const ARP_TABLE_FULL: FaultRows["arp-table-full"] = {
   notice: ({ host, subject, ssh }) => ({
@@ -170,7 +176,31 @@ export const RESOURCE_FAULTS = {
       tone: "warn",
       title: `Network ${subject} has opened ${share} of the connections on ${host}`,
       text: `Its largest user is ${workload}. All networks share the host's ${capacity} entries. ` +
-        `If ${workload} leaks connections, restart it.`,
+        `Limit the network, then restart ${workload}: a new limit does not close or count the ` +
+        "connections that are already open.",
+      command: `agent network update ${subject} ${limitsFor(Number(capacity))}`,
+    }),
+  },
+  "connection-limit-reached": {
+    notice: ({ host, subject, option, limit }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `Network ${subject} has reached its ${option} of ${limit} on ${host}`,
+      text: "In the last 5 minutes, the host refused outbound connections from this network. " +
+        "Look for a workload that leaks connections, or raise the limit.",
+      command: `agent network update ${subject} ${option} ${
+        Math.min(2 * Number(limit), MAX_CONNECTION_LIMIT)
+      }`,
+    }),
+  },
+  "connection-limit-unenforced": {
+    notice: ({ host, subject, option, reason, ssh }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `${host} cannot enforce the ${option} of network ${subject}`,
+      text: `The kernel rejected the rules (${reason}). The network works there without this ` +
+        "limit. Install the missing kernel module, and the agent will retry.",
+      command: `${ssh}modprobe -a nft_connlimit nft_limit nft_reject_inet`,
     }),
   },
   "rules-table-filling": {
@@ -203,6 +233,14 @@ export const RESOURCE_FAULTS = {
     }),
   },
 } satisfies Partial<FaultRows>;
+
+/** Options that leave a network a quarter of a table for its open connections, and a quarter for its closed ones. */
+function limitsFor(capacity: number): string {
+  const count = Math.min(SUGGESTED_CONNECTIONS, Math.ceil(capacity / 4));
+  return `--max-connections ${count} --max-connection-rate ${
+    Math.ceil(capacity / 4 / CLOSED_SECONDS)
+  }`;
+}
 
 /** A table of neighbours, by the subject of its fault. */
 function neighbourTableOf(

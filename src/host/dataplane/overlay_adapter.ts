@@ -187,6 +187,11 @@ export class ReconciledOverlay implements Overlay {
     return this.#reconciler.refusedFrames;
   }
 
+  /** The connection limits of the networks. */
+  get limits(): Reconciler["limits"] {
+    return this.#reconciler.limits;
+  }
+
   /** Finds out who fills a connection table. */
   get connectionUsers(): Reconciler["connectionUsers"] {
     return this.#reconciler.connectionUsers;

@@ -1,5 +1,6 @@
 import { checkupOf, type Observation } from "../../health/mod.ts";
 import type { HostStatus } from "../../model/mod.ts";
+import { CONNECTION_LIMITS } from "../../protocol/mod.ts";
 import { ofAccess } from "./access_families.ts";
 import { ofDevices } from "./device_families.ts";
 import { family, type Sample } from "./exposition.ts";
@@ -18,6 +19,7 @@ export function formatMetrics(measurements: Measurements): string {
     ...ofTraffic(measurements),
     ...ofIpsec(observation.host),
     ofSenders(measurements),
+    ofLimits(measurements),
     ...ofPaths(observation.host),
     ...ofServices(observation),
     ...ofStandbys(observation),
@@ -105,6 +107,20 @@ function ofSenders({ refusedFrames }: Measurements): string {
     "refused_frames_total",
     "Frames from a peer with a source address that the peer does not own.",
     ...most.map(({ frames, networkName: network, peer }): Sample => [frames, { network, peer }]),
+  );
+}
+
+function ofLimits({ limitedConnections }: Measurements): string {
+  const most = limitedConnections.toSorted((a, b) => b.attempts - a.attempts).slice(
+    0,
+    MAX_NETWORKS,
+  );
+  return family(
+    "limited_connections_total",
+    "Outbound connection attempts that a network's limit has refused.",
+    ...most.map((
+      { attempts, networkName: network, limit },
+    ): Sample => [attempts, { network, limit: CONNECTION_LIMITS[limit].label }]),
   );
 }
 

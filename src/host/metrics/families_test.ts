@@ -49,3 +49,9 @@ Deno.test("paths have series only with several sites, and for a bounded number o
   assert(lines.includes("agent_paths_by_tcp 0"));
   assert.equal(lines.length, 7 + 2 * 32);
 });
+
+Deno.test("each connection limit has a series", () => {
+  assert.deepEqual(formatMetrics(OF_LEADER).match(/^agent_limited.*/gm), [
+    'agent_limited_connections_total{network="vault",limit="rate"} 3',
+  ]);
+});

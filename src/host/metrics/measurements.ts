@@ -1,5 +1,10 @@
 import type { Observation } from "../../health/mod.ts";
-import type { NetworkTraffic, ReconcilerStats, RefusedFrames } from "../../kernel/mod.ts";
+import type {
+  LimitedConnections,
+  NetworkTraffic,
+  ReconcilerStats,
+  RefusedFrames,
+} from "../../kernel/mod.ts";
 import type { HostStatus } from "../../model/mod.ts";
 import type { AppCounters } from "../../protocol/http/mod.ts";
 
@@ -16,6 +21,8 @@ export interface Measurements {
   readonly reconciler: ReconcilerStats;
   /** Only of the peers that have any. */
   readonly refusedFrames: readonly RefusedFrames[];
+  /** One for each connection limit of this host's networks. */
+  readonly limitedConnections: readonly LimitedConnections[];
   /** By listener: `socket`, and on a manager `control`. */
   readonly api: Readonly<Record<string, AppCounters>>;
   /** The agent's process. `startedAtMs` is in ms since 1970. */

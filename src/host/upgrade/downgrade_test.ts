@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { keepingLogger } from "../../base/testing/logger.ts";
-import { deleteTunnelsIfDowngraded } from "./downgrade.ts";
+import { deleteLimitsIfDowngraded, deleteTunnelsIfDowngraded } from "./downgrade.ts";
 
 Deno.test("a stopping agent deletes its tunnels only if the next program lacks devices", () => {
   const deleted = [];
@@ -18,4 +18,12 @@ Deno.test("a tunnel that cannot be deleted is logged, and does not prevent the s
     "0.6.0",
   );
   assert.match(JSON.stringify(lines), /Cannot delete the tunnels/);
+});
+
+Deno.test("a stopping agent deletes its connection limits only if the next program lacks them", () => {
+  const deleted = [];
+  for (const next of ["0.7.0", "0.8.0", "0.10.0", null]) {
+    deleteLimitsIfDowngraded({ deleteTables: () => deleted.push(next) }, keepingLogger([]), next);
+  }
+  assert.deepEqual(deleted, ["0.7.0"]);
 });

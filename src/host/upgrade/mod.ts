@@ -22,6 +22,6 @@
  * @module
  */
 export { fallbackOf, guarded, prepareInstall, restartIfAsked, upgradesIn } from "./assembly.ts";
-export { deleteTunnelsIfDowngraded } from "./downgrade.ts";
+export { deleteLimitsIfDowngraded, deleteTunnelsIfDowngraded } from "./downgrade.ts";
 export { judge } from "./judge.ts";
 export { Upgrades } from "./upgrades.ts";

@@ -125,6 +125,8 @@ export const HOOKS = {
     toPort: filter("output", RAW), // bridge
     stampTo: filter("postrouting", LAST, "stamp_to"), // bridge
   },
+  /** `agent_limits`, on the host and in the gateway. A connection that a filter refuses uses up no limit. */
+  limits: { forward: filter("forward", AFTER_OTHERS + 2) },
   /** `agent_docker`. It checks senders before the bridge learns from a frame, and before the border sees it. */
   docker: {
     fromPort: filter("prerouting", BEFORE_DEFRAG - 1), // bridge

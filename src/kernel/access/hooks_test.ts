@@ -23,6 +23,7 @@ const TESTED_BY = {
   "host.anchor": "src/kernel/host_namespace/nat_anchor_test.ts",
   "host.onlyBridged": "tests/integration/gateway_ipv6_test.ts",
   "host.ownSource": "src/kernel/filters/vxlan_filter_test.ts",
+  "limits.forward": "src/kernel/limits/limits_part_test.ts",
 };
 
 const BASE_CHAIN =

@@ -40,7 +40,7 @@ export type {
   WorkloadPort,
 } from "./desired.ts";
 export { isNeeded } from "./desired.ts";
-export { GATEWAY, LINK_LOCAL, TUNNEL_VNI, VERDICT_MARKS, WORKLOAD_LINK } from "./names.ts";
+export { GATEWAY, LINK_LOCAL, TUNNEL_VNI, UPLINK, VERDICT_MARKS, WORKLOAD_LINK } from "./names.ts";
 export { HAS_VERDICT } from "./rules/tunnel_rules.ts";
 export { toPorts } from "./port_maps.ts";
 export type { GatewayProblem } from "./families/pass.ts";

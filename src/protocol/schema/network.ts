@@ -2,6 +2,7 @@ import * as z from "zod";
 import type { AllowedNodes, JoinableNetwork, NetworkOptions } from "../../model/mod.ts";
 import {
   DEFAULT_KUBERNETES_RANGES,
+  MAX_CONNECTION_LIMIT,
   MAX_RULES,
   MAX_SPARES,
   MULTICAST_PACKETS_PER_SECOND,
@@ -51,6 +52,7 @@ export const allowedNodes: z.ZodType<AllowedNodes> = z.union([
 const { usual, least, most } = MULTICAST_PACKETS_PER_SECOND;
 const packetsPerSecond = z.int().min(least).max(most);
 const spare = z.int().min(0).max(MAX_SPARES);
+const connectionLimit = z.int().min(0).max(MAX_CONNECTION_LIMIT);
 const defaultAction = z.enum(["allow", "count", "deny"]);
 
 const multicastRequest = shape({
@@ -121,6 +123,16 @@ const askedOptions = {
     "Subnets in addition to `subnet`. Existing subnets are kept even if the list omits them.",
   ],
   records: [recordList.optional(), "The network's own DNS records. Replaces the whole list."],
+  maxConnections: [
+    connectionLimit.optional(),
+    "Maximum number of open outbound connections on each host. If 0 (the default), there is " +
+    "no limit. A new value counts only connections that are opened afterwards.",
+  ],
+  maxConnectionRate: [
+    connectionLimit.optional(),
+    "Maximum number of new outbound connections per second on each host. If 0 (the default), " +
+    "there is no limit.",
+  ],
 } as const satisfies OptionFields & { readonly ipv6: unknown };
 
 /** The options in an answer. */
@@ -172,6 +184,14 @@ const shownOptions = {
   records: [
     recordList.optional(),
     "The network's own DNS records, ordered by name. Omitted if empty.",
+  ],
+  maxConnections: [
+    connectionLimit.optional(),
+    "Maximum number of open outbound connections on each host. Omitted if unlimited.",
+  ],
+  maxConnectionRate: [
+    connectionLimit.optional(),
+    "Maximum number of new outbound connections per second on each host. Omitted if unlimited.",
   ],
 } as const satisfies OptionFields;
 
@@ -375,6 +395,10 @@ export const networkView = named(
     ],
     kubernetes: [kubernetesRanges.optional(), "Present only for pod networks."],
     ...shownOptions,
+    limitsIgnoredBy: [
+      z.array(z.string()).optional(),
+      "Names of the network's hosts that are too old to enforce its connection limits. Omitted if empty.",
+    ],
     recordsIgnoredBy: [
       z.array(z.string()).optional(),
       "Names of the network's hosts that are too old to serve its DNS records. Omitted if empty.",

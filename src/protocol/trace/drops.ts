@@ -1,7 +1,7 @@
 /** The cause, if a filter has dropped a packet. */
 import { Cidr } from "../../base/mod.ts";
 import type { DroppingRule, TraceRemedy, TraceSighting } from "../../model/mod.ts";
-import { formatOpenOptions, shellWord } from "../mod.ts";
+import { CONNECTION_LIMITS, formatOpenOptions, shellWord } from "../mod.ts";
 import { bad, onHost, onManager, type TraceFinding } from "./finding.ts";
 import { serviceWords, type TracePlan } from "./plan.ts";
 import { judgeRules } from "./rules.ts";
@@ -60,6 +60,17 @@ function ownDrop(
 ): TraceFinding {
   const { plan } = leg;
   const { hostname, sight } = station.side;
+  const limit = rule.table === `${OWN_TABLES}limits` &&
+    Object.values(CONNECTION_LIMITS).find(({ chain }) => chain === rule.chain);
+  if (limit) {
+    return {
+      cause: "egress",
+      step: bad("limit", `refused on ${hostname}: too many ${limit.unit}`),
+      summary: `A network of ${plan.from.label} has reached its ${limit.option} on ${hostname}. ` +
+        "Look for a workload that leaks connections, or raise the limit.",
+      remedy: onManager("agent doctor"),
+    };
+  }
   const isAtBorder = rule.table === `${OWN_TABLES}border` && rule.chain === "egress_deny";
   const refusal = station.place === "network" || isAtBorder ? judgeRules(plan).refusal : null;
   if (refusal !== null) return refusal;

@@ -101,6 +101,15 @@ export const RESTRICTIONS: Readonly<Record<string, LifecycleRow>> = {
     warning: /rule changes/,
     prepare: ofNetwork("inland", { egress: "deny" }, ({ egress }) => egress === "deny"),
   },
+  "connection limits": {
+    kinds: ["network.update"],
+    warning: /connection limits/,
+    prepare: ofNetwork(
+      "leaky",
+      { maxConnections: 5000, maxConnectionRate: 200 },
+      (network) => network.maxConnections === 5000 && network.maxConnectionRate === 200,
+    ),
+  },
   "a removed rule": {
     kinds: ["rules.change"],
     warning: /rule changes/,

@@ -55,6 +55,7 @@ export const OF_LEADER: Measurements = {
     eventLoopDelayMs: 1,
   },
   refusedFrames: [{ networkName: "vault", peer: "host2", frames: 7 }],
+  limitedConnections: [{ networkName: "vault", limit: "maxConnectionRate", attempts: 3 }],
   api: { socket: { inFlight: 1, busy: 0, denied: 0, failed: 0 } },
   process: { cpuSeconds: 1.5, residentBytes: 75e6, startedAtMs: 0 },
 };

@@ -64,6 +64,9 @@ const NETWORK: Rows<ProjectedNetwork> = {
   compose: "lazy",
   guardsBridges: "urgent",
   banned: "urgent",
+  // A host that boots into the same leak must have the limit that was set against it.
+  maxConnections: "urgent",
+  maxConnectionRate: "urgent",
   switchover: "urgent",
   addedSubnets: "urgent",
   spareHosts: "lazy",

@@ -208,6 +208,9 @@ export const NFTA_LIMIT_TYPE = 4;
 export const NFTA_LIMIT_FLAGS = 5;
 export const NFT_LIMIT_PKTS = 0;
 export const NFT_LIMIT_F_INV = 1;
+export const NFTA_CONNLIMIT_COUNT = 1;
+export const NFTA_CONNLIMIT_FLAGS = 2;
+export const NFT_CONNLIMIT_F_INV = 1;
 
 export const NFTA_REJECT_TYPE = 1;
 export const NFTA_REJECT_ICMP_CODE = 2;

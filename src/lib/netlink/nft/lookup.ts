@@ -2,6 +2,7 @@ import type { AttributeWriter } from "../attribute_writer.ts";
 import * as c from "./constants.ts";
 import { writeBareExpression, writeExpression } from "./expression.ts";
 import { type NftField, writeKey } from "./field.ts";
+import { type NftMeter, writeMeter } from "./limit.ts";
 
 /**
  * Matches when the fields, side by side, are an element of a set or a map.
@@ -33,6 +34,22 @@ export function writeCounting(
   writeExpression(writer, "dynset", () =>
     writeAddition(writer, set)
       .flaggedNest(c.NFTA_DYNSET_EXPR, () => writeBareExpression(writer, "counter", () => {})));
+}
+
+/** `add @SET { FIELDS ct count over N }`, or the same with a rate. */
+export function writeMetering(
+  writer: AttributeWriter,
+  fields: readonly NftField[],
+  set: string,
+  over: NftMeter,
+): void {
+  writeKey(writer, fields);
+  writeExpression(
+    writer,
+    "dynset",
+    () =>
+      writeAddition(writer, set).flaggedNest(c.NFTA_DYNSET_EXPR, () => writeMeter(writer, over)),
+  );
 }
 
 /** `add @SET { FIELDS }`. A new element gets the set's timeout. */

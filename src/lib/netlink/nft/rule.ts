@@ -3,8 +3,8 @@ import type { AttributeWriter } from "../attribute_writer.ts";
 import * as c from "./constants.ts";
 import { writeBitwise, writeConstant, writeExpression } from "./expression.ts";
 import { type NftField, type NftMark, packetField, writeLoad, writeStore } from "./field.ts";
-import { writeLimit } from "./limit.ts";
-import { writeAdding, writeCounting, writeLookup } from "./lookup.ts";
+import { type NftMeter, writeLimit } from "./limit.ts";
+import { writeAdding, writeCounting, writeLookup, writeMetering } from "./lookup.ts";
 import { type NftNatTarget, writeNat } from "./nat.ts";
 import type { NftFamily } from "./nfgenmsg.ts";
 import { type NftRejection, writeReject } from "./reject.ts";
@@ -36,6 +36,8 @@ export type NftStatement =
   | { readonly fields: readonly NftField[]; readonly countIn: string }
   /** The same without counting. */
   | { readonly fields: readonly NftField[]; readonly addTo: string }
+  /** The element of these fields is over a limit, counting this packet. A new element gets the limit, and keeps it. */
+  | { readonly fields: readonly NftField[]; readonly meterIn: string; readonly over: NftMeter }
   /** Gives a new connection the timeouts of this policy of the table. */
   | { readonly timeoutPolicy: string }
   /** Sets these bits of a mark, and keeps the others. */
@@ -90,7 +92,9 @@ export function writeRule(writer: AttributeWriter, family: NftFamily, rule: NftR
     else if ("in" in statement) writeLookup(writer, statement.fields, statement.in);
     else if ("countIn" in statement) writeCounting(writer, statement.fields, statement.countIn);
     else if ("addTo" in statement) writeAdding(writer, statement.fields, statement.addTo);
-    else if ("timeoutPolicy" in statement) writeTimeoutPolicy(writer, statement.timeoutPolicy);
+    else if ("meterIn" in statement) {
+      writeMetering(writer, statement.fields, statement.meterIn, statement.over);
+    } else if ("timeoutPolicy" in statement) writeTimeoutPolicy(writer, statement.timeoutPolicy);
     else if ("set" in statement) writeSet(writer, statement);
     else if ("rewrite" in statement) writeRewrite(writer, statement);
     else if ("maxSegmentBytes" in statement) writeMaxSegment(writer, statement.maxSegmentBytes);

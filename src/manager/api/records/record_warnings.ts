@@ -3,6 +3,7 @@ import { isSameJson } from "../../../base/mod.ts";
 import type { DnsRecord, Network, NetworkPut } from "../../../model/mod.ts";
 import { isAddressTarget, Level, RecordIndex } from "../../../protocol/mod.ts";
 import type { View } from "../control.ts";
+import { hostsBelow } from "../older_hosts.ts";
 import { TargetNames } from "./record_targets.ts";
 
 type State = View["state"];
@@ -37,13 +38,6 @@ export function warningsOfRecords(state: State, network: Network, put: NetworkPu
   ];
 }
 
-/** The names of a network's hosts whose release does not know records. */
-export function hostsIgnoringRecords(state: State, { id }: Network): string[] {
-  return state.nodesOfNetwork(id).flatMap((nodeId) => state.nodes.get(nodeId)?.facts ?? [])
-    .filter(({ featureLevel }) => featureLevel < Level.tenants).map(({ hostname }) => hostname)
-    .sort();
-}
-
 function warningsOfRecord(network: Network, record: DnsRecord, names: TargetNames): string[] {
   const [target = ""] = RecordIndex.of(network).endOf(record)?.to ?? [];
   const warnings: string[] = [];
@@ -61,7 +55,7 @@ function warningsOfRecord(network: Network, record: DnsRecord, names: TargetName
 }
 
 function warningsOfHosts(state: State, network: Network): string[] {
-  const { length, 0: first } = hostsIgnoringRecords(state, network);
+  const { length, 0: first } = hostsBelow(Level.tenants, state, network);
   if (length === 0) return [];
   const hosts = length === 1 ? first : `${first} and ${length - 1} more`;
   return [`Workloads on ${hosts} do not resolve DNS records. Upgrade to version 0.8.0 there.`];

@@ -8,9 +8,11 @@ import {
   type Route,
 } from "../../../protocol/http/mod.ts";
 import {
+  connectionLimitsOf,
   formatSkipWarning,
   isEncryptedNetwork,
   joinableOf,
+  Level,
   optionsOf,
 } from "../../../protocol/mod.ts";
 import type { NetworkView } from "../../../protocol/schema/mod.ts";
@@ -45,7 +47,7 @@ import {
 import type { View } from "../control.ts";
 import { DeviceViews } from "../devices/views.ts";
 import { pageOf } from "../page.ts";
-import { hostsIgnoringRecords } from "../records/record_warnings.ts";
+import { hostsBelow } from "../older_hosts.ts";
 import {
   allowedNodesOf,
   changesOf,
@@ -371,7 +373,8 @@ function presentViewOf(network: Network, view: View): NetworkView {
   const ruleCount = view.state.rules(network.id).length;
   const addresses = view.state.addressShortageOf(network);
   const mtuReduction = mtuReductionOf(network, view);
-  const recordsIgnoredBy = network.records ? hostsIgnoringRecords(view.state, network) : [];
+  const hasLimits = connectionLimitsOf(network).length > 0;
+  const older = network.records || hasLimits ? hostsBelow(Level.tenants, view.state, network) : [];
   return {
     ...liveViewOf(network, view),
     ...(view.state.devices.has(network.id) &&
@@ -381,7 +384,8 @@ function presentViewOf(network: Network, view: View): NetworkView {
     ...(ruleCount > 0 && { ruleCount }),
     ...(addresses && { addresses }),
     ...(mtuReduction && { mtuReduction }),
-    ...(recordsIgnoredBy.length > 0 && { recordsIgnoredBy }),
+    ...(older.length > 0 && network.records && { recordsIgnoredBy: older }),
+    ...(older.length > 0 && hasLimits && { limitsIgnoredBy: older }),
   };
 }
 

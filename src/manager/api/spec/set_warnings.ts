@@ -94,6 +94,8 @@ function settingLosses({ field, from, to }: FieldChange): string[] {
     case "guardsBridges":
       return changed(from === "true");
     case "rotationIntervalMs":
+    case "maxConnections":
+    case "maxConnectionRate":
       return changed(from !== null && Number(to ?? Infinity) > Number(from));
     case "banned":
       return named("lifts the ban on", without(from, to));

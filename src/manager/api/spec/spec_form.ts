@@ -44,6 +44,8 @@ export function specOf(
     banned: network.banned,
     addedSubnets: network.addedSubnets,
     records: network.records,
+    maxConnections: network.maxConnections,
+    maxConnectionRate: network.maxConnectionRate,
     allowedNodes: allowed === "any"
       ? allowed
       : { ids: allowed.ids.map(hostnameOf).sort(), labels: allowed.labels },

@@ -4,6 +4,7 @@ import type { CommandBodies, Network, NetworkOptions } from "../../../model/mod.
 import {
   hasBorder,
   Level,
+  MAX_CONNECTION_LIMIT,
   MAX_RULES,
   MAX_SPARES,
   optionChangesOf,
@@ -45,6 +46,8 @@ export const optionChecks: {
   guardsBridges: flag,
   banned: (value, at) => [...new Set(array(client, 0, MAX_RULES.bans)(value, at))].sort(),
   records: recordList,
+  maxConnections: integer(0, MAX_CONNECTION_LIMIT),
+  maxConnectionRate: integer(0, MAX_CONNECTION_LIMIT),
 };
 
 /** The same in a change. */

@@ -230,6 +230,8 @@ const NETWORK: Rows<ProjectedNetwork> = {
   subnet6: withheld(Level.rules),
   multicast: [withheld(Level.rules), { packetsPerSecond: known }],
   spare: ignored(Level.edge, OFFLINE),
+  maxConnections: ignored(Level.tenants, "the limit, which the leader reports"),
+  maxConnectionRate: ignored(Level.tenants, "the limit, which the leader reports"),
   ipRange: ignored(Level.spokes, "nothing: the leader gives out addresses"),
   compose: ignored(Level.spokes, "Compose's labels on Docker's network"),
   spareHosts: [ignored(Level.edge, OFFLINE), { ...SIGNER, vtepAddress: known }],

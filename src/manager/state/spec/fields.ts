@@ -47,6 +47,8 @@ export function fieldsOf(
     allowedNodes: allowed === "any" ? allowed : { ...allowed, ids: hostnames(allowed.ids) },
     unguardedNodes: hostnames(unguardedNodes).join() || null,
     banned: network.banned?.join(),
+    maxConnections: network.maxConnections,
+    maxConnectionRate: network.maxConnectionRate,
     addedSubnets: network.addedSubnets?.join(),
     set: network.set,
     exclusive: network.exclusive,

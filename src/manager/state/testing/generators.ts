@@ -139,6 +139,7 @@ export const GENERATORS = {
     `change ${network} mtu=1000|labels=team:a`,
     `change ${network} ipv6=yes|default=deny|multicast=100|egress=deny`,
     { id, grow: true },
+    { id, maxConnections: pick(0, 5000), maxConnectionRate: pick(0, 200) },
     { id, secret: hashOf(fresh), giveUp: pick([], [idOf(host)]) },
     { id, cancelEncryption: true },
   )],

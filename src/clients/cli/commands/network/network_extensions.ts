@@ -1,5 +1,6 @@
 import {
   borderActionsOf,
+  MAX_CONNECTION_LIMIT,
   MAX_SPARES,
   MULTICAST_PACKETS_PER_SECOND,
 } from "../../../../protocol/mod.ts";
@@ -7,7 +8,7 @@ import type { NetworkRequest } from "../../../../protocol/schema/mod.ts";
 import { flag, option, type Results } from "../../command.ts";
 import { choice, integer, text } from "../../options.ts";
 
-/** The options for IPv6, multicast, rules, spares and the range, for creating and updating networks. */
+/** The options for IPv6, multicast, rules, spares, limits and the range, for creating and updating networks. */
 export const extensionOptions = {
   ipv6: flag("--ipv6", "Also give workloads IPv6 addresses. This cannot be undone."),
   subnet6: option(
@@ -37,6 +38,20 @@ export const extensionOptions = {
     choice("ACTION", ["allow", "count", "deny"]),
     "Like --default, for inbound connections to published ports.",
   ),
+  maxConnections: option(
+    "--max-connections",
+    integer("N", 0, MAX_CONNECTION_LIMIT),
+    "Allow at most N open outbound connections on each host (default for a new network: 0, no " +
+      "limit). Excess TCP connections are reset, and other packets are dropped. A UDP flow " +
+      "counts until it has been idle for 30 to 120 seconds. A new value neither closes nor " +
+      "counts the connections that are already open.",
+  ),
+  maxConnectionRate: option(
+    "--max-connection-rate",
+    integer("N", 0, MAX_CONNECTION_LIMIT),
+    "Allow at most N new outbound connections per second on each host, in bursts of up to N " +
+      "(default for a new network: 0, no limit).",
+  ),
   spare: option(
     "--spare",
     integer("N", 0, MAX_SPARES),
@@ -52,20 +67,29 @@ export const extensionOptions = {
 };
 
 /** Only what the options name: an older leader refuses these fields. */
-export function extensionsOf(
-  { ipv6, subnet6, multicast, packetsPerSecond, defaultAction, spare, ipRange, ...border }: Results<
-    typeof extensionOptions
-  >,
-): Pick<
+export function extensionsOf(options: Results<typeof extensionOptions>): Pick<
   NetworkRequest,
-  "ipv6" | "subnet6" | "multicast" | "defaultAction" | "spare" | "egress" | "ingress" | "ipRange"
+  | "ipv6"
+  | "subnet6"
+  | "multicast"
+  | "defaultAction"
+  | "spare"
+  | "egress"
+  | "ingress"
+  | "ipRange"
+  | "maxConnections"
+  | "maxConnectionRate"
 > {
+  const { ipv6, subnet6, multicast, packetsPerSecond, defaultAction, spare, ipRange } = options;
+  const { maxConnections, maxConnectionRate } = options;
   return {
     ...(ipv6 && { ipv6 }),
     ...(subnet6 !== undefined && { subnet6 }),
     ...((multicast || packetsPerSecond !== undefined) && { multicast: { packetsPerSecond } }),
     ...(defaultAction !== undefined && { defaultAction }),
-    ...borderActionsOf(border),
+    ...borderActionsOf(options),
+    ...(maxConnections !== undefined && { maxConnections }),
+    ...(maxConnectionRate !== undefined && { maxConnectionRate }),
     ...(spare !== undefined && { spare }),
     ...(ipRange !== undefined && { ipRange: ipRange === "default" ? null : ipRange }),
   };

@@ -1,3 +1,4 @@
+import { formatConnectionLimits } from "../../../../protocol/mod.ts";
 import { formatSwitchover, lackingNotices } from "../../../../health/mod.ts";
 import type {
   EncryptionView,
@@ -19,6 +20,7 @@ export const AWAY_MEANS =
 export function formatNetwork(network: NetworkView, names: Names, columns?: number): string {
   const { id, name, subnet, vni, encryption, allowedNodes, labels, createdAt } = network;
   const { unguardedNodes, internal, kubernetes, subnet6, multicast, defaultAction } = network;
+  const limits = formatConnectionLimits(network);
   const facts = formatFacts([
     ["Network", name],
     ["Id", id],
@@ -43,6 +45,10 @@ export function formatNetwork(network: NetworkView, names: Names, columns?: numb
     ]),
     ...(defaultAction === undefined ? [] : [["Default action", defaultAction] as const]),
     ...(network.egress === undefined ? [] : [["Egress", network.egress] as const]),
+    ...(limits === null ? [] : [["Egress limit", limits] as const]),
+    ...(network.limitsIgnoredBy
+      ? [["Not limited on", network.limitsIgnoredBy.join(", ")] as const]
+      : []),
     ...(network.ingress === undefined ? [] : [["Ingress", network.ingress] as const]),
     ...(network.banned === undefined ? [] : [["Banned", network.banned.join(", ")] as const]),
     ...((network.egress ?? network.ingress) !== undefined

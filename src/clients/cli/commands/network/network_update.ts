@@ -133,6 +133,7 @@ export const update = command("update", {
     "agent network update vault --rotation-interval 1h --mtu default",
     "agent network update shop --encrypted --wait",
     "agent network update shop --grow",
+    "agent network update shop --max-connections 5000 --max-connection-rate 200",
     "agent network update shop --ipv6 --default deny",
     "agent network update shop --allow-unguarded host3",
   ],

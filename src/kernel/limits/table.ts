@@ -1,0 +1,151 @@
+/**
+ * The table `inet agent_limits`. It judges only the first packet of a connection, so no change of it can end an open one. Pure.
+ *
+ * The kernel keeps a count or a token bucket inside the expression, and a new rule would begin again. So each limit has a set with
+ * one element that holds its state. The chains never change, so that set outlasts everything but a change of its own limit.
+ * Both families share the element.
+ */
+import type { IpAddress, IpFamily } from "../../base/mod.ts";
+import {
+  addressField,
+  conntrackState,
+  IPPROTO,
+  isOfFamily,
+  type NftRule,
+  type NftSet,
+  type NftStatement,
+  type NftTable,
+  type NftTableId,
+  packetField,
+} from "../../lib/netlink/mod.ts";
+import type { ConnectionLimitName } from "../../model/mod.ts";
+import { CONNECTION_LIMITS, connectionLimitsOf } from "../../protocol/mod.ts";
+import { HOOKS } from "../access/mod.ts";
+import { DOCKER_WAY_OUT } from "../filters/mod.ts";
+import { UPLINK } from "../gateway/mod.ts";
+import type { DesiredNetwork } from "../round/mod.ts";
+import { IS_FIRST } from "../rules/mod.ts";
+import type { EgressPlace, EgressSource } from "./sources.ts";
+
+/** The same in the gateway's namespace and in the host's. */
+export const LIMITS_TABLE: NftTableId = { family: "inet", name: "agent_limits" };
+
+/** One limit of one network. */
+export interface NetworkLimit {
+  readonly network: Pick<DesiredNetwork, "id" | "name" | "vni">;
+  readonly name: ConnectionLimitName;
+  readonly value: number;
+}
+
+const FAMILIES: readonly IpFamily[] = [4, 6];
+const { ctDirection, ctState, iifname, l4proto, oifname } = packetField;
+
+/** The key of a limit's one element. All first packets have the same direction. */
+const ONLY_KEY = [ctDirection];
+/** The kernel deletes the element of a count that falls to 0, and it takes up room until it is collected. */
+const MAX_ELEMENTS = 16;
+
+const IS_EGRESS: Readonly<Record<EgressPlace, NftStatement>> = {
+  host: { field: iifname, is: DOCKER_WAY_OUT },
+  gateway: { field: oifname, is: UPLINK },
+};
+
+/** All rates come first: they cost little, while a count walks through the open connections. */
+export function limitsOf(networks: readonly DesiredNetwork[]): readonly NetworkLimit[] {
+  return networks.flatMap((network) =>
+    connectionLimitsOf(network).map((one) => ({ network, ...one }))
+  )
+    .sort((one, other) => Number(isCount(one)) - Number(isCount(other)));
+}
+
+/** Whether it needs the module `nft_connlimit`. */
+export function isCount({ name }: NetworkLimit): boolean {
+  return name === "maxConnections";
+}
+
+/** Its one element counts the packets that the limit has refused. */
+export function refusedSet(limit: NetworkLimit): NftSet {
+  return oneElementSet(`${stateSet(limit).name}_refused`);
+}
+
+/** The table of one place. Null: none of its workloads has a limit. */
+export function planLimitsTable(
+  place: EgressPlace,
+  limits: readonly NetworkLimit[],
+  sources: readonly EgressSource[],
+): NftTable | null {
+  const networks = new Map(limits.map(({ network }) => [network.id, network]));
+  const limited = sources.filter(({ networkIds }) => networkIds.some((id) => networks.has(id)));
+  if (limited.length === 0) return null;
+  return {
+    ...LIMITS_TABLE,
+    sets: [
+      ...addressSets("limited", limited),
+      ...[...networks.values()].flatMap(({ id, vni }) =>
+        addressSets(`net${vni}`, limited.filter(({ networkIds }) => networkIds.includes(id)))
+      ),
+      ...limits.flatMap((limit) => [stateSet(limit), refusedSet(limit)]),
+    ],
+    chains: [
+      {
+        ...HOOKS.limits.forward,
+        rules: FAMILIES.map((family): NftRule => [
+          IS_FIRST,
+          { field: ctState, hasAnyOf: conntrackState.new },
+          IS_EGRESS[place],
+          ...isFrom("limited", family),
+          { jump: "judge" },
+        ]),
+      },
+      { name: "judge", rules: limits.flatMap(rulesOf) },
+      // The kernel limits the rate of ICMP errors, so only a reset reaches every client.
+      ...Object.values(CONNECTION_LIMITS).map(({ chain }) => ({
+        name: chain,
+        rules: [[{ field: l4proto, is: IPPROTO.tcp }, { reject: "tcp-reset" }], ["drop"]] as const,
+      })),
+    ],
+  };
+}
+
+function rulesOf(limit: NetworkLimit): readonly NftRule[] {
+  const over = isCount(limit) ? { connections: limit.value } : { packetsPerSecond: limit.value };
+  return FAMILIES.map((family): NftRule => [
+    ...isFrom(`net${limit.network.vni}`, family),
+    { fields: ONLY_KEY, meterIn: stateSet(limit).name, over },
+    { fields: ONLY_KEY, countIn: refusedSet(limit).name },
+    { jump: CONNECTION_LIMITS[limit.name].chain },
+  ]);
+}
+
+/** An element keeps the limit that it was made with, so a different limit needs a different set. */
+function stateSet(limit: NetworkLimit): NftSet {
+  return oneElementSet(
+    `net${limit.network.vni}_${isCount(limit) ? "count" : "rate"}${limit.value}`,
+  );
+}
+
+function oneElementSet(name: string): NftSet {
+  return {
+    name,
+    key: [ctDirection.type],
+    counting: false,
+    maxElements: MAX_ELEMENTS,
+    elements: [],
+  };
+}
+
+function isFrom(group: string, family: IpFamily): readonly NftStatement[] {
+  return [isOfFamily(family), { fields: [addressField[family].saddr], in: `${group}_ip${family}` }];
+}
+
+function addressSets(group: string, sources: readonly EgressSource[]): readonly NftSet[] {
+  const all = new Map<string, IpAddress>(
+    sources.flatMap(({ addresses }) => addresses).map((address) => [`${address}`, address]),
+  );
+  return FAMILIES.map((family) => ({
+    name: `${group}_ip${family}`,
+    key: [`ipv${family}_addr`],
+    counting: false,
+    elements: [...all.values()].filter((one) => one.family === family).map((one) => [one]),
+  }));
+}

@@ -1,0 +1,84 @@
+"""Opens and keeps many connections.
+
+serve PORT                   echoes on TCP and UDP, in both families
+hold tcp|udp HOST PORT N     prints how many of N were answered, reset and lost; then, for each line of input, how many still echo
+churn HOST PORT HELD N       keeps HELD open, and prints how many of N short connections a second were made, and how many were refused
+"""
+import resource, selectors, socket, sys, time
+
+verb, *args = sys.argv[1:]
+resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+
+
+def serve(port):
+    ready = selectors.DefaultSelector()
+    listener = socket.create_server(("::", port), family=socket.AF_INET6, dualstack_ipv6=True, backlog=4096)
+    datagrams = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM)
+    datagrams.bind(("::", port))
+    for one in listener, datagrams:
+        ready.register(one, selectors.EVENT_READ)
+    while True:
+        for key, _ in ready.select():
+            one = key.fileobj
+            if one is listener:
+                ready.register(listener.accept()[0], selectors.EVENT_READ)
+            elif one is datagrams:
+                one.sendto(*one.recvfrom(1))
+            else:
+                try:
+                    if one.send(one.recv(1)):
+                        continue
+                except OSError:
+                    pass
+                ready.unregister(one)
+                one.close()
+
+
+def connect(kind, host, port):
+    one = socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET, kind)
+    one.settimeout(3)
+    one.connect((host, int(port)))
+    return one
+
+
+def echoes(one):
+    try:
+        return one.send(b"x") and one.recv(1) == b"x"
+    except OSError:
+        return False
+
+
+def hold(protocol, host, port, count):
+    kept, reset = [], 0
+    for _ in range(int(count)):
+        try:
+            one = connect(socket.SOCK_STREAM if protocol == "tcp" else socket.SOCK_DGRAM, host, port)
+            if echoes(one):
+                kept.append(one)
+        except ConnectionRefusedError:
+            reset += 1
+        except OSError:
+            pass
+    print(f"{len(kept)} made, {reset} reset, {int(count) - len(kept) - reset} lost", flush=True)
+    for _ in sys.stdin:
+        print(f"{sum(map(echoes, kept))} open", flush=True)
+
+
+def churn(host, port, held, count):
+    kept = [connect(socket.SOCK_STREAM, host, port) for _ in range(int(held))]
+    began, refused = time.monotonic(), 0
+    for _ in range(int(count)):
+        try:
+            with connect(socket.SOCK_STREAM, host, port) as one:
+                echoes(one)
+        except ConnectionRefusedError:
+            refused += 1
+    print(round((int(count) - refused) / (time.monotonic() - began)), refused)
+    for one in kept:
+        one.close()
+
+
+if verb == "serve":
+    serve(int(args[0]))
+else:
+    {"hold": hold, "churn": churn}[verb](*args)
