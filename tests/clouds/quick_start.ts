@@ -1,6 +1,7 @@
 /** Runs the quick start on two servers, and checks with a capture that their workloads' traffic is encrypted. */
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
+import type { NodeView } from "../../src/protocol/schema/mod.ts";
 import type { ClusterHost } from "../lab/cluster/cluster.ts";
 import { prepare, QUICK_START, stepsOf, typeSteps } from "../lab/cluster/quick_start.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
@@ -46,7 +47,15 @@ export async function runQuickStart(
   const afterPing = steps.findIndex(({ command }) => command.includes(" ping ")) + 1;
   for (const host of hosts) await prepare(host);
   const capture = await Capture.start({ host: second.lab, device });
-  const transcript = await typeSteps(hosts, steps.slice(0, afterPing));
+  const afterJoin = steps.findIndex(({ command }) => command.includes(" join ")) + 1;
+  let transcript = await typeSteps(hosts, steps.slice(0, afterJoin));
+  // A creation waits only 3 s for this before it decides about moves, and a guest can be slower.
+  await waitFor(
+    "both hosts to have tested their IPsec",
+    async () =>
+      (await hosts[0].list<NodeView>("nodes")).every(({ encryption }) => encryption === "ok"),
+  );
+  transcript += await typeSteps(hosts, steps.slice(afterJoin, afterPing));
 
   const ping = (text: string) => `ping -c 1 -W 2 -s 1000 -p ${Buffer.from(text).toString("hex")}`;
   await waitFor("db to reach web", () => second.sh(`ip netns exec db ${ping(SECRET)} web`));
