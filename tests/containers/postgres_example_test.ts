@@ -78,9 +78,9 @@ Deno.test("the example of PostgreSQL", (t) =>
     const count = async (by) =>
       Number(await sql("db", `select count(*) from log where by = '${by}'`));
     const writesAgain = async (by) => {
-      const before = await waitFor("a primary", () =>
-        count(by));
-      await waitFor(`${by} to write`, async () => await count(by) > before);
+      const [before] = await waitFor("a primary", async () => [await count(by)]);
+      await waitFor(`${by} to write`, async () =>
+        await count(by) > before);
     };
     const assertNoneAtStandby = async () => {
       for (const name of Object.keys(writers)) {

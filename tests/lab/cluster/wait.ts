@@ -7,6 +7,8 @@ const LONGEST_PAUSE_MS = 200;
 /**
  * Waits until `condition` returns something other than null, undefined and false, and returns that. An error counts
  * as "not yet", and is reported when the time is over.
+ *
+ * @throws {TypeError} for the result 0: a bare count would end the wait before anything has happened
  */
 export async function waitFor<T>(
   what: string,
@@ -18,10 +20,13 @@ export async function waitFor<T>(
     let last: unknown;
     try {
       const value = await condition();
-      if (isSomething(value)) return value;
+      if (value !== 0 && isSomething(value)) return value;
       last = value;
     } catch (error) {
       last = error;
+    }
+    if (last === 0) {
+      throw new TypeError(`The condition for "${what}" returned 0. Compare the count`);
     }
     const waitedMs = performance.now() - beganMs;
     if (waitedMs > patienceMs) {
