@@ -1,20 +1,14 @@
 // needs: root vxlan nft rules by-name
 // uses: nginx
 import { blocksOf, copyExample } from "../lab/cluster/examples.ts";
-import { unpackedTree } from "../lab/cluster/programs.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
-import { IMAGE_ROOT, startDocker, withRuntimeCluster } from "./runtimes.ts";
+import { importNginx } from "./nginx.ts";
+import { startDocker, withRuntimeCluster } from "./runtimes.ts";
 
 Deno.test("the example of Compose works as it stands, also after all replicas are replaced", () =>
   withRuntimeCluster(1, async ({ manager: host }, lab) => {
     await startDocker(host);
-    // Hosts reach no registry, so the image has Debian's nginx.
-    const nginx = await unpackedTree("--program", "nginx", "usr/sbin/nginx");
-    await host.sh(`set -e; cp -a ${IMAGE_ROOT} /var/lib/image; cd /var/lib/image
-      mkdir -p run var/lib/nginx var/log/nginx
-      cp ${nginx} bin/
-      cp -L --parents /etc/passwd /etc/group $(ldd ${nginx} | grep -o '/[^ ]*') .
-      tar -c . | docker import --change 'CMD ["/bin/nginx", "-g", "daemon off;"]' - nginx`);
+    await importNginx(host);
     // Debian 12 has Compose only as a program of its own.
     const begin = `${await copyExample(host, "compose")}docker() { shift; docker-compose "$@"; }\n`;
     const client = await lab.addHost("client", { address: "192.0.2.9/24" });

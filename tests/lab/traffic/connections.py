@@ -2,6 +2,8 @@
 
 serve PORT                   echoes on TCP and UDP, in both families
 hold tcp|udp HOST PORT N     prints how many of N were answered, reset and lost; then, for each line of input, how many still echo
+leak HOST PORT N SECONDS     tries N connections a second, and closes none
+lookups SERVER N SECONDS     sends N queries a second for names below "slow", and reads no answer
 churn HOST PORT HELD N       keeps HELD open, and prints how many of N short connections a second were made, and how many were refused
 """
 import resource, selectors, socket, sys, time
@@ -78,7 +80,26 @@ def churn(host, port, held, count):
         one.close()
 
 
+def leak(host, port, count, seconds):
+    kept = []
+    for _ in range(int(count) * int(seconds)):
+        try:
+            kept.append(connect(socket.SOCK_STREAM, host, port))
+        except OSError:
+            pass
+        time.sleep(1 / int(count))
+
+
+def lookups(server, count, seconds):
+    one = connect(socket.SOCK_DGRAM, server, 53)
+    for number in range(int(count) * int(seconds)):
+        name = b"\4slow\10%08d\7example\0" % number
+        one.send((number % 65536).to_bytes(2, "big") + b"\1\0\0\1" + bytes(6) + name + b"\0\1\0\1")
+        if (number + 1) % int(count) == 0:
+            time.sleep(1)
+
+
 if verb == "serve":
     serve(int(args[0]))
 else:
-    {"hold": hold, "churn": churn}[verb](*args)
+    {"hold": hold, "churn": churn, "leak": leak, "lookups": lookups}[verb](*args)
