@@ -97,7 +97,9 @@ Deno.test("connection limits", (t) =>
       };
       const [box, other] = [await run("acme"), await run("blog")];
       await waitFor("the host's table", async () => await tables() === 2);
-      assert.equal(await open(box, 15), "10 made, 5 reset, 0 lost");
+      await hold(box, 15, "10 made, 5 reset, 0 lost");
+      // Names and traffic within the network are not limited.
+      await host.sh("docker exec $(docker ps -qf network=acme) ping -c 1 -W 10 crawler");
       assert.equal(await open(other, 15), "15 made, 0 reset, 0 lost");
       // An administrator can save the ruleset and load it again.
       const saved = await host.sh("nft list table inet agent_limits | tee /run/limits.nft");
