@@ -263,11 +263,13 @@ Deno.test("a container sends on Docker's bridge only with the addresses that Doc
   });
 
   await step("the table is the golden one, and can be loaded again", async () => {
-    const text = await scene.sh("nft list ruleset | tee /run/saved.nft");
+    const timeless = (ruleset: string) =>
+      ruleset.replace(/(set waiting \{[^}]*elements = \{)[^}]*/, "$1 … ");
+    const text = timeless(await scene.sh("nft list ruleset | tee /run/saved.nft"));
     if (Deno.env.has("RECORD")) Deno.writeTextFileSync(GOLDEN, text);
     assert.equal(text, Deno.readTextFileSync(GOLDEN));
     assert.equal(
-      await scene.sh("unshare -n sh -ec 'nft -f /run/saved.nft; nft list ruleset'"),
+      timeless(await scene.sh("unshare -n sh -ec 'nft -f /run/saved.nft; nft list ruleset'")),
       text,
     );
   });
@@ -322,6 +324,20 @@ Deno.test("a container sends on Docker's bridge only with the addresses that Doc
       await scene.restart();
     },
   );
+
+  await step("the kernel ends the wait of an agent that was killed", async () => {
+    await scene.attach([SHOP, addressesOf("interrupted", 7)]);
+    assert.deepEqual(await scene.passing(SWARM, claims(SWARM, SHOP)), []);
+    scene.skewMs += 29_500;
+    await scene.attach([SHOP, addressesOf("interrupted", 7)]);
+    // No round follows, and Docker gives the address to another container.
+    await waitFor(
+      "the end of the wait",
+      async () => !(await scene.sh("nft list set bridge agent_docker waiting")).includes("expires"),
+    );
+    assert.match(await scene.sh("nft list ruleset"), /"veth\*"/);
+    assert.deepEqual(await scene.passing(SWARM, claims(SWARM, SHOP)), everyClaim);
+  });
 
   await step("a flush cuts nothing off, and is repaired", async () => {
     await scene.sh("nft flush ruleset");

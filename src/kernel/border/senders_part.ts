@@ -12,6 +12,7 @@ import {
   BYPASS_TABLE,
   type CheckedPort,
   planSendersTables,
+  planWait,
   PORT_ADDRESSES,
   SENDERS_TABLE,
 } from "./senders_table.ts";
@@ -48,7 +49,8 @@ export class DockerSendersPart implements KernelPart {
   /** Waits end only at a poll, which a round follows at once. So a plan shows no change that is merely about to be made. */
   #polledMs = -Infinity;
   #planned: readonly NftTable[] = [];
-  #expectsPort = false;
+  /** When the wait for a port ends. Null: none is expected. */
+  #waitEndMs: number | null = null;
   #isApplied = true;
   /** Whether the kernel may have the table, such as from an earlier agent. */
   #mayExist = true;
@@ -109,7 +111,10 @@ export class DockerSendersPart implements KernelPart {
         if (outcome !== "right") round.note("host", 1, outcome === "repaired" ? [TITLE] : []);
       }
       this.#mayExist = isNeeded;
-      if (isNeeded) this.#ports.pin();
+      if (isNeeded) {
+        this.#renewWait();
+        this.#ports.pin();
+      }
     } catch (error) {
       if (shortageOf(error) !== null) throw error;
       // A kernel without such tables has none to delete.
@@ -129,17 +134,23 @@ export class DockerSendersPart implements KernelPart {
 
   close(): void {
     this.#ports.close();
-    if (this.#planned.length > 0 && this.#failure === null && this.#expectsPort) {
-      // No agent would end the wait, and Docker may give a known address to a container that is not attached.
+    if (this.#planned.length > 0 && this.#failure === null && this.#waitEndMs !== null) {
+      // Until the kernel ends the wait, Docker may give a known address to a container that is not attached.
       this.#sinceMs = new Map();
       this.#judge();
       try {
         this.#tables.setAtOnce(this.#planned);
       } catch {
-        // The next agent does it.
+        // The wait expires.
       }
     }
     this.#tables.close();
+  }
+
+  #renewWait(): void {
+    if (this.#waitEndMs === null) return;
+    const remainingMs = Math.ceil(this.#waitEndMs - this.#options.clock.monotonicMs());
+    this.#tables.connection.transact(planWait(remainingMs));
   }
 
   #look(desired: Desired): void {
@@ -182,12 +193,12 @@ export class DockerSendersPart implements KernelPart {
     const unverified = ports.filter(({ checked }) => checked === null);
     const endpointsAt = (path: string | null): readonly DesiredEndpoint[] =>
       path === null ? [] : this.#containers.get(path) ?? [];
-    this.#expectsPort = startsEndMs.length > 0;
+    this.#waitEndMs = startsEndMs.length > 0 ? Math.max(...startsEndMs) : null;
     this.#planned = planSendersTables({
       ...this.#ports.routing,
       checked: ports.flatMap(({ checked }) => checked ?? []),
       unverified: unverified.map(({ name }) => name),
-      expectsPort: this.#expectsPort,
+      expectsPort: this.#waitEndMs !== null,
     });
     this.#verified = ports.flatMap(({ path, checked }) => {
       const networkIds = endpointsAt(path).map(({ networkId }) => networkId);

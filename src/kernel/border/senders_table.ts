@@ -8,13 +8,17 @@
  * | of a container that is not attached | anything                                             |
  *
  * Docker tells no driver of a port, so a new one could be anybody's. While an attached container starts, every veth therefore
- * counts as the second kind. It is not so all the time, because Docker reuses addresses while the agent is stopped.
+ * counts as the second kind. It is not so all the time, because Docker reuses addresses while the agent is stopped. The kernel
+ * ends that wait by itself: the agent may be killed during it, and 0.7.0, to which the host may fall back, leaves these tables alone.
  *
  * Unlike the border's tables, these fail open: without them, every frame passes.
  */
 import { type Cidr, type IpAddress, type IpFamily, type MacText } from "../../base/mod.ts";
 import {
+  addExpiringNftElements,
+  addNftElements,
   addressField,
+  deleteNftElements,
   ETH_P,
   IPPROTO,
   type NftChain,
@@ -27,6 +31,7 @@ import {
   type NftTable,
   type NftTableId,
   packetField,
+  type Request,
 } from "../../lib/netlink/mod.ts";
 import { HOOKS } from "../access/mod.ts";
 import { ICMPV6, IPV6_CHAIN, ipv6Chains } from "../filters/mod.ts";
@@ -63,7 +68,7 @@ export interface BridgeSenders {
   readonly checked: readonly CheckedPort[];
   /** The names of the ports of attached containers whose addresses are not known yet. */
   readonly unverified: readonly string[];
-  /** Whether an attached container may be about to get a port. */
+  /** Whether an attached container may be about to get a port. It takes effect with {@linkcode planWait}. */
   readonly expectsPort: boolean;
   /** The bridge's own addresses. */
   readonly gateways: readonly IpAddress[];
@@ -84,6 +89,15 @@ const [TAKEN_MACS, TAKEN] = ["taken_macs", { 4: "taken", 6: "taken6" }];
 const TAKEN_TARGETS = "taken_targets";
 const [FROM_CHECKED, FROM_CHECKED6, TO_CHECKED] = ["from_checked", "from_checked6", "to_checked"];
 const [CLAIMS, PORTS] = ["claims", "ports"];
+
+/** Has the protocols in which a frame can claim an address, but only until the wait for a port ends. */
+const WAITING: NftSet = {
+  name: "waiting",
+  key: [metaProtocol.type],
+  counting: false,
+  isExpiring: true,
+  elements: [],
+};
 
 /** `iifname "veth*"`: only the first four bytes of the name are compared. */
 const FROM_VETH: NftStatement = { field: { ...iifname, type: "integer32" }, is: 0x76657468 };
@@ -111,11 +125,13 @@ export function planSendersTables(senders: BridgeSenders): readonly NftTable[] {
   const fromPort: readonly NftRule[] = [
     [{ fields: [iifname], in: CHECKED }, { jump: FROM_CHECKED }],
     [{ fields: [iifname], in: UNVERIFIED }, { jump: CLAIMS }],
-    ...expectsPort ? [[FROM_VETH, { jump: CLAIMS }]] : [],
+    ...expectsPort
+      ? [[FROM_VETH, { fields: [metaProtocol], in: WAITING.name }, { jump: CLAIMS }]]
+      : [],
   ];
   return [{
     ...SENDERS_TABLE,
-    sets: planSets(senders),
+    sets: [...planSets(senders), WAITING],
     chains: [
       { ...HOOKS.docker.fromPort, rules: fromPort },
       {
@@ -131,6 +147,17 @@ export function planSendersTables(senders: BridgeSenders): readonly NftTable[] {
     sets: [set({ name: PORTS, key: ["ifname"] }, ports.map((name) => [name]))],
     chains: [{ ...HOOKS.docker.pastBridge, rules: [[{ fields: [iifname], in: PORTS }, "drop"]] }],
   }];
+}
+
+/** One transaction that makes a table which expects a port do so for this long. */
+export function planWait(remainingMs: number): readonly Request[] {
+  const keys = [ETH_P.ip, ETH_P.ipv6, ETH_P.arp, ...VLAN_TYPES].map((type) => [type]);
+  return [
+    // An element keeps its timeout on older kernels, and deleting a missing one would fail the transaction.
+    ...addNftElements(SENDERS_TABLE, WAITING, keys),
+    ...deleteNftElements(SENDERS_TABLE, WAITING, keys),
+    ...addExpiringNftElements(SENDERS_TABLE, WAITING, keys.map((key) => ({ key, remainingMs }))),
+  ];
 }
 
 function set(id: NftSetId, elements: readonly NftKey[]): NftSet {

@@ -1,4 +1,5 @@
 // needs: root vxlan nft bridge-nf
+import assert from "node:assert/strict";
 import { waitFor } from "../../lab/cluster/wait.ts";
 import { startDocker, withRuntimeHosts } from "../runtimes.ts";
 import { asContainer, foundCluster, setStage } from "./stage.ts";
@@ -19,4 +20,8 @@ Deno.test("each claim about a workload holds for Docker's containers", (t) =>
       () => host.sh(`nft list set bridge agent_docker senders | grep -w ${ip}`),
     );
     await runRow(t, "docker", stage);
+    await t.step("`agent leave` deletes the sender check while containers run", async () => {
+      await host.must("leave", "--force");
+      assert.doesNotMatch(await host.sh("nft list tables"), /agent_docker/);
+    });
   }));
