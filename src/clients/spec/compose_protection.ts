@@ -36,6 +36,7 @@ export function findIgnoredProtection(file: unknown): Refusal | undefined {
   const { networks, services } = fieldsOf(file);
   return [
     ...inUnknownFields([], file, TOP_LEVEL_FIELDS),
+    ...asExclusive([], file),
     ...entriesOf(networks).flatMap(([key, one]) => inNetwork(["networks", key], one)),
     ...entriesOf(services).flatMap(([name, one]) => inService(["services", name], one)),
   ][0];
@@ -78,6 +79,7 @@ function inNetwork(path: readonly string[], network: unknown): Refusal[] {
   const { config, options: ipamOptions } = fieldsOf(ipam);
   const inFields = [
     ...inUnknownFields(path, network, Object.keys(COMPOSE_FIELDS.network)),
+    ...asExclusive(path, network),
     ...inUnknownFields([...path, "external"], external, ["name"]),
     ...inUnknownFields([...path, "ipam"], ipam, Object.keys(COMPOSE_FIELDS.ipam)),
     ...(Array.isArray(config) ? config : []).flatMap((pool, index) =>
@@ -148,6 +150,16 @@ function inOptions(
   return protectiveOptions(Object.fromEntries(unknownEntries(options, known))).map((
     { key, protection },
   ) => refusal([...path, key], `would be ignored in a Compose file. ${adviceOn(protection)}`));
+}
+
+/** Only a set can be exclusive, and a Compose file has none. */
+function asExclusive(path: readonly string[], object: unknown): Refusal[] {
+  return (fieldsOf(object).exclusive ?? false) === false ? [] : [
+    refusal(
+      [...path, "exclusive"],
+      `would be ignored in a Compose file. Put it next to "set" in a file without services, and ${USE_LIST}`,
+    ),
+  ];
 }
 
 function adviceOn(protection: Protection): string {

@@ -24,6 +24,7 @@ Deno.test("a misplaced or misspelled protection is refused with its line", () =>
       "allowedNodes: []",
       "banned: [192.0.2.1]",
       "rotation-interval: 1h",
+      "exclusive: true",
       "driver_opt: { encrypted: '' }",
       "opts: [encrypted=true]",
       "driver_opts: { encypted: '' }",
@@ -48,6 +49,7 @@ Deno.test("so is one outside its network, in JSON, or behind an anchor", () => {
   for (
     const text of [
       "networks:\n  a:\nencrypted: true",
+      "networks:\n  a:\nexclusive: true\nset: shops",
       "networks:\n  a:\n  driver_opts: { encrypted: '' }",
       "services: { web: {} }\nnetwork: { a: { internal: true } }",
       "services: { web: { egress: deny } }",
