@@ -193,3 +193,11 @@ Deno.test("a Compose project is warned of an existing network unless its files h
     "",
   );
 });
+
+Deno.test("network inspect names the exclusive set", async () => {
+  await using scene = new Scene();
+  await scene.must("apply f", file({ set: "acme" }));
+  assert.doesNotMatch(await scene.must("network inspect backend"), /Exclusive/);
+  await scene.must("apply f", file({ set: "acme", exclusive: true }));
+  assert.match(await scene.must("network inspect backend"), /^Exclusive set +acme$/m);
+});

@@ -71,6 +71,7 @@ export function formatNetwork(network: NetworkView, names: Names, columns?: numb
     ...(unguardedNodes.length === 0
       ? []
       : [["May be unguarded on", formatNames(unguardedNodes, names)] as const]),
+    ...(network.exclusiveSet ? [["Exclusive set", network.exclusiveSet] as const] : []),
     ["Labels", formatLabels(labels)],
     ["Created", createdAt],
   ], columns);
