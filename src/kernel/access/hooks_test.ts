@@ -21,7 +21,9 @@ const GOLDEN = {
 const TESTED_BY = {
   "border.toHost": "src/kernel/border/docker_tables_test.ts",
   "host.anchor": "src/kernel/host_namespace/nat_anchor_test.ts",
+  "host.fixedSource": "tests/integration/host_interfaces/fixed_source_test.ts",
   "host.onlyBridged": "tests/integration/gateway_ipv6_test.ts",
+  "host.onlyFixedSource": "tests/integration/host_interfaces/fixed_source_test.ts",
   "host.ownSource": "src/kernel/filters/vxlan_filter_test.ts",
   "limits.forward": "src/kernel/limits/limits_part_test.ts",
 };

@@ -51,6 +51,9 @@ sceneTest("a route's traffic leaves with its fixed source, or not at all", async
   await scene.sh("near", "echo 4000 4000 >/proc/sys/net/ipv4/ip_local_port_range");
   assert.deepEqual(await sent(), [`${FIXED} > ${PARTNER}:9`]);
   assert.deepEqual([faults(), await lab.reconciler(1).plan()], ["", []]);
+  const ruleset = await scene.sh(1, "nft list ruleset");
+  assert.match(ruleset, new RegExp(`chain fixed_source {[^}]* snat to ${FIXED}\\n`));
+  assert.match(ruleset, new RegExp(`chain only_fixed_source {[^}]* != ${FIXED} drop\\n`));
 
   // The partner can only answer, even if it has a route to the network.
   await scene.sh(3, `ip route add ${FAR} via 192.0.2.1 src ${PARTNER}`);
