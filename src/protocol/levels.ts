@@ -134,7 +134,9 @@ export const Level = {
    * - A host reports the version to which a withdrawal would return it.
    * - A command can list prefixes that an automatic subnet or device range avoids.
    * - The cluster has the setting `openMetadata`.
-   * - A network can have connection limits.
+   * - A network can have connection limits and DNS records, and a route can have a source address.
+   * - A token and its nodes can be ephemeral, and the leader can evict such a node.
+   * - A join tests ESP. A node stores the result, and whether someone named its site.
    * - The leader can ask a host whether ports are in use.
    */
   tenants: 14,
