@@ -1,6 +1,8 @@
 /**
- * The basis of all other folders: bytes and their texts, addresses, ids, frames, invariants, and the ports
- * for time, randomness and logs. Pure: it imports no other folder and asks nothing of the machine.
+ * Building blocks for all other folders: byte encodings, IP addresses, IDs, frames, assertions, and the interfaces for
+ * time, randomness and logging. The code is pure: it imports no other folder and makes no system calls.
+ *
+ * Start with `ports.ts` for the interfaces, and `tables/` for the immutable tables that hold endpoints.
  *
  * ```ts
  * import { Cidr, IpAddress } from "./mod.ts";

@@ -1,15 +1,15 @@
 /**
- * Says what needs a look, what it means, and which command helps. `agent status`, `agent doctor`, the dashboard and
- * the alert rules all take their words from here.
+ * Turns API responses into notices: what is wrong, what it means, and which command fixes it. `agent status`,
+ * `agent doctor`, the dashboard and the alert rules all take their text from here. Start with `notices.ts`.
  *
- * Everything is pure. An {@linkcode Observation} holds answers of the API. A part that is absent gives no notice: a
- * worker knows only itself, and an operator's machine knows only the cluster.
+ * All code is pure. An {@linkcode Observation} holds the responses. A missing part produces no notice, because a worker
+ * knows only itself, and an operator's machine knows only the cluster.
  *
- * - `fault_table.ts`: the words of each kind of fault that a host finds; `fault_notices.ts` applies them
- * - `wording.ts`: the words of the other notices
- * - `host_notices.ts`, `cluster_notices.ts`, `clock_notices.ts`: when a notice is due
- * - `alerts.ts`: the same for Prometheus
- * - `checkup.ts`: a line for each subject, also for those that are well
+ * - `fault_table.ts`: the text for each fault that a host reports; `fault_notices.ts` applies it
+ * - `wording.ts`: the text of all other notices
+ * - `host_notices.ts`, `cluster_notices.ts`, `clock_notices.ts`: the conditions that raise a notice
+ * - `alerts.ts`: the same conditions as Prometheus alerts
+ * - `checkup.ts`: one line per subject, including healthy ones
  *
  * ```ts
  * import { headlineOf, noticesOf, type Observation } from "./mod.ts";

@@ -1,11 +1,11 @@
 /**
- * Every host's half of the agent. {@linkcode joinCluster} makes a host a member. {@linkcode HostAgent} does
- * the rest: it receives this node's projection from the leader, reports the host's status, renews the
- * certificate, forwards requests of the host's root to the leader, and attaches workloads. It hands the
- * projection to the {@linkcode Overlay}, a port that this folder declares.
+ * The part of the agent that runs on every host. {@linkcode joinCluster} makes a host a member. {@linkcode HostAgent}
+ * then receives this node's projection (its share of the cluster's state) from the leader, reports the host's status,
+ * renews its certificate, forwards root's requests to the leader, and attaches workloads. It passes the projection to
+ * the kernel through {@linkcode Overlay}, an interface declared here. Start with `host_agent.ts`.
  *
- * Losing the leader changes nothing on the host: workloads stay attached, and packets flow. The host keeps its last
- * projection, so what ran comes back without a leader.
+ * Losing the leader changes nothing on the host: workloads stay attached, and packets keep flowing. The host stores its
+ * last projection, so its workloads can restart without a leader.
  *
  * ```ts
  * import { HostAgent, type HostAgentOptions } from "./mod.ts";

@@ -1,16 +1,19 @@
 /**
- * The order of the kernel's parts. They look and apply in these phases, and sweep in the opposite order. So a guard is
- * installed before what it guards, and is removed after it.
+ * The order of the kernel's parts. They observe and apply in these phases, and clean up in reverse order. A filter is
+ * therefore installed before what it protects, and removed after it.
  *
- * 1. `support` finds out which guards this kernel can have. Later parts refuse what would lack one.
- * 2. `hostGuards` close the overlay's subnets, filter the host's packets, and check the senders of this site. No link may exist
- *    without them. A part that decides what a table has comes before that table.
- * 3. `transport` is the limit on bursts, IPsec, then the far side with its filter. A VXLAN device must not send before they are there.
- * 4. `sandboxes` are the networks' namespaces with their bridges and VXLAN devices. The next phase works in them.
- * 5. `policy` is all that a workload's first packet must meet: rules, balancers, small tables, names, the border and the devices' tunnels.
- *    Rules come before the balancers, whose frames they let pass.
- * 6. `workloads` get their interfaces, unless a table above was refused. The host's own then get their routes.
- * 7. `gateway` is the way out and in. Its routes need the workloads' addresses, and the connection limits need its namespace.
+ * 1. `support` tests which filters this kernel supports. Later parts refuse to set up anything that would lack one.
+ * 2. `hostGuards` block the overlay's subnets on other interfaces, filter the host's packets, and check the senders in
+ *    this site. No link may exist without them. A part that decides a table's contents comes before that table.
+ * 3. `transport` is the limit on GSO bursts, IPsec, and then the cross-site namespace with its filter. A VXLAN device
+ *    must not send before these exist.
+ * 4. `sandboxes` are the networks' namespaces, with their bridges and VXLAN devices. The next phase works inside them.
+ * 5. `policy` is everything that a workload's first packet must pass: rules, balancers, small tables, DNS, border rules
+ *    and the devices' tunnels. Rules come before the balancers, whose frames they allow.
+ * 6. `workloads` get their interfaces, unless the kernel rejected one of the tables above. The host's own interfaces
+ *    then get their routes.
+ * 7. `gateway` provides egress and published ports. Its routes need the workloads' addresses, and the connection limits
+ *    need its namespace.
  */
 import { type Clock, Slicer } from "../base/mod.ts";
 import type { Host } from "./access/mod.ts";

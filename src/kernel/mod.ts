@@ -1,20 +1,22 @@
 /**
- * Sets up one host's kernel as the cluster wants it. Each network has a sandbox: a namespace with a bridge, a
- * VXLAN device, forwarding entries and neighbours, and a veth into each workload.
+ * Configures one host's kernel to match the cluster's state. Each network has a sandbox: a namespace with a bridge, a
+ * VXLAN device, forwarding and neighbour entries, and a veth pair to each workload. Start with `host_kernel.ts`, which
+ * orders the parts.
  *
- * `buildDesired` joins the node's projection with its local attachments. `planSandbox` and `planEndpoint`
- * compare the result with the kernel's state and return a list of operations, empty when all is right. A
- * {@linkcode Reconciler} looks, plans, applies, follows the kernel's notifications and repairs.
+ * `buildDesired` combines the node's projection (its share of the cluster's state) with its local attachments.
+ * `planSandbox` and `planEndpoint` compare the result with the kernel, and return the operations that are needed, if
+ * any. A {@linkcode Reconciler} observes, plans and applies, and repairs changes that the kernel notifies it of. One
+ * such pass is a round.
  *
- * Contract:
- * - The newest desired state wins. Anything that is right already is not touched, so a restarted agent
- *   disturbs no packet.
- * - All our objects carry our alias (`agent network <id>`, `agent endpoint <id>`). Nothing else is changed or
- *   removed: a foreign object with a name that we need causes an error that names it.
- * - Nothing is learned and nothing flooded: every MAC address is a static entry, every remote address a
- *   permanent neighbour that the VXLAN device answers ARP from. A network's packets leave its sandbox only
- *   for the VTEPs of its members and for its local workloads.
- * - The thread is never held for more than about 10 ms.
+ * Guarantees:
+ * - The latest desired state wins. Objects that are already correct are not touched, so restarting the agent disturbs
+ *   no packet.
+ * - All our objects carry an alias (`agent network <id>`, `agent endpoint <id>`), and no other object is changed or
+ *   removed. If a foreign object has a name that we need, the error names it.
+ * - There is no MAC learning or flooding. Every MAC address is a static entry, and every remote address is a permanent
+ *   neighbour, from which the VXLAN device answers ARP. A network's packets leave its sandbox only for its members'
+ *   VTEPs and its local workloads.
+ * - The event loop is never blocked for more than about 10 ms.
  *
  * ```ts
  * import type { Clock, Logger } from "../base/mod.ts";

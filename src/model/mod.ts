@@ -1,28 +1,29 @@
 /**
- * Data that several folders share. Each fact has one type here, with its units and ranges. There is no code:
- * a folder that works with the data has the functions, and declares the interfaces of functions that it needs.
+ * The types of the data that several folders share, with their units and ranges. Each fact has exactly one type. There
+ * is no code here: the folders that use the data implement the functions, and declare the interfaces that they need.
+ * Start with `cluster.ts`.
  *
- * - `cluster.ts`: what the managers keep in the replicated state
- * - `authority.ts`: how roots and certificates are replaced
- * - `command.ts`: how that state changes
+ * - `cluster.ts`: the replicated state
+ * - `authority.ts`: the replacement of root CAs and certificates
+ * - `command.ts`: the commands that change the state
  * - `devices/`: laptops and phones that connect with WireGuard
- * - `event.ts`: who has changed what
- * - `fault.ts`: what a host knows to be wrong
- * - `host.ts`: one host, as its own agent knows it
- * - `projection.ts`: the part of the state that one node gets
- * - `protocol.ts`: requests and reports of nodes, and the leader's answers
- * - `leader.ts`: requests to the leader, and what it knows of nodes and managers
- * - `network_options.ts`: what a network can have beyond open IPv4 unicast
+ * - `event.ts`: who changed what
+ * - `fault.ts`: problems that a host detects
+ * - `host.ts`: a host, as its own agent sees it
+ * - `projection.ts`: the part of the state that one node receives
+ * - `protocol.ts`: nodes' requests and reports, and the leader's responses
+ * - `leader.ts`: requests to the leader, and what it knows about nodes and managers
+ * - `network_options.ts`: a network's options beyond unrestricted IPv4 unicast
  * - `operator.ts`: people and programs that use the API without root on a host
  * - `pair_check.ts`: whether packets pass between two hosts
- * - `prefix_uses.ts`: what a host would lose if a prefix were closed
+ * - `prefix_uses.ts`: what a host would lose if a prefix were blocked
  * - `questions.ts`: what the leader can ask a host
- * - `recovery.ts`: what a recovery or a restore has kept and discarded
- * - `rules.ts`: who may reach whom within a network
- * - `records/record.ts`: the DNS records of a network
- * - `services.ts`: virtual IPs, and why an endpoint is not ready
+ * - `records/record.ts`: a network's DNS records
+ * - `recovery.ts`: what a recovery or a restore kept and discarded
+ * - `rules.ts`: who may connect to whom within a network
+ * - `services.ts`: virtual IPs, and the reasons why an endpoint is not ready
  * - `sites.ts`: where nodes are, and the paths between sites
- * - `traffic.ts`: who talks to whom
+ * - `traffic.ts`: who exchanges traffic with whom
  *
  * ```ts
  * import type { Network } from "./mod.ts";

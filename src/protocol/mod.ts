@@ -1,12 +1,13 @@
 /**
  * What managers, hosts and clients must agree on: headers, frames, default settings, and the rules that more than one
- * side applies. A change here is a change of a format. Everything in this entry is pure, and loads no library.
+ * side applies. Any change here is a format change, so start with `levels.ts`. Everything that this module exports is
+ * pure, and loads no library.
  *
- * | folder | what it has |
+ * | folder | contents |
  * |---|---|
- * | `schema` | the shapes of the API's requests and answers |
- * | `http` | routes as data, problem documents, access rules, the OpenAPI document |
- * | `trust` | how a host or an operator recognizes the cluster and its managers |
+ * | `schema` | the schemas of API requests and responses |
+ * | `http` | routes as data, problem documents, access rules and the OpenAPI document |
+ * | `trust` | how a host or an operator authenticates the cluster and its managers |
  *
  * ```ts
  * import { overlayMtuBytes } from "./mod.ts";
@@ -203,7 +204,12 @@ export {
   spellOutsideName,
   UNKNOWN_ADDRESS,
 } from "./border/ends.ts";
-export { METADATA_ADDRESSES, metadataPrefixes, metadataServices } from "./border/cloud_metadata.ts";
+export {
+  METADATA_ADDRESSES,
+  metadataPrefixes,
+  type MetadataService,
+  metadataServices,
+} from "./border/cloud_metadata.ts";
 export { lastingNameOf } from "./border/lasting_name.ts";
 export {
   endMatcherOf,
@@ -322,6 +328,7 @@ export {
   formatEspMove,
   formatNotMoved,
   formatPublicCleartext,
+  type NamedHost,
   ownSiteCommand,
 } from "./warnings/site_warnings.ts";
 export { growthWarnings, labelWarnings } from "./warnings/network_warnings.ts";
@@ -330,6 +337,8 @@ export * from "./devices/file.ts";
 export {
   CONNECTION_LIMITS,
   connectionLimitsOf,
+  type ConnectionLimitTerms,
   formatConnectionLimits,
   MAX_CONNECTION_LIMIT,
+  type WithLimits,
 } from "./border/connection_limits.ts";

@@ -1,16 +1,16 @@
 /**
- * The command line: arguments, subcommands, output and exit codes. It is a client of the agent's HTTP API on the
- * unix socket of this host. Founding, joining, running and leaving go through {@linkcode Lifecycle}; `exec` becomes
- * its command through {@linkcode ExecHost}.
+ * The command line: arguments, subcommands, output and exit codes. It is a client of the agent's HTTP API on this
+ * host's Unix socket. `init`, `join`, `run` and `leave` go through {@linkcode Lifecycle}, and `exec` replaces the
+ * process through {@linkcode ExecHost}. Start with `commands.ts`, which lists every command.
  *
- * Contract:
- * - the result goes to stdout, everything else (steps, errors) to stderr; with `--json` stdout is one JSON
- *   document, the API's own if there is one;
- * - a refusal is one line that says what happened, to which object, why, and what to do next;
- * - exit codes are {@linkcode EXIT_CODES}, shown by `agent --help`;
- * - `--version`, `--help` and `exec` load nothing of the daemon;
- * - no secret is ever printed, except by the commands whose purpose it is: `init` and `token create` print a join
- *   token, `operator add` a login token, `backup` the recovery key, `autolock` a new unlock key.
+ * Guarantees:
+ * - Results go to stdout, and progress and errors to stderr. With `--json`, stdout is a single JSON document: the API's
+ *   response, if there is one.
+ * - An error is one line that says what failed, for which object, why, and what to do next.
+ * - Exit codes are those of {@linkcode EXIT_CODES}, which `agent --help` lists.
+ * - `--version`, `--help` and `exec` load none of the daemon's code.
+ * - Secrets are printed only by the commands that exist to create them: `init` and `token create` print a join token,
+ *   `operator add` a login token, `backup` the recovery key, and `autolock` a new unlock key.
  *
  * ```ts
  * import { endProcess, type ExecHost, type Lifecycle, main, systemProcess } from "./mod.ts";

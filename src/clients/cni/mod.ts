@@ -1,12 +1,12 @@
 /**
- * The network plugin for Podman, containerd and other runtimes. One program speaks two protocols: CNI 0.3.0 to
- * 1.1.0, and that of netavark's plugins. It is a client of the agent of its host.
+ * The network plugin for Podman, containerd and other runtimes. It implements both CNI (0.3.0 to 1.1.0) and netavark's
+ * plugin protocol, as a client of the local agent. Start with `plugin.ts`.
  *
- * Contract:
- * - one interface of a container is one attachment, which the plugin finds again by its `container`;
- * - the plugin has no state, and changes nothing in the kernel. In Docker, it changes only Nomad's restart policy;
- * - results and errors go to stdout, in the form of the protocol;
- * - {@linkcode CniFiles} replaces and removes only files that it has written.
+ * Guarantees:
+ * - Each container interface is one attachment, which the plugin looks up by its `container` field.
+ * - The plugin keeps no state and changes nothing in the kernel. In Docker, it changes only Nomad's restart policy.
+ * - Results and errors go to stdout, in the protocol's format.
+ * - {@linkcode CniFiles} replaces and removes only files that it wrote.
  *
  * ```ts
  * import { type PluginHost, runPlugin } from "./mod.ts";

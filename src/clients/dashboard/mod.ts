@@ -1,16 +1,17 @@
 /**
- * `agent dashboard`: a page about the cluster, served on 127.0.0.1 by a process of its own. It only reads.
+ * `agent dashboard`: a read-only web page about the cluster, served on 127.0.0.1 by a separate process. Start with
+ * `lookout.ts`, which polls the API:
  *
  * ```text
  * API ─► lookout.ts ─► Sight ─► summarize.ts ─► Summary ─► app.ts ─► page/
  * ```
  *
- * Contract:
- * - The API is read only while a page asks. Lists are read whole, never with a request for each object.
- * - The browser gets a summary of bounded size, already in words. Searching happens in this process.
- * - Only the browser that first opened the link gets a summary. `app.ts` has the rules.
+ * Guarantees:
+ * - The API is read only while a page is open. Objects are fetched as lists, never with one request each.
+ * - The browser receives a summary of bounded size, with its text already formatted. Searches run in this process.
+ * - Only the browser that first opened the link gets a summary. `app.ts` enforces this.
  *
- * `page/` runs in the browser, and has its own compiler options. `scripts/build` puts it into `assets.ts`.
+ * `page/` runs in the browser and has its own compiler options. `scripts/build` embeds it in `assets.ts`.
  *
  * ```ts
  * import { type DashboardSource, serveDashboard } from "./mod.ts";

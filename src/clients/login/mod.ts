@@ -1,11 +1,13 @@
 /**
- * An operator's machine: it logs in to clusters, and sends requests to their leaders. It needs no root and no agent.
+ * Logs an operator's machine in to a cluster, and sends its requests to the leader. It needs neither root nor an agent.
+ * Start with `logins.ts`.
  *
- * - The key is made here, and is never sent.
- * - The secret of a token goes only to a manager that the token's pin vouches for.
- * - Managers are recognized by their keys, as nodes recognize them.
- * - A request is repeated until a leader answers it, and is done once.
- * - Certificate, roots and the managers' addresses are renewed when they no longer work, and once an hour.
+ * Guarantees:
+ * - The private key is generated locally and is never sent.
+ * - A token's secret is sent only to a manager whose certificate matches the token's pin.
+ * - Managers are identified by their keys, in the same way that nodes identify them.
+ * - A request is retried until a leader answers, and takes effect only once.
+ * - The certificate, the root CAs and the managers' addresses are refreshed hourly, and whenever they stop working.
  *
  * ```ts
  * import { Logins } from "./mod.ts";

@@ -1,6 +1,7 @@
 /**
- * Files with the specifications of networks, in YAML or JSON, and those of Compose. Only `agent apply` and `agent export` load this folder, because of
- * its parser. It makes every check that needs no cluster, and knows the line of each field.
+ * Parses network specifications in YAML or JSON, and Compose files. It runs every check that needs no cluster, and
+ * records each field's line number for error messages. The YAML parser is large, so only `agent apply` and
+ * `agent export` load this folder. Start with `spec_file.ts`.
  *
  * ```ts
  * import { parseSpecFile } from "./mod.ts";

@@ -1,6 +1,7 @@
 /**
- * The API that every host serves on its unix socket, to its own root. It answers what concerns this host, and forwards
- * all other requests to the leader. A locked manager serves only {@linkcode createLockedApp}.
+ * The API that every host serves to its own root user on a Unix socket. It answers requests about this host, and
+ * forwards all others to the leader. A locked manager serves only {@linkcode createLockedApp}. Start with
+ * `host_app.ts`.
  *
  * ```ts
  * import type { HostApp } from "./mod.ts";

@@ -1,6 +1,6 @@
 /**
- * Reads the kernel's counters of IPsec, and sums them up by network and peer for the status and for reports.
- * Measures the traffic of plain networks while a client watches it.
+ * Reads the kernel's IPsec counters and totals them by network and peer, for the host's status and its reports. The
+ * traffic of plain networks is measured only while a client is watching it. Start with `ipsec_counters.ts`.
  *
  * @module
  */

@@ -1,6 +1,7 @@
 /**
- * Connects the host's agent with the kernel side. {@linkcode ReconciledOverlay} is the `Overlay` that `host` declares.
- * {@linkcode EncryptionProbe} finds out whether this kernel can encrypt.
+ * Connects the host's agent to `src/kernel`. {@linkcode ReconciledOverlay} implements the `Overlay` interface that
+ * `host` declares, and {@linkcode EncryptionProbe} tests whether this kernel can encrypt. Start with
+ * `overlay_adapter.ts`.
  *
  * @module
  */

@@ -1,24 +1,26 @@
 /**
- * Docker's containers on the cluster's networks. The agent is dockerd's network driver and its IPAM driver, both
- * called `agent` (`driver.ts`). It is also a client of dockerd, for all that dockerd does not tell a driver:
+ * Attaches Docker containers to the cluster's networks. The agent is both dockerd's network driver and its IPAM driver,
+ * each named `agent`. Start with `driver.ts`. It also calls dockerd's API, for information that drivers are not given:
  *
- * - `networks.ts` makes a Docker network for each network that this host may join;
- * - `compose/subnet_matches.ts` refuses a Compose network whose subnet leads to a network of another name;
- * - `overlaps.ts` finds bridges with addresses of those networks;
- * - `container_view.ts` has what dockerd has said of its containers;
- * - `pruned.ts` connects stopped containers again when such a network was deleted and made anew;
- * - `starting.ts` finds the container that waits for an address, so that it gets the one that it had;
- * - `containers.ts` gives endpoints the names of their containers, and deletes those that dockerd has forgotten;
- * - `declared.ts` compares what Docker declares of each container with what is there, and `comparison.ts` says when;
- * - `compose/first_networks.ts` remembers the networks and aliases with which Compose has made a container;
- * - `stranded.ts` starts containers that their restart policy could not start while the cluster was away.
+ * - `networks.ts` creates a Docker network for each network that this host may join;
+ * - `overlaps.ts` finds bridges whose addresses overlap those networks;
+ * - `container_view.ts` caches what dockerd has reported about its containers;
+ * - `pruned.ts` reconnects stopped containers after such a network was deleted and recreated;
+ * - `starting.ts` identifies the container that is waiting for an address, so that it gets its previous one;
+ * - `containers.ts` names endpoints after their containers, and deletes those that dockerd no longer knows;
+ * - `declared.ts` compares each container's configuration with its actual state, and `comparison.ts` schedules that;
+ * - `compose/subnet_matches.ts` refuses a Compose network whose subnet belongs to a network of another name;
+ * - `compose/first_networks.ts` remembers the networks and aliases with which Compose created a container;
+ * - `stranded.ts` starts containers that their restart policy could not start while the cluster was unreachable.
  *
- * Contract:
- * - The driver needs no answer of dockerd's API, and waits for one only briefly. While dockerd starts, that API waits for
- *   the driver.
- * - The host's attachments have all that a restarted agent needs. The file of `restarting.ts` is only a hint.
- * - Published ports and the way out are Docker's own, over its bridge `docker_gwbridge`. Docker before version 28
- *   makes a container's namespace after its last request to a driver, so the agent's gateway would come too late.
+ * Guarantees:
+ * - The driver works without a response from dockerd's API, and waits only briefly for one. While dockerd is starting,
+ *   that API is itself waiting for the driver.
+ * - A restarted agent recovers everything from the host's attachments. The file that `restarting.ts` writes is only a
+ *   hint.
+ * - Docker itself provides published ports and egress, through its bridge `docker_gwbridge`. Before version 28, Docker
+ *   creates a container's namespace after its last call to the driver, which is too late to connect the agent's
+ *   gateway.
  *
  * ```ts
  * import { DockerPlugin, type DockerPluginOptions } from "./mod.ts";

@@ -1,6 +1,6 @@
 /**
- * The files of the state directory and of the run directory: their names, and how they are written. Short commands
- * load this, so it imports nothing but `base` and `sys`.
+ * Names the files in the state and run directories, and writes them. Short-lived commands load this folder, so it
+ * imports only `base` and `sys`. Start with `paths.ts`.
  *
  * ```ts
  * import { pathsOf } from "./mod.ts";

@@ -1,15 +1,16 @@
 /**
- * This host as a node of Kubernetes. Pods are on a bridge of the host, which the standard CNI plugins `bridge`,
- * `host-local` and `portmap` serve. The host's interface on the pod network routes the node's prefix.
+ * Makes this host a Kubernetes node. Pods attach to a host bridge, which the standard CNI plugins `bridge`,
+ * `host-local` and `portmap` manage. The host's interface on the pod network routes the node's prefix. Start with
+ * `kubernetes_node.ts`.
  *
- * Contract:
- * - A pod gets an address only after the kernel has the interface with its guard and routes, in this boot.
- * - No address is given out while a pod has it, also if that pod was cut off.
- * - `enable` refuses beside an earlier pod network, and if the host uses machines in the network's ranges.
- * - Plugins that other programs add to the configuration stay.
- * - The configuration and the bridge go before the guard does.
- * - A bridge with the address of a different prefix is left alone, and is a fault.
- * - Nothing here talks to Kubernetes.
+ * Guarantees:
+ * - A pod gets an address only after that interface, its filter and its routes have been installed during this boot.
+ * - An address is not reassigned while a pod has it, even if that pod was disconnected.
+ * - `enable` fails if an earlier pod network exists, or if the host uses addresses in the network's ranges.
+ * - Plugins that other programs add to the CNI configuration are preserved.
+ * - The configuration and the bridge are removed before the filter.
+ * - A bridge with an address from another prefix is left unchanged, and is reported as a fault.
+ * - This code never contacts Kubernetes.
  *
  * ```ts
  * import type { KubernetesNode } from "./mod.ts";

@@ -1,13 +1,16 @@
 /**
- * Finds dead peers by packets, and moves routes to their standby routers. Neither needs a leader.
+ * Detects dead peers with probe packets, and moves routes to their standby routers. Neither needs a leader. Start with
+ * `peer_watch.ts`.
  *
- * Contract:
- * - A peer's kernel answers, so a host whose agent is stopped stays reachable.
- * - A host watches only peers behind a shared alias, a service or a standby route, and only while it sends to one of that group.
- *   The routers of a route always watch each other, and an offline host watches the peers behind its ingress ports.
- * - Only unanswered requests count, and never time. So an agent that was held up finds no peer dead.
- * - A host suspects its own line first. Refusals and resets wait up to a minute for a witness; routers do not.
- * - The result is one value, which the merge of the desired state takes. It outlasts the agent's process.
+ * Guarantees:
+ * - The peer's kernel answers the probes, so a host remains reachable while its agent is stopped.
+ * - A host probes only peers behind a shared alias, a service or a standby route, and only while it sends traffic to
+ *   that group. The routers of a route always probe each other, and an offline host probes the peers behind its ingress
+ *   ports.
+ * - Failures are counted in unanswered probes, not in elapsed time, so a stalled agent declares no peer dead.
+ * - A host suspects its own uplink first. It waits up to a minute for evidence that the uplink works before it refuses
+ *   or resets connections. Routers fail over without waiting.
+ * - The result is a single value, which is merged into the desired state and survives a restart of the agent.
  *
  * ```ts
  * import type { PeerWatch } from "./mod.ts";

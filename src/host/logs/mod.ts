@@ -1,8 +1,8 @@
 /**
- * Reads the agent's own log for `agent node logs`, from the journal or from `agent.log`. Both also have the output of
- * earlier processes, such as a program that crashed.
+ * Reads the agent's own log for `agent node logs`, from the journal or from `agent.log`. Both also contain the output
+ * of earlier processes, such as one that crashed. Start with `log_reader.ts`.
  *
- * Contract: the caller chooses only the number of lines. The result is bounded, and has passed `safeLogLine`.
+ * The caller chooses only the number of lines. The result is bounded in size, and `safeLogLine` has redacted each line.
  *
  * ```ts
  * import { logReader } from "./mod.ts";

@@ -1,6 +1,6 @@
 /**
- * Implements the ports that `kernel` and `host` declare for this machine. They are thin adapters over `sys`,
- * so that neither folder has to know how a namespace is opened or a process is watched.
+ * Implements the interfaces that `kernel` and `host` declare for the local machine. They are thin adapters over `sys`,
+ * so neither folder needs to know how to open a namespace or watch a process. Start with `host.ts`.
  *
  * ```ts
  * import { Watcher } from "../../lib/sys/mod.ts";

@@ -1,10 +1,10 @@
 /**
- * Metrics for Prometheus, in its text format 0.0.4. Pure.
+ * Formats metrics for Prometheus, in text format 0.0.4. The code is pure. Start with `families.ts`.
  *
- * Contract:
- * - A counter falls only to 0, when the thing that counts begins again: the agent, or a network on this host.
+ * Guarantees:
+ * - A counter decreases only by resetting to 0, when the agent restarts or a network is set up again on this host.
  * - The number of series is bounded. No label names a peer, and at most {@linkcode MAX_NETWORKS} networks have series.
- * - Only the leader has the series about the whole cluster, so a sum counts them once.
+ * - Only the leader exports cluster-wide series, so a sum counts them once.
  *
  * ```ts
  * import { formatMetrics, type Measurements } from "./mod.ts";

@@ -1,23 +1,24 @@
 /**
- * Names of workloads: a small DNS server that answers each workload of this host from what the cluster has told
- * the host. Pure: the sockets and the host's own resolver are arguments.
+ * A small DNS server that answers this host's workloads from the state that the cluster has sent to the host. The
+ * server is pure: its sockets and the host's resolver are passed in. Start with `server/name_server.ts`.
  *
- * | question                                      | answer                                                  |
+ * | query                                         | response                                                |
  * |-----------------------------------------------|---------------------------------------------------------|
  * | address of `web`, or of `web.shop`            | its addresses on the client's first network that has it |
- * | other records of the same names               | there are none, but the name exists                     |
+ * | other record types for the same names         | no records, but the name exists                         |
  * | the same names while `web` is down            | no such name                                            |
- * | any of these with `.agent.internal`           | the same; no question in this domain is passed on       |
- * | name of an address (`2.0.64.10.in-addr.arpa`) | `web.shop`, if a network of the client has it           |
- * | a DNS record of one of those networks         | the addresses of its target                             |
- * | anything else                                 | that of the host's own name servers                     |
- * | the same, from internal networks alone        | refused                                                 |
+ * | any of these with `.agent.internal`           | the same; queries in this domain are never forwarded    |
+ * | reverse lookup (`2.0.64.10.in-addr.arpa`)     | `web.shop`, if one of the client's networks has it      |
+ * | a DNS record on one of those networks         | the addresses of its target                             |
+ * | anything else                                 | forwarded to the host's name servers                    |
+ * | the same, from only internal networks         | refused                                                 |
  *
- * Contract:
- * - a workload learns only names of its own networks;
- * - an exact record overrides a name on its network, and a wildcard answers only what nothing else has;
- * - the host itself gets only names that end in one of its networks, and none of its questions goes back to its resolver;
- * - a damaged message gets no answer.
+ * Guarantees:
+ * - A workload learns only the names on its own networks.
+ * - An exact record overrides a workload's name on its network. A wildcard applies only if nothing else matches.
+ * - The host itself resolves only names that end in one of its networks, and its queries are never forwarded back to
+ *   its resolver.
+ * - A malformed message gets no response.
  *
  * ```ts
  * import type { Bytes } from "../../base/mod.ts";

@@ -1,13 +1,15 @@
 /**
- * What a host should have, with a leader or without one. The leader grants, and each host says what it does with its grants.
+ * Computes the host's desired state, with or without a leader. The leader grants rights to each host, and hosts tell
+ * each other how they are using those rights. Start with `desired_state.ts`.
  *
- * Contract:
- * - {@linkcode DesiredState} alone gives the kernel a projection. It is a pure merge of the leader's word, the peers' and
- *   the host's own (`merge`).
- * - Its `connection` alone decides whether the host has a leader.
- * - The leader's last word outlasts a restart and a boot (`kept`).
- * - The protocols between peers are pure, and `peer_exchange.ts` drives them all: `statement` for addresses and
- *   places, `keys` for boot keys and epochs, `links` for missed renewals, and `names` for peers of release 0.3.0.
+ * Guarantees:
+ * - Only {@linkcode DesiredState} passes state to the kernel. It uses a pure function (`merge/`) to combine what the
+ *   leader, the peers and the host itself have reported.
+ * - Only its `connection` decides whether the host has a leader.
+ * - The last state from the leader survives a restart and a reboot (`kept/`).
+ * - The peer-to-peer protocols are pure, and `peer_exchange.ts` drives them all: `statement/` for addresses and
+ *   endpoints, `keys/` for boot keys and epochs, `links/` for missed certificate renewals, and `names/` for peers that
+ *   run 0.3.0.
  *
  * ```ts
  * import type { Projection } from "../../model/mod.ts";

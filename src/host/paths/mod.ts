@@ -1,12 +1,12 @@
 /**
- * Keeps this host's paths to hosts of other sites: runs the search of `lib/paths` on the carrier's port, and writes what
- * it finds into the carrier.
+ * Maintains this host's paths to hosts in other sites. It runs the path discovery of `lib/paths` on the outer tunnel's
+ * UDP port, and writes the results into that tunnel (`carrier` in the code). Start with `host_paths.ts`.
  *
- * Contract:
- * - A host that has no peer in a different site, and is no relay of a cluster with several sites, has no socket.
- * - The paths that an earlier process has left in the kernel stay until a different way answers.
- * - Entries that the kernel loses are written again.
- * - Only packets that go by TCP pass through this process, and they are ESP.
+ * Guarantees:
+ * - A host opens no socket unless it has a peer in another site, or is a relay in a cluster with several sites.
+ * - Paths that a previous process left in the kernel remain until another path responds.
+ * - Entries that disappear from the kernel are restored.
+ * - Packets pass through this process only on the TCP fallback, and they are already encrypted.
  *
  * ```ts
  * import { HostPaths, type HostPathsOptions } from "./mod.ts";

@@ -1,8 +1,10 @@
 /**
- * What a host says of its own workloads. Docker's word counts for all names and services of a container, and a check only for the
- * services that have it. The leader and the peers get these verdicts, and `chooseBackends` of `protocol` decides what follows.
+ * Determines whether this host's workloads are ready. Docker's health status applies to all of a container's names and
+ * services, while a service's check applies only to that service. The results go to the leader and to peers, and
+ * `chooseBackends` in `protocol` selects replicas from them. Start with `own_readiness.ts`.
  *
- * A workload is not ready for a service before it has passed its check. A restart of the agent changes no result.
+ * A workload is not ready for a service until it has passed that service's check. Restarting the agent changes no
+ * result.
  *
  * ```ts
  * import { OwnReadiness, type OwnReadinessOptions } from "./mod.ts";

@@ -1,6 +1,7 @@
 /**
- * Keeps the agent running: as a {@linkcode Service} of systemd, or as a background process on a host without it.
- * {@linkcode ProgramFiles}, {@linkcode InstalledService} and {@linkcode RunningAgent} replace its program.
+ * Keeps the agent running, as a systemd {@linkcode Service} or, without systemd, as a background process.
+ * {@linkcode ProgramFiles}, {@linkcode InstalledService} and {@linkcode RunningAgent} replace its program. Start with
+ * `service_unit.ts`, which generates the unit.
  *
  * @module
  */

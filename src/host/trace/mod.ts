@@ -1,14 +1,17 @@
 /**
- * A host's part of `agent trace`: it watches namespaces, sends probes, and tells what became of them.
+ * The host's part of `agent trace`: it watches namespaces, sends probes, and reports what happened to them. Start with
+ * `tracer.ts`.
  *
- * Each watched namespace gets a table of nftables that has the kernel trace the probe, and accepts everything. The kernel then
- * names each rule that the probe meets, also those of other programs. `protocol/trace` judges what was seen.
+ * Each watched namespace gets an nftables table that enables tracing for the probe and accepts everything. The kernel
+ * then reports every rule that the probe meets, including other programs' rules. `protocol/trace` interprets the
+ * results.
  *
- * Contract:
- * - Nothing is in the kernel, open or scheduled while no trace runs.
- * - A table belongs to its socket, so it goes with a killed agent. Before Linux 5.13, the next agent deletes it.
- * - A probe is sent inside its workload, and passes all that the workload's packets pass.
- * - No payload of a packet leaves this folder. Of a workload's files and DNS answers, only addresses do.
+ * Guarantees:
+ * - While no trace is running, there are no tables, sockets or timers.
+ * - A table is owned by its socket, so it disappears if the agent is killed. Before Linux 5.13, the next agent deletes
+ *   it.
+ * - A probe is sent from inside its workload, and takes the same path as the workload's packets.
+ * - No packet payload leaves this folder. Only addresses are taken from a workload's files and DNS responses.
  *
  * ```ts
  * import { Tracer, type TracerOptions } from "./mod.ts";

@@ -1,6 +1,6 @@
 /**
- * This host on the network between hosts: its addresses and how they move, the facts that it reports, and its part in the
- * checks of paths. `address_watch.ts` has the steps of a move.
+ * Tracks this host on the network between hosts: its addresses and their changes, the facts that it reports, and its
+ * part in path checks. Start with `address_watch.ts`, which lists the steps of an address change.
  *
  * ```ts
  * import { parseGivenAddress } from "./mod.ts";

@@ -1,14 +1,14 @@
 /**
- * What networks, filters, IPsec and the gateway stand on: the interface to the machine ({@linkcode Host}), nftables tables
- * and their driver ({@linkcode KeptTables}), namespaces that are marked as ours ({@linkcode createOwned}), and tests of
- * what the kernel can do ({@linkcode Ability}).
+ * The foundation for networks, filters, IPsec and the gateway: the interface to the machine ({@linkcode Host}), the
+ * driver for nftables tables ({@linkcode KeptTables}), namespaces marked as ours ({@linkcode createOwned}), and tests
+ * for kernel features ({@linkcode Ability}). Start with `hooks.ts`, which lists every base chain.
  *
- * A planner of links, addresses, routes and settings compares an {@linkcode ObservedNamespace} with what it wants, and
- * returns a list of {@linkcode Step}. {@linkcode KeptNamespace} knows when that is due, and runs the steps.
+ * A planner for links, addresses, routes or sysctls compares an {@linkcode ObservedNamespace} with the desired state,
+ * and returns a list of {@linkcode Step}. {@linkcode KeptNamespace} decides when to plan again, and runs the steps.
  *
- * Contract:
- * - Nothing here knows of networks or decides when something changes. The planners above do.
- * - Closing changes nothing in the kernel.
+ * Guarantees:
+ * - This folder knows nothing about networks, and decides on no change. The planners that use it do.
+ * - Closing an object changes nothing in the kernel.
  *
  * ```ts
  * import type { NftTable } from "../../lib/netlink/mod.ts";

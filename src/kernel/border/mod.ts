@@ -1,10 +1,10 @@
 /**
- * Enforces the rules between workloads and the outside, in the gateway and on Docker's bridge. `border_part.ts` says where to
- * read on. `senders_part.ts` checks the source addresses on that bridge, also where no network has such rules.
+ * Enforces the rules between workloads and the outside, in the gateway and on Docker's bridge. Start with
+ * `border_part.ts`. `senders_part.ts` checks source addresses on that bridge, even if no network has such rules.
  *
- * Contract:
- * - A workload gets its links only when a table knows it.
- * - If the kernel refuses the tables, a workload loses all that they would deny.
+ * Guarantees:
+ * - A workload gets its links only after a table covers it.
+ * - If the kernel rejects the tables, a workload loses all the access that they would have denied.
  *
  * ```ts
  * import type { BorderPart } from "./mod.ts";

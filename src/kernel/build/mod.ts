@@ -1,5 +1,6 @@
 /**
- * Joins a projection with this host's attachments into what its kernel should have. Pure.
+ * Combines the node's projection (its share of the cluster's state) with its local attachments into the kernel's
+ * desired state. The code is pure. Start with `build_desired.ts`.
  *
  * ```ts
  * import type { Projection } from "../../model/mod.ts";

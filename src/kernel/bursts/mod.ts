@@ -1,10 +1,11 @@
 /**
- * Keeps GSO bursts away from SAs that have offload. `burst_part.ts` has the reasons.
+ * Prevents GSO packets from reaching SAs that use ESP offload. Start with `burst_part.ts`, which explains why.
  *
- * Contract:
- * - While the kernel has `esp4_offload` or `esp6_offload`, each VXLAN device whose packets pass in ESP has `gso_max_segs 1`.
- * - {@linkcode BurstPart.beforeSending} refuses as long as that is not so.
- * - Without the modules, the devices have the kernel's default.
+ * Guarantees:
+ * - While `esp4_offload` or `esp6_offload` is loaded, every VXLAN device whose packets are encrypted has
+ *   `gso_max_segs 1`.
+ * - {@linkcode BurstPart.beforeSending} fails until that is the case.
+ * - Without those modules, the devices keep the kernel's default.
  *
  * @module
  */

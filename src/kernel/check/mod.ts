@@ -1,9 +1,10 @@
 /**
- * Tests the paths between hosts with frames on their networks: probes for a check of pairs, and echoes for liveness.
+ * Tests the paths between hosts by sending frames on their networks: probes for `network check`, and echoes for failure
+ * detection. Start with `check_pairs.ts` or `echo.ts`.
  *
- * Contract:
- * - Frames take the way of the workloads' packets, and no bridge passes them to a workload.
- * - The peer's kernel answers an echo, so that needs no agent there.
+ * Guarantees:
+ * - The frames take the same path as workloads' packets, and no bridge delivers them to a workload.
+ * - The peer's kernel answers an echo, so the peer's agent need not be running.
  *
  * ```ts
  * import { ECHO_TABLE } from "./mod.ts";

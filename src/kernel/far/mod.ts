@@ -1,9 +1,11 @@
 /**
- * The far side of a host: the namespace from which it talks to hosts of other sites.
+ * The namespace `agent_far`, through which a host exchanges traffic with hosts in other sites. Start with
+ * `far_side.ts`.
  *
- * Contract:
- * - Nothing but ESP leaves it or enters it. Blocking policies and a guard each ensure that alone.
- * - A path lies below IPsec: no SA, policy or key knows it.
+ * Guarantees:
+ * - Only ESP enters or leaves the namespace. Blocking IPsec policies and an nftables table each enforce this
+ *   independently.
+ * - Paths are chosen below IPsec, so switching between a direct path and a relay changes no SA, policy or key.
  *
  * ```ts
  * import { carrierMacOf } from "./mod.ts";

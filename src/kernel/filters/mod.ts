@@ -1,9 +1,10 @@
 /**
- * The nftables tables that guard networks and hosts, and the test of which ones this kernel supports ({@linkcode GuardSupport}).
+ * The nftables tables that protect networks and hosts, and the test for which of them this kernel supports
+ * ({@linkcode GuardSupport}). Start with `vxlan_filter.ts` for the host, and `port_security.ts` for a workload's port.
  *
- * Contract:
- * - Pure functions declare the tables. {@linkcode HostTable} and {@linkcode PortTables} give them to the kernel.
- * - The tables stay when the agent ends.
+ * Guarantees:
+ * - Pure functions declare the tables. {@linkcode HostTable} and {@linkcode PortTables} install them.
+ * - The tables remain after the agent exits.
  *
  * ```ts
  * import { planArpTable } from "./mod.ts";

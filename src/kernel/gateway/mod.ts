@@ -1,20 +1,21 @@
 /**
- * The way out of a host's workloads, and the way in to their published ports. A host that needs it has one more network
- * namespace, the gateway:
+ * Provides egress and published ports for a host's workloads. A host that needs either has one more network namespace,
+ * the gateway. Start with `plan.ts`, which defines the order of changes.
  *
  * ```
  * outside ─ host ─ agent0 ═ uplink0 ─ agent_gateway ─ gw… ═ gw0 ─ workload ─ eth0 ─ overlay network
  * ```
  *
- * Contract:
- * - {@linkcode HostGateway.apply} makes the kernel as desired. It does nothing when all is right, so a restarted agent
- *   disturbs no connection. Without workloads that need it, there is no gateway.
- * - No packet with an overlay address leaves by the gateway, and workloads do not reach each other through it.
- * - Connections to ports of every host go from gateway to gateway in VXLAN: see `tunnel.ts`.
- * - Those to encrypted networks, and all between sites, pass only in ESP. Without keys they do not pass.
- * - IPv6 takes the same links, in a second pass that runs only if something asks for it: see `families/family.ts`.
- * - `plan.ts` has the order of the changes. Whatever fails, nothing is open that should be closed.
- * - Everything is marked as ours. A foreign object with a name that we need causes an error that names it.
+ * Guarantees:
+ * - {@linkcode HostGateway.apply} changes only what differs from the desired state, so restarting the agent disturbs no
+ *   connection. The gateway exists only while a workload needs it.
+ * - No packet with an overlay address leaves through the gateway, and workloads cannot reach each other through it.
+ * - Connections to ingress ports travel from gateway to gateway in VXLAN: see `tunnel.ts`.
+ * - If they lead to an encrypted network or to another site, they travel only in ESP, and are dropped while keys are
+ *   missing.
+ * - IPv6 uses the same links, in a second pass that runs only when needed: see `families/family.ts`.
+ * - A failure at any step leaves nothing open that should be closed.
+ * - Every object is marked as ours. If a foreign object has a name that we need, the error names it.
  *
  * ```ts
  * import { type DesiredGateway, HostGateway, type HostGatewayOptions } from "./mod.ts";

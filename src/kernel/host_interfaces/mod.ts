@@ -1,9 +1,10 @@
 /**
- * The host's own interfaces on networks: their guard, their routes, and forwarding for LANs and pods.
+ * The host's own interfaces on networks: their filter, their routes, and forwarding for LANs and pods. Start with
+ * `interface_part.ts`.
  *
- * Contract:
- * - An interface exists only while the host's table guards it.
- * - The rules are a share of that table, which `host_namespace` writes.
+ * Guarantees:
+ * - An interface exists only while the host's nftables table protects it.
+ * - This folder only declares its rules for that table. `host_namespace` writes them.
  *
  * ```ts
  * import type { Projection } from "../../model/mod.ts";

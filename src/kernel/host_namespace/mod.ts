@@ -1,13 +1,15 @@
 /**
- * The one owner of the host's own namespace: of its nftables rules, its forwarding, and the openings in other programs'
- * firewalls. The host's interfaces, containers and the gateway each offer a {@linkcode HostShare}, which is a pure value.
- * {@linkcode HostNamespace} joins the shares into one table for each family, and alone writes it.
+ * The sole owner of our settings in the host's own namespace: nftables rules, forwarding, and exceptions in other
+ * programs' firewalls. Host interfaces, containers and the gateway each declare what they need as a
+ * {@linkcode HostShare}, a plain value. {@linkcode HostNamespace} merges these into one table per address family, and
+ * is its only writer. Start with `host_namespace.ts`.
  *
- * Contract:
- * - No interface forwards for the agent, and no firewall is opened, unless the table guards it.
- * - The table changes in one transaction. It is not written while a feature has not said what it needs.
- * - Forwarding that a different program has switched on is neither limited nor switched off.
- * - The guards `agent_subnets`, `agent_vxlan` and `agent_guard` are not in here. Each has to hold alone.
+ * Guarantees:
+ * - Forwarding is enabled, and firewalls are opened, only while the table protects the interfaces concerned.
+ * - The table changes in a single transaction, and only after every feature has declared its needs.
+ * - Forwarding that another program enabled is neither restricted nor disabled.
+ * - The tables `agent_subnets`, `agent_vxlan` and `agent_guard` are managed elsewhere, because each must work
+ *   independently.
  *
  * ```ts
  * import type { StepLog } from "../access/mod.ts";

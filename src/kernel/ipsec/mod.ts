@@ -1,20 +1,19 @@
 /**
- * Encrypts networks between hosts, with the kernel's IPsec.
+ * Encrypts networks between hosts with the kernel's IPsec. Start with `round.ts`, which defines the order of changes.
  *
- * A rotation replaces the keys of a network without losing a packet:
+ * A rotation replaces a network's keys without losing a packet. Each generation of keys is an epoch:
  *
- * 1. The leader begins a new epoch, and sends its secret to every host on the network.
- * 2. Every host makes the SAs of the new epoch, and reports that it can receive with them.
- * 3. Every host sends to a peer with the new epoch as soon as that peer has reported it.
- * 4. The leader retires the old epoch when no host sends with it.
- * 5. Every host deletes the SAs of the old epoch.
+ * 1. The leader starts a new epoch, and sends its secret to every host on the network.
+ * 2. Each host installs the new epoch's SAs, and reports that it can receive with them.
+ * 3. Each host switches to the new epoch for a peer as soon as that peer has reported it.
+ * 4. The leader retires the old epoch once no host sends with it.
+ * 5. Each host deletes the old epoch's SAs.
  *
- * Contract:
- * - No packet of an encrypted network leaves this host in the clear, at no moment of a round. `round.ts` has
- *   the order that ensures it.
- * - No key is installed twice: the journal has it before the kernel.
- * - No nonce repeats under a key: `limits.ts` says what ends an SA before that.
- * - What cannot be set up in this order is not set up at all.
+ * Guarantees:
+ * - No packet of an encrypted network leaves this host in the clear, even while changes are being applied.
+ * - No key is installed twice: each is recorded in the journal before it reaches the kernel.
+ * - No nonce repeats under a key: `limits.ts` defines the limits that end an SA first.
+ * - Anything that cannot be set up in the required order is not set up at all.
  *
  * ```ts
  * import { type DesiredIpsec, HostIpsec, type HostIpsecOptions } from "./mod.ts";

@@ -1,10 +1,10 @@
 /**
- * The connections that workloads open to the outside, which share the host's connection table. `table.ts` shows how a
- * network's are limited, and `largest_user.ts` finds out who has the most.
+ * Limits the outbound connections of each network, because all networks share the host's connection table. Start with
+ * `table.ts`, which has the rules. `largest_user.ts` finds the workload with the most connections.
  *
- * Contract:
- * - Without a limit, there is no rule, and nothing is read but on request.
- * - No change of a limit ends a connection.
+ * Guarantees:
+ * - Without a limit there is no rule, and the connection table is read only on request.
+ * - Changing a limit ends no connection.
  * - The host and the gateway each enforce a limit in full: the host cannot tell the gateway's workloads apart.
  *
  * ```ts

@@ -1,9 +1,9 @@
 /**
- * The sandboxes of networks and the interfaces of workloads. `plan.ts` compares them with the desired state, and `apply.ts`
- * makes the changes.
+ * Manages each network's namespace and its workloads' interfaces. Start with `plan.ts`, which compares them with the
+ * desired state. `apply.ts` makes the changes.
  *
- * Contract:
- * - Plans are pure, and empty when all is right.
+ * Guarantees:
+ * - Planning is pure, and returns an empty plan when nothing differs.
  * - Only objects with our alias are changed or removed.
  *
  * ```ts

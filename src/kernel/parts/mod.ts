@@ -1,6 +1,6 @@
 /**
- * The parts of a round that join several folders of `kernel`. A part that needs only its own feature stands in that feature's
- * folder. `../host_kernel.ts` has the order of all parts.
+ * The reconciliation steps (`KernelPart`) that span several folders of `kernel`. A part that concerns only one feature
+ * lives in that feature's folder. Start with `../host_kernel.ts`, which orders all parts.
  *
  * ```ts
  * import type { Clock } from "../../base/mod.ts";

@@ -1,9 +1,10 @@
 /**
- * What all parts of the kernel share: the desired state, the names of our links and namespaces, and a round with its result.
+ * What all parts of `kernel` share: the desired state, the names of our links and namespaces, and the types of a round
+ * (one reconciliation pass) and its result. Start with `kernel_part.ts`.
  *
- * Contract:
- * - Nothing here reads or changes the kernel.
- * - A feature declares its share of the desired state here, and builds it in its own folder.
+ * Guarantees:
+ * - This folder neither reads nor changes the kernel.
+ * - A feature declares the type of its desired state here, and builds that state in its own folder.
  *
  * ```ts
  * import type { KernelPart } from "./mod.ts";

@@ -1,9 +1,9 @@
 /**
- * Enforces the rules between the workloads of a network, and counts their connections. `rules_part.ts` says where to read on.
+ * Enforces the rules between a network's workloads, and counts their connections. Start with `rules_part.ts`.
  *
- * Contract:
- * - A network's rules change in one transaction.
- * - If the kernel refuses rules that deny, the ports of that network go down.
+ * Guarantees:
+ * - A network's rules change in a single transaction.
+ * - If the kernel rejects rules that deny traffic, that network's ports are set down.
  *
  * ```ts
  * import type { RulesPart } from "./mod.ts";

@@ -1,9 +1,10 @@
 /**
- * The balancers that give services their virtual IPs. `services_part.ts` shows the way of a connection.
+ * The load balancers that implement services' virtual IPs. Start with `services_part.ts`, which shows the path of a
+ * connection.
  *
- * Contract:
+ * Guarantees:
  * - Only connections to a virtual IP are translated.
- * - Workloads still attach to a network whose balancer has failed.
+ * - Workloads can still attach to a network whose balancer has failed.
  *
  * ```ts
  * import type { ServicesPart } from "./mod.ts";

@@ -1,8 +1,9 @@
 /**
- * Autolock: a manager's secrets on its disk open only with a key that a person keeps.
+ * Encrypts a manager's secrets on disk, so that they can be read only with a key that a person keeps. Start with
+ * `unlock_key.ts`.
  *
- * The unlock key is the private half of an X25519 pair. The cluster has only the public half, the lock key. So any
- * manager can lock its disk, whenever it comes back or joins, and no log or backup has the unlock key.
+ * The unlock key is the private half of an X25519 pair. The cluster stores only the public half, the lock key. Any
+ * manager can therefore lock its disk when it joins or returns, and no log or backup contains the unlock key.
  *
  * ```ts
  * import type { Random } from "../../base/mod.ts";

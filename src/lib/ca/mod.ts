@@ -1,16 +1,14 @@
 /**
- * The cluster's certificate authority, and the one check that identifies a peer.
+ * The cluster's certificate authority, and the single check that identifies a peer. Start with `verification/`.
  *
- * The contract:
- *
- * - Only {@linkcode verifyPeer} decides about a certificate, in both directions and on every connection,
- *   resumed ones too: the runtime's own verdict is not reliable. It is synchronous (as `checkServerIdentity`
- *   has to be) and takes 0.7 ms. Whatever bytes a peer sends, it throws only {@linkcode PeerRejectedError}.
- * - A peer's identity is the one URI in its certificate, `agent://<cluster>/<role>/<id>`. Other names and
- *   addresses in it are never an identity.
- * - The authority takes only the public key from a request, and signs only P-256 with SHA-256.
- * - Time and random bytes are arguments; only keys are generated here. An error's message never holds a
- *   private key.
+ * Guarantees:
+ * - Only {@linkcode verifyPeer} accepts or rejects a certificate, in both directions and on every connection, including
+ *   resumed ones, because the runtime's own verification is unreliable. It is synchronous, as `checkServerIdentity`
+ *   requires, and takes 0.7 ms. Whatever a peer sends, it throws only {@linkcode PeerRejectedError}.
+ * - A peer's identity is the single URI in its certificate, `agent://<cluster>/<role>/<id>`. Other names and addresses
+ *   in the certificate are never treated as an identity.
+ * - The authority takes only the public key from a signing request, and signs only P-256 keys with SHA-256.
+ * - Time and random bytes are passed in; only keys are generated here. No error message contains a private key.
  *
  * ```ts
  * import { type Clock, newId, type Random } from "../../base/mod.ts";

@@ -1,19 +1,18 @@
 /**
- * The rules that keep the keys of encrypted networks apart: how the key of a security association (SA) is
- * derived, what its SPI contains, which epochs live side by side, which of them a host sends with, and when
- * an SA may be installed at all. Pure: random numbers, files, reports and the kernel's state come in as
- * arguments.
+ * The key management rules for encrypted networks: how the key of a security association (SA) is derived, what its SPI
+ * encodes, which epochs (generations of keys) coexist, which one a host sends with, and when an SA may be installed.
+ * The code is pure: random numbers, files, reports and kernel state are passed in. Start with `key_schedule.ts`.
  *
- * Contract:
- * - **One derivation, one installation.** GCM's nonce is the SA's sequence number, which begins again with
- *   each SA. So a host must never install a key twice. A key is derived from its
- *   {@linkcode keyContext context}. The {@linkcode Journal} in `/run` has every context that this host has
- *   installed, and {@linkcode decideSa} decides what follows.
- * - **No key belongs to a whole network.** A key needs the network's secret of the epoch and the
- *   X25519 agreement of the two hosts' boot keys. Their private halves never leave `/run`.
- * - **No common switch.** Receivers install an epoch first and report it. Then each sender moves per peer
- *   ({@linkcode outboundEpoch}). An epoch retires when no member needs it ({@linkcode retiringEpochs}).
- * - Secrets are `SecretBytes`, going in and coming out.
+ * Guarantees:
+ * - **Each key is installed once.** GCM's nonce is the SA's sequence number, which restarts with each SA, so a host
+ *   must never reinstall a key. A key is derived from its {@linkcode keyContext context}. The {@linkcode Journal} in
+ *   `/run` records every context that this host has installed, and {@linkcode decideSa} checks it.
+ * - **No key is shared by a whole network.** Deriving a key requires both the network's secret for the epoch and the
+ *   X25519 agreement of the two hosts' boot keys, whose private halves never leave `/run`.
+ * - **Hosts need not switch at the same time.** Receivers install an epoch first and report it. Each sender then
+ *   switches per peer ({@linkcode outboundEpoch}). An epoch is retired when no member needs it
+ *   ({@linkcode retiringEpochs}).
+ * - Secrets are passed in and returned as `SecretBytes`.
  *
  * ```ts
  * import { SecretBytes } from "../../base/mod.ts";

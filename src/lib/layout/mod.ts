@@ -1,6 +1,6 @@
 /**
- * The layout of a host's file systems: where the state directory is, who can change it, what is read-only, and what a reboot erases.
- * Short commands load this, so it imports no module of Node.
+ * Inspects a host's file systems: where the state directory is, who can change it, what is read-only, and what a reboot
+ * erases. Short-lived commands load this folder, so it imports no Node.js module. Start with `state_location.ts`.
  *
  * ```ts
  * import { Mounts, StateLocation } from "./mod.ts";

@@ -1,27 +1,27 @@
 /**
- * Netlink, the kernel's own interface to its network: a pure codec for messages and attributes, for
- * rtnetlink's links, addresses, routes, neighbours, forwarding entries and namespace ids, for xfrm's SAs and
- * policies (IPsec), for nf_tables and the flows that conntrack follows, and a {@linkcode Connection} that sends
- * requests, matches acks and reads dumps over a {@linkcode Transport} that the caller implements.
+ * A pure codec for netlink, the kernel's network configuration interface. It covers rtnetlink (links, addresses,
+ * routes, neighbours, forwarding entries and namespace IDs), xfrm (IPsec SAs and policies), nf_tables and conntrack. A
+ * {@linkcode Connection} sends requests, matches acknowledgements and reads dumps over a {@linkcode Transport} that the
+ * caller implements. Start with `connection.ts`.
  *
- * Contract:
- * - A function named by a verb (`createLink`, `replaceNeighbour`, `dumpRoutes`, …) makes one
- *   {@linkcode Request}; it throws `RangeError` or `TypeError` when a value cannot be encoded, and
- *   does nothing else. Interfaces are named by their index, or by name where the kernel takes one.
- * - A {@linkcode Connection} sends requests synchronously. When the call returns, the kernel has done the work, or
- *   refused it: then a {@linkcode NetlinkError} has the kernel's own text. Calls that take the kernel long have a
- *   variant that works off the thread.
- * - Messages from the kernel are decoded once, here. Unknown attributes and kinds are skipped. Bytes that
- *   cannot be right are a {@linkcode DecodeError}, and decoders throw nothing else.
- * - Keys of SAs go in, as `SecretBytes`, and never come out: decoded objects have none, and a request shows
- *   none. The bytes that a transport carries do contain them: never log those.
- * - rtnetlink, xfrm and netfilter are three kinds of sockets, with the same numbers for different messages. Each
- *   has its own decoder: {@linkcode decodeNotifications}, {@linkcode decodeXfrmNotifications},
+ * Guarantees:
+ * - A function named with a verb (`createLink`, `replaceNeighbour`, `dumpRoutes`, …) only builds a {@linkcode Request}.
+ *   It throws `RangeError` or `TypeError` if a value cannot be encoded. Interfaces are identified by index, or by name
+ *   where the kernel accepts one.
+ * - A {@linkcode Connection} sends requests synchronously. When a call returns, the kernel has done the work. If the
+ *   kernel refuses, a {@linkcode NetlinkError} carries its message. Slow calls have a variant that runs off the main
+ *   thread.
+ * - Kernel messages are decoded once, here. Unknown attributes and message types are skipped. Malformed bytes cause a
+ *   {@linkcode DecodeError}, and decoders throw nothing else.
+ * - SA keys are passed in as `SecretBytes` and are never returned: decoded objects omit them, and a printed request
+ *   hides them. The raw bytes on a transport do contain them, so never log those.
+ * - rtnetlink, xfrm and netfilter use separate sockets, and reuse the same message numbers. Each therefore has its own
+ *   decoder: {@linkcode decodeNotifications}, {@linkcode decodeXfrmNotifications} and
  *   {@linkcode decodeNftNotifications}.
- * - Changes to nf_tables go through {@linkcode Connection.transact}. An {@linkcode NftTable} describes a whole
- *   table. {@linkcode replaceNftTable} installs it in one step, and {@linkcode findNftDifference} tells whether the
- *   kernel still has it like that.
- * - No clock, no randomness, no timers, no system calls.
+ * - Changes to nf_tables go through {@linkcode Connection.transact}. An {@linkcode NftTable} describes a whole table.
+ *   {@linkcode replaceNftTable} installs it atomically, and {@linkcode findNftDifference} checks whether the kernel
+ *   still matches it.
+ * - The code uses no clock, randomness, timers or system calls.
  *
  * ```ts
  * import { IpAddress } from "../../base/mod.ts";
@@ -164,7 +164,8 @@ export {
   packetField,
 } from "./nft/field.ts";
 export { ETH_P, IPPROTO } from "./nft/protocols.ts";
-export { dumpOutlines } from "./nft/chain_dump.ts";
+export { dumpOutlines, type RuleOutline } from "./nft/chain_dump.ts";
+export type { NftMeter } from "./nft/limit.ts";
 export {
   deleteForwardRule,
   dumpForwardChains,

@@ -1,19 +1,21 @@
 /**
- * How hosts of different sites find each other: directly where possible, else by a relay.
+ * Finds a path between hosts in different sites: a direct one where possible, and otherwise through a relay. Start with
+ * `path_finder.ts`.
  *
- * Each host keeps a path to every relay open. A relay passes the pings of two hosts on, and adds where they came from.
- * That tells both the round trip by this relay, and where to ping directly. Their pings then open both NATs.
+ * Each host keeps a path to every relay open. A relay forwards pings between two hosts, and adds the address that each
+ * came from. Both hosts thereby learn the round-trip time through that relay, and where to ping each other directly.
+ * Those direct pings open both NATs.
  *
- * Contract:
- * - Only a fresh, authentic answer to a ping moves a path. No silence removes one.
- * - A datagram that is damaged, recorded or of a stranger gets no answer.
- * - An answer leaves from the address and the port that were asked.
- * - A pair that gets no answer also tries from a spare port.
- * - A way that passes pings and loses packets is left.
- * - A host that gets no answer from a relay also tries TCP. Any way by UDP replaces one by TCP.
- * - A pair without traffic rests on a relay, and sends nothing.
- * - The two ends of a pair choose by themselves, and may choose differently.
- * - Pure: time is an argument, and sending is a callback.
+ * Guarantees:
+ * - A path changes only after a fresh, authenticated reply to a ping. A lack of replies never removes a path.
+ * - A datagram that is malformed, replayed or from a non-member gets no reply.
+ * - A reply is sent from the address and port that received the ping.
+ * - Hosts that get no reply also try from a spare port.
+ * - A path that passes pings but loses traffic is abandoned.
+ * - A host that gets no reply from a relay also tries TCP. Any UDP path is preferred to a TCP path.
+ * - An idle pair of hosts stays on a relay, and sends nothing.
+ * - Each end chooses its path independently, so the two directions may differ.
+ * - The code is pure: time is an argument, and sending is a callback.
  *
  * ```ts
  * import { PathFinder, type PathFinderOptions, type PathMembers } from "./mod.ts";

@@ -1,5 +1,6 @@
 /**
- * Finds out where an address leads, before the cluster relies on it. Every probe ends within a few seconds.
+ * Tests which machine an address leads to, before the cluster relies on it. Every probe finishes within a few seconds.
+ * Start with `address_probe.ts`.
  *
  * ```ts
  * import { lookUp } from "./mod.ts";
@@ -20,6 +21,8 @@ export {
   whither,
 } from "./public_probe.ts";
 export {
+  type ProbeChannel,
+  type ProbeListener,
   type ProbeSockets,
   type TransportEnd,
   TransportProbes,

@@ -35,22 +35,26 @@ const CONTROL_TIMEOUT_MS = 1_200;
 /** How long a reply may lag behind that of the control probe, which a different thread receives. */
 const CONTROL_LAG_MS = 100;
 
-type Listener = (packet: Bytes, from: SocketAddress, to?: string) => void;
+/** Receives a packet with its source, and its destination address if that is known. */
+export type ProbeListener = (packet: Bytes, from: SocketAddress, to?: string) => void;
 
-interface Channel {
+/** An open socket. */
+export interface ProbeChannel {
+  /** Returns false if the packet could not be sent. */
   send(packet: Uint8Array, to: SocketAddress, from?: string): boolean;
+  /** Closes the socket. */
   close(): void;
 }
 
 /** Opens raw sockets, which receive only what the host's firewall has let in. */
 export interface ProbeSockets {
   /** Receives the ESP packets with this SPI. */
-  openEsp(selector: { address: IpAddress; spi: number }, listener: Listener): Channel;
+  openEsp(selector: { address: IpAddress; spi: number }, listener: ProbeListener): ProbeChannel;
   /** Receives the datagrams that begin with `magic`, whoever holds the port. */
   openSharedPort(
     port: { namespace: null; family: IpFamily; port: number; magic: number },
-    listener: Listener,
-  ): Channel;
+    listener: ProbeListener,
+  ): ProbeChannel;
 }
 
 /** This host's end of a probe. */
@@ -157,10 +161,10 @@ export class TransportProbes {
     { transport, source, payload }: TransportEnd,
     kind: number,
     onProbe: (from: SocketAddress, to?: string) => void,
-  ): Channel {
+  ): ProbeChannel {
     const { sockets, udpPort: port } = this.#options;
     const expected = concatBytes(payload, Uint8Array.of(kind));
-    const listener: Listener = (packet, from, to) => {
+    const listener: ProbeListener = (packet, from, to) => {
       if (!equalBytes(packet.subarray(PAYLOAD_AT), expected)) return;
       if (transport === "esp") this.#espReceived++;
       onProbe(from, to);

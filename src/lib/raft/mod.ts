@@ -1,5 +1,5 @@
 /**
- * Raft as a pure state machine: one member's part in agreeing on a log. Time comes in as
+ * Raft as a pure state machine: one member's part in replicating a log. Start with `raft.ts`. Time comes in as
  * {@linkcode Raft.tick}, messages as {@linkcode Raft.step}, requests as {@linkcode Raft.propose} and its
  * like. The work to do comes out as a {@linkcode Ready}. It has no clock, no socket and no disk, and the same
  * calls give the same answers. Entries are opaque bytes.
@@ -12,7 +12,7 @@
  * - pipelined and batched replication with bounded windows, and snapshots in pieces;
  * - membership changes of one member at a time, learners first, each effective as soon as it is in the log;
  * - leadership transfer;
- * - a roll call, by which a member that was away learns of removals before it believes a sender;
+ * - a roll call, by which a member that was away learns of removals before it trusts a sender;
  * - linearizable reads by ReadIndex, which trust no clock.
  *
  * Messages go to and from the leader only: a follower refuses proposals and reads, and names the leader.
@@ -49,7 +49,7 @@
  *    `mustSync`, fsync. If fsync fails, end the process: the kernel may have dropped the data that it could
  *    not write, and would report the next fsync as a success.
  * 3. When `mustSync`, record `hardState.serial` in a second place, the *floor*, and fsync that too.
- * 4. Send `messages`. A message that goes out before 2 and 3 makes a promise that a crash takes back.
+ * 4. Send `messages`. A message that goes out before 2 and 3 could promise something that a crash then loses.
  * 5. Restore the state machine from `snapshot`; apply `committed`; serve `reads`, fail `lostReads`.
  * 6. Call {@linkcode Raft.advance}. Until then `ready` may not be called again, but everything else may.
  *
@@ -63,7 +63,7 @@
  * **Messages** may be lost, doubled, delayed and reordered. The connection must have proved the sender's id.
  * Messages from non-members are dropped. A member that was away while others joined does not find them in its
  * own log, so the caller tells it (`isNewMember`). `step` never throws because of a message: it ignores a
- * message that an honest member cannot have sent, and returns a complaint.
+ * message that an honest member cannot have sent, and returns the reason.
  *
  * **Snapshots** are made by the caller. {@linkcode Raft.snapshotMeta} gives the position and the membership
  * that belong to the applied state. Write the snapshot, then drop entries up to that position, or fewer. A

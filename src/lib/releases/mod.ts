@@ -1,6 +1,7 @@
 /**
- * Signed releases: OpenSSH's signatures, the list of programs, a host's release keys, and the programs on a disk.
- * A host acts only on what {@linkcode ReleaseKeys.verify} has passed.
+ * Verifies signed releases. It covers OpenSSH signatures, a release's list of programs, a host's release keys, and the
+ * programs stored on disk. A host acts only on what {@linkcode ReleaseKeys.verify} has accepted. Start with
+ * `release_keys.ts`.
  *
  * ```ts
  * import { parseRelease } from "./mod.ts";

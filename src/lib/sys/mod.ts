@@ -1,14 +1,13 @@
 /**
- * The only access to the machine: system calls by FFI, netlink sockets, network namespaces,
- * processes, files that survive a power cut, and the real clock, randomness and log.
+ * The low-level interface to the machine: system calls through FFI, netlink sockets, network namespaces, processes,
+ * crash-safe files, and the real clock, random source and log. Start with `libc.ts`.
  *
- * Contract:
- * - every failed system call throws {@linkcode SyscallError}, which names the call, the object,
- *   and the errno;
- * - the caller closes what it opens here; children do not inherit it (`FD_CLOEXEC`), and once closed it leaves
- *   nothing in the event loop;
- * - only synchronous code enters a namespace, and it always leaves it again: a thread that starts in between
- *   would stay there.
+ * Guarantees:
+ * - Every failed system call throws a {@linkcode SyscallError} that names the call, the object and the errno.
+ * - The caller closes what it opens here. Child processes do not inherit it (`FD_CLOEXEC`), and closing it leaves
+ *   nothing in the event loop.
+ * - Only synchronous code enters a namespace, and it always switches back, because a thread started in between would
+ *   stay there.
  *
  * ```ts
  * import { createNamedNamespace, deleteNamedNamespace, openNetlinkSocket } from "./mod.ts";

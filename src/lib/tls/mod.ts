@@ -1,23 +1,22 @@
 /**
- * All traffic between the control planes of different hosts. It is TLS 1.3 with certificates of the cluster's
- * own CA on both sides, over `node:https`.
+ * Carries all control traffic between hosts, over `node:https`. It uses TLS 1.3, with certificates from the cluster's
+ * CA on both sides. Start with `listening/listener.ts`.
  *
- * The runtime's verdict about a peer is never used. On a resumed session it accepts a self-signed
- * certificate, and as a client it accepts a certificate whose issuer only has the right *name*. So
- * {@linkcode Listener} and {@linkcode Dialer} verify the certificate itself with `ca`'s `PeerVerifier`. They
- * do so on every connection, before a byte of a request is passed on or sent. No other TLS server may run in
- * the process, because all of them would share session tickets.
+ * The runtime's verification of a peer is never used. On a resumed session it accepts a self-signed certificate, and as
+ * a client it accepts a certificate whose issuer merely has the right name. {@linkcode Listener} and {@linkcode Dialer}
+ * therefore check the certificate with `ca`'s `PeerVerifier` on every connection, before any request data is passed on
+ * or sent. No other TLS server may run in the process, because all servers would share session tickets.
  *
- * - {@linkcode Listener} serves a `fetch` handler to members. Strangers have narrow limits, which members
- *   never feel. The connection proves the sender of a request.
- * - {@linkcode Dialer} makes requests and opens streams, only to managers. Without an identity it is a
- *   stranger that still verifies the server: that is how a node joins. If a manager has a name or several
- *   addresses, it tries all at once, and remembers the one that has worked.
- * - {@linkcode ManagerStreams} keeps streams of frames between managers, on the same port.
+ * - {@linkcode Listener} serves a `fetch` handler to members. Unauthenticated peers have tight limits, which never
+ *   affect members. The connection authenticates the sender of each request.
+ * - {@linkcode Dialer} sends requests and opens streams, only to managers. A joining node uses it without a
+ *   certificate, but still verifies the server. If a manager has a DNS name or several addresses, the dialer tries them
+ *   all at once and remembers the one that worked.
+ * - {@linkcode ManagerStreams} maintains framed streams between managers, on the same port.
  * - {@linkcode fetchRootUnverified} is the only exchange with an unverified server.
  *
- * Reading from TLS has no back-pressure here: a reader that pauses still receives. A protocol with long
- * streams needs its own window; this folder only ends connections that exceed its byte limits.
+ * TLS reads have no backpressure here: a paused reader still receives data. A protocol with long streams needs its own
+ * flow control, because this folder only closes connections that exceed its byte limits.
  *
  * ```ts
  * import type { Clock, Logger } from "../../base/mod.ts";

@@ -1,10 +1,10 @@
 /**
- * A pure codec for the kernel's WireGuard, which is configured through generic netlink.
+ * A pure codec for configuring the kernel's WireGuard through generic netlink. Start with `requests.ts`.
  *
- * Contract:
- * - Requests go over a `Connection` with a generic netlink socket in the link's namespace.
- * - Peers change one at a time. Replacing the list would end every session, so no request does that.
- * - Public keys are in base64, as `wg` prints them. A private key goes in and is never decoded.
+ * Guarantees:
+ * - Requests go over a `Connection` whose generic netlink socket is in the link's namespace.
+ * - Peers are changed one at a time. No request replaces the whole list, because that would end every session.
+ * - Public keys are in base64, as `wg` prints them. A private key can be set, but is never decoded.
  *
  * ```ts
  * import type { Connection } from "../netlink/mod.ts";

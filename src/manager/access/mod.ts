@@ -1,7 +1,7 @@
 /**
- * Whom a manager lets in. A peer is known by its certificate and the state together: either alone is not enough.
- * {@linkcode KnownManagers} says which peers are managers, and {@linkcode ManagerTrust} which roots are trusted.
- * {@linkcode LeaderPolls} tells members of elections.
+ * Decides which peers a manager accepts. A peer needs both a valid certificate and a matching entry in the cluster's
+ * state. {@linkcode KnownManagers} identifies the managers, {@linkcode ManagerTrust} lists the trusted root CAs, and
+ * {@linkcode LeaderPolls} tells members about elections. Start with `known_managers.ts`.
  *
  * ```ts
  * import type { PeerInfo } from "../../lib/tls/mod.ts";

@@ -1,9 +1,9 @@
 /**
- * The API that managers serve on the control port. It needs a {@linkcode Control}. The caller's identity comes from the
- * connection, and is passed in beside the request.
+ * The API that managers serve on the control port, implemented on top of a {@linkcode Control}. The caller's identity
+ * comes from the connection, and is passed in with each request. Start with `cluster_app.ts`, and then `routes/`.
  *
- * Secrets of networks are in no answer except a backup, where they are sealed. The same holds for secrets of
- * tokens, except that the answer to the creation of a token has its secret.
+ * No response contains a network's secret or a token's secret, with two exceptions: a backup contains them in encrypted
+ * form, and the response that creates a token contains its secret.
  *
  * ```ts
  * import type { Logger, Principal } from "../../base/mod.ts";

@@ -1,20 +1,20 @@
 /**
- * Opens what a manager of the release c7976cd has stored: its log, its snapshots and its backups. The result has the formats
- * of level 2. This folder is loaded only when such data is found, and its rules never change.
+ * Reads the log, snapshots and backups of a manager that ran release c7976cd, and converts them to format level 2. This
+ * folder is loaded only when such data is found, and its rules must never change. Start with `migrate.ts`.
  *
- * That release gave some commands a different result than today's `apply` does. So its log is replayed by its own rules
- * (`replay.ts`), and only states are converted (`convert.ts`).
+ * In that release, some commands had a different result than they have today. Its log is therefore replayed under its
+ * own rules (`replay.ts`), and only the resulting states are converted (`convert.ts`).
  *
- * Each manager converts its own disk, without the others. It cannot know which of its last entries are committed. So Raft
- * has to decide that as after any restart, and every entry keeps its index and its term:
+ * Each manager converts its own disk independently, and cannot know which of its last entries are committed. Raft must
+ * decide that, as after any restart, so every entry keeps its index and term:
  *
  * ```
  * before   snapshot ─ 11 ─ 12 ─ 13 ─ 14 ─ 15      known to be committed: up to 13
- * after                   snapshot ─ 14 ─ 15      14 and 15 are patches: what the command has changed
+ * after                   snapshot ─ 14 ─ 15      14 and 15 are patches: what the command changed
  * ```
  *
- * Two logs with the same entry have the same entries before it (Raft paper, section 5.3). So all managers make the same
- * patch of an entry, and a patch leads to the state that a different manager has in its snapshot.
+ * If two logs contain the same entry, all their earlier entries match (Raft paper, section 5.3). All managers therefore
+ * derive the same patch from an entry, and applying it gives the state that another manager may have in its snapshot.
  *
  * ```ts
  * import type { Random } from "../../base/mod.ts";

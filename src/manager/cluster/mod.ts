@@ -1,22 +1,25 @@
 /**
- * The managers' half of the control plane. A manager that leads admits members, signs their certificates, sends
- * each node its projection, takes the nodes' reports, changes the keys of networks, and checks whether hosts
- * reach each other.
+ * The managers' part of the control plane. The leader admits members, signs their certificates, sends each node its
+ * projection (its share of the state), receives the nodes' reports, rotates network keys, and checks connectivity
+ * between hosts. Start with `leader.ts`.
  *
- * {@linkcode ControlPlane} implements what the API needs of a manager. Its `leader()` has the functions of the
- * leader; every other manager refuses there, with `not-leader` and the leader's address, or with `unavailable`
- * while there is no leader. The leader writes commands into the log, and reads the state that they make. Other
- * facts, such as which nodes are alive, are never in the log, and are lost with the leadership.
+ * {@linkcode ControlPlane} implements what the API needs from a manager. Its `leader()` returns the leader's
+ * operations. On any other manager it fails, with `not-leader` and the leader's address, or with `unavailable` while
+ * there is no leader. The leader writes commands to the log and reads the resulting state. Other facts, such as which
+ * nodes are alive, are never logged, and are lost when the leader changes.
  *
  * | folder | what the leader does there |
  * |---|---|
- * | `join` | takes in new members, and signs certificates |
- * | `nodes` | sends projections, and takes reports |
- * | `keys` | begins and retires the epochs of encrypted networks |
- * | `check` | finds out whether hosts reach each other, and why not |
+ * | `join` | admits new members and signs certificates |
+ * | `nodes` | sends projections and receives reports |
+ * | `ephemeral` | removes ephemeral nodes that stay unreachable |
  * | `devices` | stores the expiries and blocks of devices |
- * | `managers` | chooses the managers that vote |
- * | `recovery` | makes backups; begins the cluster anew from one, or from a single manager's disk |
+ * | `keys` | starts and retires the key epochs of encrypted networks |
+ * | `authority` | rotates the root CA |
+ * | `check` | tests whether hosts reach each other, and finds out why not |
+ * | `managers` | chooses which managers vote |
+ * | `rollout` | upgrades hosts in waves |
+ * | `recovery` | creates backups; rebuilds the cluster from one, or from a single manager's disk |
  *
  * ```ts
  * import type { Clock, Logger, Random } from "../../base/mod.ts";

@@ -1,14 +1,15 @@
 /**
- * The replicated state: a pure, deterministic machine. {@linkcode ClusterState.apply} takes each committed
- * command. It is total: it changes the state, or rejects the command and changes nothing. It never signs,
- * draws random bytes or reads a clock. Each entry carries the time: see `time.ts`.
+ * The replicated state, as a pure and deterministic state machine. {@linkcode ClusterState.apply} processes each
+ * committed command: it either changes the state, or rejects the command and changes nothing. It never signs, generates
+ * random bytes or reads a clock, because each log entry carries the time (see `protocol/time.ts`). Start with
+ * `apply_entry.ts`.
  *
- * {@linkcode project} makes a node's projection: what the node should have. The {@linkcode ChangeSet} of
- * each applied entry names the nodes whose projection has to be made again. {@linkcode encodeEntry} and
- * {@linkcode encodeSnapshot} make the bytes of the log and of snapshots.
+ * {@linkcode project} computes a node's projection: the part of the state that the node needs. Each applied entry
+ * returns a {@linkcode ChangeSet}, which names the nodes whose projections must be recomputed. {@linkcode encodeEntry}
+ * and {@linkcode encodeSnapshot} serialize log entries and snapshots.
  *
- * Permissions are checked before a command is proposed, not here. A request's `from` is the steady time at
- * which it was made. A request that is over a minute old is refused.
+ * Permissions are checked before a command is proposed, not here. A request's `from` field is its creation time on the
+ * cluster's steady clock, and a request more than a minute old is rejected.
  *
  * ```ts
  * import { ClusterState, decodeEntry, NOTHING_INSTALLED, project, valueOf } from "./mod.ts";

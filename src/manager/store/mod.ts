@@ -1,24 +1,20 @@
 /**
- * A manager's replicated log, and the port through which other folders write and read it: {@linkcode Store}.
- * Entries are opaque bytes; the caller's {@linkcode StateMachine} gives them a meaning. Behind the port is
- * one member of `raft` with its disk, its clock, and its connections to the other managers. A cluster of one
- * manager is the same with one voter. So there is one format on disk, and growing from one manager to three
- * is three calls.
+ * A manager's replicated log, behind the {@linkcode Store} interface. Entries are opaque bytes, which the caller's
+ * {@linkcode StateMachine} interprets. The implementation is one `raft` member with its disk, its clock and its
+ * connections to the other managers. A single manager is simply a cluster with one voter, so there is only one disk
+ * format, and growing to three managers takes three calls. Start with `port.ts`.
  *
- * The contract of every store:
- *
- * - `propose` resolves only after the entry is on disk (with several managers, on a majority of disks) and
- *   has been applied here. After that, the entry is never lost.
- * - `read` resolves when the state machine holds everything that any manager had acknowledged before the
- *   call. A read after that is linearizable.
- * - Only the leader accepts either. There are three kinds of errors. Nothing has happened:
- *   {@linkcode NotLeaderError}, {@linkcode StoreRefusedError}. The outcome is unknown:
- *   {@linkcode OutcomeUnknownError}; repeat the request under the same request id. This manager has failed:
- *   {@linkcode StoreFailedError}, {@linkcode DataLostError}.
- * - When the disk fails, nothing more is acknowledged, ever: the process has to end.
- * - A disk that has lost or damaged promised data is detected when the store is opened, or by the leader. Its
- *   member no longer votes or acknowledges anything. It is not repaired: remove the member, and let the host
- *   join as a new one.
+ * Guarantees:
+ * - `propose` resolves only after the entry is on a majority of the managers' disks and has been applied here. From
+ *   then on, it is never lost.
+ * - `read` resolves once the state machine holds everything that any manager had acknowledged before the call. A read
+ *   after that is linearizable.
+ * - Only the leader accepts either call. Errors are of three kinds. After {@linkcode NotLeaderError} or
+ *   {@linkcode StoreRefusedError}, nothing has happened. After {@linkcode OutcomeUnknownError}, retry with the same
+ *   request ID. After {@linkcode StoreFailedError} or {@linkcode DataLostError}, this manager has failed.
+ * - After a disk failure, nothing is ever acknowledged again, and the process must exit.
+ * - Lost or corrupted data is detected when the store is opened, or by the leader. That member then stops voting and
+ *   acknowledging entries. It is not repaired: remove it, and let the host join as a new member.
  *
  * ```ts
  * import { openStore, type StoreOptions } from "./mod.ts";

@@ -3,6 +3,7 @@ import { Cidr, IpAddress } from "../../base/mod.ts";
 
 /** One address of a metadata service. */
 export interface MetadataService {
+  /** Its IP address. */
   readonly address: string;
   /** Absent: all of the address is blocked. */
   readonly tcpPorts?: readonly number[];

@@ -1,20 +1,20 @@
 /**
- * The frame of the HTTP API, for the app of managers and that of a host's socket. A route is data: method, path, schemas,
- * access rule and handler. Validation, the OpenAPI 3.1 document at `/openapi.json` and the checks in the tests all use
- * this description.
+ * The HTTP framework that the managers' API and the host's socket share. A route is data: a method, a path, schemas, an
+ * access rule and a handler. Validation, the OpenAPI 3.1 document at `/openapi.json` and the tests all derive from it.
+ * Start with `route.ts`.
  *
- * Every refusal is an RFC 9457 problem document with a {@linkcode ProblemCode}. A port refuses by throwing any
- * `Error` that has such a `code` (see {@linkcode PortError}). Every other error is a defect: the answer is 500,
- * and only the log has the error's text.
+ * Every error response is an RFC 9457 problem document with a {@linkcode ProblemCode}. Code behind a route rejects a
+ * request by throwing any `Error` with such a `code` (see {@linkcode PortError}). Any other error is a bug: the
+ * response is 500, and only the log gets the error's text.
  *
- * Headers of our own:
- * - `Agent-Leader` in a 421 is the leader's address.
- * - `Agent-Request: <id>;from=<ms>` comes from a node that forwards a request without an `Idempotency-Key`. The
- *   node drew the id, and `from` is the state time that it knows. With it, the node may retry when an answer is lost.
- * - `Agent-Incarnation: <generation>.<id>` is the calling node's incarnation of the cluster. A manager that leads an
- *   earlier one answers 503.
- * - `Agent-User` is the login name of the person who is root on the calling host. Only events use it.
- * - `Agent-Boot` is the boot id of the calling machine. A copy of the node's machine gets 409.
+ * Custom headers:
+ * - `Agent-Leader`, in a 421 response, is the leader's address.
+ * - `Agent-Request: <id>;from=<ms>` is sent by a node that forwards a request without an `Idempotency-Key`, so that it
+ *   can retry if the response is lost. The node generates the ID, and `from` is the latest cluster time that it knows.
+ * - `Agent-Incarnation: <generation>.<id>` says which life of the cluster the calling node belongs to; each recovery or
+ *   restore starts a new one. A manager that leads an earlier one responds with 503.
+ * - `Agent-User` is the login name of the person acting as root on the calling host. Only events use it.
+ * - `Agent-Boot` is the calling machine's boot ID. A clone of the node's machine gets 409.
  *
  * ```ts
  * import { ApiProblem, problemResponse } from "./mod.ts";

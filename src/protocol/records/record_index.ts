@@ -4,7 +4,9 @@ import { isAddressTarget, isWildcard, MAX_RECORDS } from "./syntax.ts";
 
 /** A network, as far as its records need it. */
 export interface WithRecords {
+  /** The network's name. */
   readonly name: string;
+  /** Absent if it has none. */
   readonly records?: readonly DnsRecord[] | undefined;
 }
 

@@ -1,9 +1,10 @@
 /**
- * The shapes of the API's requests and answers. This entry has only their types, so a client loads nothing by it.
- * A route imports its schemas from the file of their noun: a worker then builds only those that it serves.
+ * The schemas of API requests and responses. This module exports only their types, so importing it loads no code. A
+ * route imports its schemas from the file for its resource, so that a worker builds only the schemas that it serves.
+ * Start with `shape.ts`.
  *
- * A shape that only the API has is declared here, with the words for `/openapi.json`, and its type is inferred. A shape
- * with a type in `model` takes its words from the comments there. See `shape.ts`.
+ * A schema that only the API uses is declared here with its descriptions for `/openapi.json`, and its type is inferred.
+ * A schema for a type in `model` takes its descriptions from that type's comments.
  *
  * ```ts
  * import type { NetworkRequest } from "./mod.ts";

@@ -1,13 +1,13 @@
 /**
- * A trace, as the leader conducts it for any two hosts, and a host for itself.
+ * The logic of `agent trace`, which the leader runs for any two hosts, and a host runs for itself. All of it is pure.
+ * Read the files in this order:
  *
- * 1. `plan.ts` finds both ends, their network, and what its rules say.
- * 2. `conduct.ts` has the hosts watch, and the source send. It asks them through a function of the caller.
- * 3. `judge.ts` makes the result for one address. `way.ts` orders the sightings, `cause.ts` says what has stopped a packet,
- *    and `count.ts` and `connection.ts` judge the later rounds.
- * 4. `addresses.ts` joins the results for all addresses of a name with what `lookup.ts` says of the source's resolver.
- *
- * All of it is pure.
+ * 1. `plan.ts` finds both ends and their network, and evaluates its rules.
+ * 2. `conduct.ts` tells the hosts to watch and the source to send, through a function that the caller provides.
+ * 3. `judge.ts` computes the result for one address. `way.ts` orders the observations, `cause.ts` determines what
+ *    stopped a packet, and `count.ts` and `connection.ts` evaluate the later probes.
+ * 4. `addresses.ts` combines the results for all addresses of a name with what `lookup.ts` found out about the source's
+ *    resolver.
  *
  * ```ts
  * import { conductTrace, type TracePorts } from "./mod.ts";

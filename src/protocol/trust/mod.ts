@@ -1,7 +1,8 @@
 /**
- * How a host or an operator recognizes the cluster. {@linkcode fetchPinnedTrust} finds the root that a token pins, before
- * anything secret is sent. {@linkcode ManagerKeys} tells managers by their keys, because a former manager can sign
- * any certificate. {@linkcode ManagerRoutes} knows at which addresses each may answer.
+ * How a host or an operator authenticates the cluster. {@linkcode fetchPinnedTrust} finds the root CA that a token
+ * pins, before any secret is sent. {@linkcode ManagerKeys} identifies managers by their keys, because a former manager
+ * can sign any certificate. {@linkcode ManagerRoutes} tracks the addresses at which each manager may answer. Start with
+ * `pinned_trust.ts`.
  *
  * ```ts
  * import type { Clock } from "../../base/mod.ts";

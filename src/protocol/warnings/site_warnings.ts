@@ -8,24 +8,25 @@ const PLAIN_HOSTNAME = /^\w[\w.-]*$/;
 /** Maximum number of hosts that get a warning of their own. */
 const MAX_LISTED_HOSTS = 10;
 
-type Named = Pick<Node, "id" | "facts" | "site">;
+/** A host, as far as a warning names it. */
+export type NamedHost = Pick<Node, "id" | "facts" | "site">;
 
 /** A host that shares a site although ESP is blocked. */
 export interface BlockedHost {
   /** The host. */
-  readonly node: Named;
+  readonly node: NamedHost;
   /** A sentence that says why it stays, or what happens next. */
   readonly outlook: string;
 }
 
 /** The command that gives a node a site of its own, beside these sites. */
-export function ownSiteCommand(node: Named, sites: readonly string[]): string {
+export function ownSiteCommand(node: NamedHost, sites: readonly string[]): string {
   const site = ownSiteName(node.facts.hostname, [DEFAULT_SITE, ...sites]);
   return `agent node update ${referenceTo(node)} --new-site ${site}`;
 }
 
 /** Says that a host was moved out of its site, and how to return. @param node as it was before */
-export function formatEspMove(node: Named, site: string): string {
+export function formatEspMove(node: NamedHost, site: string): string {
   const { hostname } = node.facts;
   return `ESP (IP protocol 50) is blocked between ${hostname} and the site ${siteOf(node)}, so ` +
     `${hostname} now has a site of its own, ${site}. Its traffic is encrypted and uses UDP port ` +
@@ -61,7 +62,7 @@ export function formatNotMoved(obstacle: string): string {
 
 /** Warns that plain networks between two hosts of a site cross the internet in the clear. @param mover the host that should leave */
 export function formatPublicCleartext(
-  [peer, mover]: readonly [Named, Named],
+  [peer, mover]: readonly [NamedHost, NamedHost],
   sites: Iterable<string>,
   network?: string,
 ): string {
@@ -74,6 +75,6 @@ export function formatPublicCleartext(
     `on a manager: ${ownSiteCommand(mover, [...sites])}`;
 }
 
-function referenceTo({ id, facts: { hostname } }: Named): string {
+function referenceTo({ id, facts: { hostname } }: NamedHost): string {
   return PLAIN_HOSTNAME.test(hostname) ? hostname : id;
 }

@@ -23,6 +23,7 @@ export function dumpChain<T>(table: NftTableId, chain: string, decode: Dump<T>["
 
 /** A rule of a chain, as far as a default verdict is concerned. */
 export interface RuleOutline {
+  /** The kernel's number for the rule. */
   readonly handle: bigint;
   /** Whether it drops or rejects every packet. */
   readonly deniesAll: boolean;
