@@ -145,17 +145,24 @@ Deno.test("a host stays, and is cleared, if ESP passes by the time it is needed"
   assert.equal(cloud.sites, "first:default two:default");
 });
 
+async function publishIngressPort({ manager: { cluster } }: Cloud): Promise<void> {
+  const port = { mode: "ingress", protocol: "tcp", hostAddress: null, hostPort: 80, port: 80 };
+  const { id } = await cluster.network("plain");
+  await cluster.endpoint(id, cluster.founded.nodeId, "web", { ports: [port] });
+}
+
 const OBSTACLES: Record<string, (cloud: Cloud, two: TestHost) => Promise<unknown> | unknown> = {
   "it cannot reach UDP port 19998 of first": (cloud) => cloud.dropped.add("udp"),
   "its site was chosen explicitly": (cloud, two) => cloud.update(two, { site: "default" }),
   "it has endpoints": async ({ manager: { cluster } }, two) =>
     await cluster.endpoint((await cluster.network("plain")).id, two.record.nodeId),
   "encryption is not available on old": ({ manager }) => manager.cluster.member("old"),
-  "the cluster has ingress ports": async ({ manager: { cluster } }) => {
-    const port = { mode: "ingress", protocol: "tcp", hostAddress: null, hostPort: 80, port: 80 };
-    const { id } = await cluster.network("plain");
-    await cluster.endpoint(id, cluster.founded.nodeId, "web", { ports: [port] });
+  "it has routes or a device tunnel": async ({ manager: { cluster, plane } }, two) => {
+    const { id: networkId } = await cluster.network("plain");
+    const body = { networkId, prefix: "192.168.7.0/24", nodeId: two.record.nodeId, via: null };
+    await commit(plane, cluster.manager, { kind: "route.add", body });
   },
+  "the cluster has ingress ports": publishIngressPort,
 };
 
 for (const [obstacle, cause] of Object.entries(OBSTACLES)) {
@@ -173,6 +180,45 @@ for (const [obstacle, cause] of Object.entries(OBSTACLES)) {
     await assert.rejects(move, { message: obstacle });
   });
 }
+
+Deno.test("a creation does not move the host of a device tunnel", async () => {
+  await using cloud = await Cloud.start();
+  const { nodeId } = (await cloud.join("two")).record;
+  const { cluster, plane } = cloud.manager;
+  const { id: networkId } = await cluster.encrypted("office");
+  const keys = plane.leader().newWireGuardKeys();
+  const body = { networkId, nodeId, publicHost: "vpn.example.com", keys };
+  await commit(plane, cluster.manager, { kind: "devices.enable", body });
+  assert.match(await cloud.encrypt(), /because it has routes or a device tunnel/);
+  assert.equal(cloud.sites, "first:default two:default!");
+});
+
+Deno.test("a creation does not move a host of a spoke, even if nobody named its site", async () => {
+  await using cloud = await Cloud.start();
+  const two = await cloud.join("two");
+  await cloud.join("three");
+  const { cluster, plane } = cloud.manager;
+  for (
+    const command of [
+      { kind: "node.update", body: { id: cluster.founded.nodeId, site: "hub" } },
+      { kind: "site.update", body: { site: "default", isSpoke: true } },
+    ]
+  ) await commit(plane, cluster.manager, command);
+  assert.match(await cloud.encrypt(), /because it is in a spoke/);
+  const move = cloud.update(two, { esp: "blocked", site: "two" });
+  await assert.rejects(move, { message: "it is in a spoke" });
+  assert.equal(cloud.sites, "first:hub three:default! two:default!");
+});
+
+Deno.test("a join does not split a cluster of one site that has an ingress port", async () => {
+  await using cloud = await Cloud.start();
+  await cloud.encrypt();
+  await publishIngressPort(cloud);
+  await cloud.join("two");
+  assert.match(cloud.said, /because the cluster has ingress ports/);
+  assert.match(cloud.said, COMMAND);
+  assert.equal(cloud.sites, "first:default two:default!");
+});
 
 Deno.test("a join that cannot have a site of its own succeeds with a warning", async () => {
   const cases: [RegExp, Partial<JoinClusterOptions>, string?][] = [
