@@ -11,6 +11,7 @@ import { Server } from "./server.ts";
 const SEED = "/var/lib/cloud/seed/nocloud";
 /** Nothing listens there, so lookups fail at once. */
 const NAME_SERVER = "192.0.2.254";
+const HEALTH_CHECK = "systemctl is-active agent";
 const USER_DATA = Deno.readTextFileSync(`${ROOT}examples/cloud-init/user-data.yaml`);
 
 const until = (what, condition) => waitFor(what, () => pause(2000).then(condition), 300_000);
@@ -72,8 +73,8 @@ Deno.test("instances of one image join a scaling group, and replace each other",
   });
 
   await t.step("the health check fails on a host that was removed", async () => {
-    await server.sh("agent status");
+    await server.sh(HEALTH_CHECK);
     await manager.must("node", "rm", "ip-0-2");
-    await until("a failure", async () => (await server.output("agent status")).status !== 0);
+    await until("a failure", async () => (await server.output(HEALTH_CHECK)).status !== 0);
   });
 });
