@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { noticesOf } from "../health/mod.ts";
 import { ofAccess } from "../host/metrics/access_families.ts";
-import { hashOf } from "../manager/state/conversation_test.ts";
+import { hashOf } from "../manager/state/testing/conversation.ts";
 import { decodeSnapshot, encodeSnapshot, operatorRemainingMs } from "../manager/state/mod.ts";
 import { Scene } from "./testing/cli_scene.ts";
 

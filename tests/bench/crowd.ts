@@ -2,7 +2,7 @@ import { encodeNews, type Id, type Piece, type PieceReader } from "../../src/bas
 import { RunDirectory } from "../../src/host/files/mod.ts";
 import { BootKeys } from "../../src/host/mod.ts";
 import { createLogger, systemRandom } from "../../src/lib/sys/mod.ts";
-import { idOf, StateConversation } from "../../src/manager/state/conversation_test.ts";
+import { idOf, StateConversation } from "../../src/manager/state/testing/conversation.ts";
 import {
   type ClusterState,
   cutInstalled,

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { hashOf, idOf, StateConversation } from "../state/conversation_test.ts";
+import { hashOf, idOf, StateConversation } from "../state/testing/conversation.ts";
 import { decodeSnapshot, encodeSnapshot } from "../state/mod.ts";
 import { principalOf } from "./standing.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { OWN_LEVEL } from "../../protocol/mod.ts";
-import { StateConversation } from "./conversation_test.ts";
+import { StateConversation } from "./testing/conversation.ts";
 import {
   type ClusterState,
   decodeSnapshot,

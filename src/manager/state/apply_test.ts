@@ -4,7 +4,7 @@ import { canonicalJson, decodeUtf8, type Id, type Json } from "../../base/mod.ts
 import type { Command, CommandEntry, NetworkKeys } from "../../model/mod.ts";
 import { Level, OWN_LEVEL, siteOf, UNNAMED_LEVEL } from "../../protocol/mod.ts";
 import { bodies } from "./bodies.ts";
-import { StateConversation } from "./conversation_test.ts";
+import { StateConversation } from "./testing/conversation.ts";
 import { featureAbove } from "./levels.ts";
 import { ClusterState, decodeSnapshot, encodeSnapshot, NOTHING_INSTALLED, project } from "./mod.ts";
 import { isAllowed } from "./networks/allowed.ts";

@@ -1,4 +1,4 @@
-import { StateConversation } from "./conversation_test.ts";
+import { StateConversation } from "./testing/conversation.ts";
 
 Deno.test("a cluster is created once, before all other commands", () => {
   new StateConversation().check(`

@@ -3,7 +3,7 @@ import { decodeUtf8, encodeUtf8 } from "../../base/mod.ts";
 import type { Command, CommandBodies } from "../../model/mod.ts";
 import { Level, OWN_LEVEL } from "../../protocol/mod.ts";
 import { internalsOf } from "./cluster_state.ts";
-import { idOf, StateConversation } from "./conversation_test.ts";
+import { idOf, StateConversation } from "./testing/conversation.ts";
 import {
   decodeEntry,
   decodeSnapshot,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { decodeUtf8, encodeUtf8 } from "../../base/mod.ts";
 import { OWN_LEVEL } from "../../protocol/mod.ts";
-import { hashOf, idOf, StateConversation } from "./conversation_test.ts";
+import { hashOf, idOf, StateConversation } from "./testing/conversation.ts";
 import { decodeSnapshot, encodeSnapshot } from "./mod.ts";
 import { projected } from "./testing/projection.ts";
 

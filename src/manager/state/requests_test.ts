@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { CommandEntry } from "../../model/mod.ts";
-import { idOf, StateConversation } from "./conversation_test.ts";
+import { idOf, StateConversation } from "./testing/conversation.ts";
 import { type Applied, valueOf } from "./mod.ts";
 
 const MINUTE_MS = 60_000;

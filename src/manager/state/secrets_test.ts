@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { decodeUtf8, type Id } from "../../base/mod.ts";
-import { hashOf, idOf, StateConversation } from "./conversation_test.ts";
+import { hashOf, idOf, StateConversation } from "./testing/conversation.ts";
 import { type ClusterState, encodeSnapshot } from "./mod.ts";
 import { projectWhole } from "./testing/projection.ts";
 

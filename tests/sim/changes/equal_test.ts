@@ -1,6 +1,6 @@
 /** `CHANGES_SEEDS=1,2,3 ./scripts/test sim changes` tries other seeds. */
 import assert from "node:assert/strict";
-import { idOf } from "../../../src/manager/state/conversation_test.ts";
+import { idOf } from "../../../src/manager/state/testing/conversation.ts";
 import { decodeSnapshot, encodeSnapshot } from "../../../src/manager/state/mod.ts";
 import { fleetAfter } from "../../../src/manager/state/testing/fleet.ts";
 import { livenessKey, OWN_LEVEL } from "../../../src/protocol/mod.ts";

@@ -9,7 +9,7 @@ import { statementPeersOf } from "../../../src/host/offline/statement/peers.ts";
 import { EMPTY_SANDBOX } from "../../../src/kernel/networks/model.ts";
 import { planEntries } from "../../../src/kernel/networks/plan_entries.ts";
 import { reshapeNftTable } from "../../../src/lib/netlink/mod.ts";
-import { idOf } from "../../../src/manager/state/conversation_test.ts";
+import { idOf } from "../../../src/manager/state/testing/conversation.ts";
 import { fleetAfter, sayAll } from "../../../src/manager/state/testing/fleet.ts";
 import { OWN_LEVEL } from "../../../src/protocol/mod.ts";
 import { Follower } from "./follower.ts";

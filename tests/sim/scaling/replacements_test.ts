@@ -6,7 +6,7 @@ import { EphemeralNodes } from "../../../src/manager/cluster/ephemeral/ephemeral
 import { FreedNumbers } from "../../../src/manager/cluster/keys/freed_numbers.ts";
 import { Presence } from "../../../src/manager/cluster/nodes/presence.ts";
 import { reportOf } from "../../../src/manager/cluster/testing/plane.ts";
-import { idOf, StateConversation } from "../../../src/manager/state/conversation_test.ts";
+import { idOf, StateConversation } from "../../../src/manager/state/testing/conversation.ts";
 import { decodeSnapshot, encodeSnapshot } from "../../../src/manager/state/snapshot/snapshot.ts";
 import type { Command } from "../../../src/model/mod.ts";
 

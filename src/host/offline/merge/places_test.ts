@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { idOf, StateConversation } from "../../../manager/state/conversation_test.ts";
+import { idOf, StateConversation } from "../../../manager/state/testing/conversation.ts";
 import { Level, takenNames } from "../../../protocol/mod.ts";
 import { withPlaces } from "./places.ts";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { idOf, StateConversation } from "../../../manager/state/conversation_test.ts";
+import { idOf, StateConversation } from "../../../manager/state/testing/conversation.ts";
 import { projected } from "../../../manager/state/testing/projection.ts";
 import { assertDone } from "../../../manager/state/testing/routes.ts";
 import { Level } from "../../../protocol/mod.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { HandClock } from "../../../base/testing/clock.ts";
 import { keepingLogger } from "../../../base/testing/logger.ts";
-import { hashOf } from "../../state/conversation_test.ts";
+import { hashOf } from "../../state/testing/conversation.ts";
 import { fleetAfter } from "../../state/testing/fleet.ts";
 import { Reencryption } from "./reencryption.ts";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { idOf } from "../../state/conversation_test.ts";
+import { idOf } from "../../state/testing/conversation.ts";
 import { fleetAfter, sayAll } from "../../state/testing/fleet.ts";
 import { projectWhole } from "../../state/testing/projection.ts";
 import { EpochReports } from "./epoch_reports.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { crank, HandClock } from "../../../base/testing/clock.ts";
 import { keepingLogger } from "../../../base/testing/logger.ts";
-import { hashOf, StateConversation } from "../../state/conversation_test.ts";
+import { hashOf, StateConversation } from "../../state/testing/conversation.ts";
 import { decodeSnapshot, encodeSnapshot } from "../../state/mod.ts";
 import { projected } from "../../state/testing/projection.ts";
 import { sayAll } from "../../state/testing/sites.ts";

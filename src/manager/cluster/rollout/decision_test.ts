@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { OWN_LEVEL } from "../../../protocol/mod.ts";
-import { idOf, StateConversation } from "../../state/conversation_test.ts";
+import { idOf, StateConversation } from "../../state/testing/conversation.ts";
 import { sayAll } from "../../state/testing/fleet.ts";
 import { decide } from "./decision.ts";
 

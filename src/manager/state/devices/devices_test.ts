@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { encodeEdits } from "../../../base/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
-import { hashOf, idOf } from "../conversation_test.ts";
+import { hashOf, idOf } from "../testing/conversation.ts";
 import { NOTHING_INSTALLED, project } from "../mod.ts";
 import { begin } from "../testing/generators.ts";
 import { projected } from "../testing/projection.ts";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { StateConversation } from "../conversation_test.ts";
+import { StateConversation } from "../testing/conversation.ts";
 import { decodeSnapshot, encodeSnapshot } from "../mod.ts";
 
 Deno.test("the newest 1,000 events are kept, and a host that changes all the time pushes out only 100", () => {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { hashOf, idOf, StateConversation } from "../conversation_test.ts";
+import { hashOf, idOf, StateConversation } from "../testing/conversation.ts";
 import { after, projected } from "../testing/projection.ts";
 
 Deno.test("an encrypted network gets the next slot and begins with epoch 1; later epochs follow in order", () => {

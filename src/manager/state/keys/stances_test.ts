@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Level } from "../../../protocol/mod.ts";
-import { idOf, StateConversation } from "../conversation_test.ts";
+import { idOf, StateConversation } from "../testing/conversation.ts";
 import { sayAll } from "../testing/fleet.ts";
 import { projected } from "../testing/projection.ts";
 

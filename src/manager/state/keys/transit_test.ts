@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { decodeUtf8 } from "../../../base/mod.ts";
-import { hashOf, idOf, type StateConversation } from "../conversation_test.ts";
+import { hashOf, idOf, type StateConversation } from "../testing/conversation.ts";
 import {
   type ClusterState,
   decodeSnapshot,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { decodeUtf8 } from "../../../base/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
-import { StateConversation } from "../conversation_test.ts";
+import { StateConversation } from "../testing/conversation.ts";
 import { decodeSnapshot, encodeSnapshot } from "../mod.ts";
 
 function clusterAt(level: number): StateConversation {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { StateConversation } from "../conversation_test.ts";
+import { StateConversation } from "../testing/conversation.ts";
 
 Deno.test("an endpoint gets the lowest free address and the MAC that belongs to it", () => {
   new StateConversation().check(`

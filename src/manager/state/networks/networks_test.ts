@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { idOf, StateConversation } from "../conversation_test.ts";
+import { idOf, StateConversation } from "../testing/conversation.ts";
 import { projectWhole } from "../testing/projection.ts";
 
 Deno.test("a network gets the lowest free subnet and the next VNI", () => {

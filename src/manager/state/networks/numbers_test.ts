@@ -3,7 +3,7 @@ import fc from "fast-check";
 import type { Id } from "../../../base/mod.ts";
 import type { Projection } from "../../../model/mod.ts";
 import { internalsOf } from "../cluster_state.ts";
-import { idOf, StateConversation } from "../conversation_test.ts";
+import { idOf, StateConversation } from "../testing/conversation.ts";
 import { projectWhole } from "../testing/projection.ts";
 
 /** What goes into an SA's SPI: the network's slot and the peer's index. */

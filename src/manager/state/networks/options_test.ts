@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { idOf, StateConversation } from "../conversation_test.ts";
+import { idOf, StateConversation } from "../testing/conversation.ts";
 import { NOTHING_INSTALLED } from "../mod.ts";
 import { projectWhole } from "../testing/projection.ts";
 import { assertDone, assertRefused } from "../testing/routes.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { OWN_LEVEL } from "../../../protocol/mod.ts";
-import { idOf } from "../conversation_test.ts";
+import { idOf } from "../testing/conversation.ts";
 import { fleetAfter } from "../testing/fleet.ts";
 
 for (

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { idOf, StateConversation } from "../conversation_test.ts";
+import { idOf, StateConversation } from "../testing/conversation.ts";
 
 const CLUSTER = `
     > init host1

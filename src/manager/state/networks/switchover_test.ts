@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { SWITCHOVER_STEPS } from "../../../protocol/mod.ts";
-import { hashOf, StateConversation } from "../conversation_test.ts";
+import { hashOf, StateConversation } from "../testing/conversation.ts";
 import { projected } from "../testing/projection.ts";
 import { sayAll } from "../testing/sites.ts";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { idOf, StateConversation } from "../conversation_test.ts";
+import { idOf, StateConversation } from "../testing/conversation.ts";
 import { decodeSnapshot, encodeSnapshot } from "../snapshot/snapshot.ts";
 import { assertDone, assertRefused } from "../testing/routes.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { decodeUtf8 } from "../../../base/mod.ts";
-import { StateConversation } from "../conversation_test.ts";
+import { StateConversation } from "../testing/conversation.ts";
 import { decodeSnapshot, encodeSnapshot } from "../mod.ts";
 import { FormerAddresses, MAX_FORMER_ADDRESSES } from "./former_addresses.ts";
 

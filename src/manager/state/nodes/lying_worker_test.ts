@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { decodeHex, encodeBase64url } from "../../../base/mod.ts";
-import { idOf, StateConversation } from "../conversation_test.ts";
+import { idOf, StateConversation } from "../testing/conversation.ts";
 import { AnsweredRequests, MAX_AHEAD_MS } from "../requests.ts";
 import { MAX_WORKER_ENDPOINTS, MAX_WORKER_INGRESS_PORTS } from "./worker_quota.ts";
 

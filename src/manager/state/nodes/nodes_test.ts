@@ -1,4 +1,4 @@
-import { StateConversation } from "../conversation_test.ts";
+import { StateConversation } from "../testing/conversation.ts";
 
 Deno.test("a join takes one use of the token, and a repeated join none", () => {
   new StateConversation().check(`

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { StateConversation } from "../conversation_test.ts";
+import { StateConversation } from "../testing/conversation.ts";
 import { decodeSnapshot, encodeSnapshot } from "../mod.ts";
 import { AnsweredRequests, KEYED_TTL_MS } from "../requests.ts";
 

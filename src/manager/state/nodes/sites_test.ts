@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { decodeUtf8 } from "../../../base/mod.ts";
-import { idOf, StateConversation } from "../conversation_test.ts";
+import { idOf, StateConversation } from "../testing/conversation.ts";
 import { encodeSnapshot, propose } from "../mod.ts";
 import { oneSite, sayAll, twoSites } from "../testing/sites.ts";
 

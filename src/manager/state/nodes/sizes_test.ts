@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { StateConversation } from "../conversation_test.ts";
+import { StateConversation } from "../testing/conversation.ts";
 import { propose } from "../mod.ts";
 import { MAX_NETWORK_HOSTS, MAX_WORKERS } from "./sizes.ts";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { StateConversation } from "../conversation_test.ts";
+import { StateConversation } from "../testing/conversation.ts";
 
 Deno.test("a token has a lifetime and a number of uses", () => {
   new StateConversation().check(`

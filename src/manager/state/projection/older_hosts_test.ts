@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Level, OWN_LEVEL } from "../../../protocol/mod.ts";
 import { internalsOf } from "../cluster_state.ts";
-import { idOf } from "../conversation_test.ts";
+import { idOf } from "../testing/conversation.ts";
 import { fleetAfter, sayAll } from "../testing/fleet.ts";
 import { projected } from "../testing/projection.ts";
 import { OLDER_HOSTS } from "./older_hosts.ts";

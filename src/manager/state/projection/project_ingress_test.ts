@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { encodeNews, PieceReader } from "../../../base/mod.ts";
-import { idOf, StateConversation } from "../conversation_test.ts";
+import { idOf, StateConversation } from "../testing/conversation.ts";
 import { NOTHING_INSTALLED, project } from "../mod.ts";
 import { projected } from "../testing/projection.ts";
 

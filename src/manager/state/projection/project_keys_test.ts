@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { hashOf, idOf } from "../conversation_test.ts";
+import { hashOf, idOf } from "../testing/conversation.ts";
 import { cutInstalled } from "../mod.ts";
 import { after, projected, projectWhole } from "../testing/projection.ts";
 

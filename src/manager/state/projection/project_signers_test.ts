@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Level } from "../../../protocol/mod.ts";
-import { idOf, StateConversation } from "../conversation_test.ts";
+import { idOf, StateConversation } from "../testing/conversation.ts";
 import { projected } from "../testing/projection.ts";
 
 Deno.test("a network names the hosts that sign statements, unless hosts must not work offline", () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { encodeNews, PieceReader } from "../../../base/mod.ts";
 import { reachIn } from "../../../protocol/mod.ts";
-import { hashOf, idOf, StateConversation } from "../conversation_test.ts";
+import { hashOf, idOf, StateConversation } from "../testing/conversation.ts";
 import { NOTHING_INSTALLED, project } from "../mod.ts";
 import { projected } from "../testing/projection.ts";
 import { oneSite, sayAll, twoSites } from "../testing/sites.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { encodeNews, present } from "../../../base/mod.ts";
-import { idOf, type StateConversation } from "../conversation_test.ts";
+import { idOf, type StateConversation } from "../testing/conversation.ts";
 import { NOTHING_INSTALLED, project } from "../mod.ts";
 import { after, projected } from "../testing/projection.ts";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { idOf } from "../conversation_test.ts";
+import { idOf } from "../testing/conversation.ts";
 import { after, projected, projectWhole } from "../testing/projection.ts";
 
 Deno.test("a member's projection has its complete networks", () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { encodeNews } from "../../../base/mod.ts";
-import { idOf, type StateConversation } from "../conversation_test.ts";
+import { idOf, type StateConversation } from "../testing/conversation.ts";
 import { NOTHING_INSTALLED, project } from "../mod.ts";
 import { projected } from "../testing/projection.ts";
 import { assertDone, assertRefused, joinOf, routable } from "../testing/routes.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { decodeUtf8, encodeNews, PieceReader } from "../../../base/mod.ts";
 import { MAX_ROUTES, MAX_ROUTES_OF_HOST } from "../../../protocol/mod.ts";
 import { FORMER_MAX_ROUTES } from "../levels.ts";
-import { idOf, StateConversation } from "../conversation_test.ts";
+import { idOf, StateConversation } from "../testing/conversation.ts";
 import { encodeSnapshot, NOTHING_INSTALLED, project, propose } from "../mod.ts";
 import { projected } from "../testing/projection.ts";
 import { assertDone, assertRefused, routable } from "../testing/routes.ts";

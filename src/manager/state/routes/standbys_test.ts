@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { idOf, StateConversation } from "../conversation_test.ts";
+import { idOf, StateConversation } from "../testing/conversation.ts";
 import { projected } from "../testing/projection.ts";
 import { assertDone, assertRefused, routable } from "../testing/routes.ts";
 

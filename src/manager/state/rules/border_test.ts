@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { encodeNews, PieceReader } from "../../../base/mod.ts";
 import { parseRuleEnd } from "../../../protocol/mod.ts";
-import { idOf, StateConversation } from "../conversation_test.ts";
+import { idOf, StateConversation } from "../testing/conversation.ts";
 import { decodeSnapshot, encodeSnapshot, NOTHING_INSTALLED, project } from "../mod.ts";
 import { projected } from "../testing/projection.ts";
 import { assertDone, assertRefused } from "../testing/routes.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { encodeEdits, encodeNews, PieceReader } from "../../../base/mod.ts";
 import type { RuleTerms } from "../../../model/mod.ts";
 import { MAX_RULES, readProjection } from "../../../protocol/mod.ts";
-import { idOf, StateConversation } from "../conversation_test.ts";
+import { idOf, StateConversation } from "../testing/conversation.ts";
 import { decodeSnapshot, encodeSnapshot, NOTHING_INSTALLED, project } from "../mod.ts";
 import { projected } from "../testing/projection.ts";
 import { assertDone, assertRefused } from "../testing/routes.ts";

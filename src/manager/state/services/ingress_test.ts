@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Level } from "../../../protocol/mod.ts";
-import { idOf, StateConversation } from "../conversation_test.ts";
+import { idOf, StateConversation } from "../testing/conversation.ts";
 import { assertDone } from "../testing/routes.ts";
 
 Deno.test("all hubs learn when a replica's host gets too old for a published service, or is upgraded", () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Level, OWN_LEVEL } from "../../../protocol/mod.ts";
-import { StateConversation } from "../conversation_test.ts";
+import { StateConversation } from "../testing/conversation.ts";
 
 /** How many nodes one more join looks up, in a site that has this many. */
 function lookupsOfJoin(size, { level, token = "", site = "" }) {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Level, OWN_LEVEL } from "../../../protocol/mod.ts";
-import { idOf, StateConversation } from "../conversation_test.ts";
+import { idOf, StateConversation } from "../testing/conversation.ts";
 import { decodeSnapshot, encodeSnapshot, isTokenDead } from "../mod.ts";
 import { boxFacts, fleetAfter, sayAll } from "../testing/fleet.ts";
 import { projected } from "../testing/projection.ts";

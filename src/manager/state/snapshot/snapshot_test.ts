@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { concatBytes, decodeUtf8, encodeUtf8, type Json } from "../../../base/mod.ts";
 import type { CommandEntry } from "../../../model/mod.ts";
 import { OWN_LEVEL } from "../../../protocol/mod.ts";
-import { idOf, StateConversation } from "../conversation_test.ts";
+import { idOf, StateConversation } from "../testing/conversation.ts";
 import {
   captureSnapshot,
   ClusterState,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { Level } from "../../../protocol/mod.ts";
-import { idOf } from "../conversation_test.ts";
+import { idOf } from "../testing/conversation.ts";
 import { decodeSnapshot, encodeSnapshot, NOTHING_INSTALLED, project } from "../mod.ts";
 import { boxFacts, fleetAfter, sayAll, shopLines } from "../testing/fleet.ts";
 import { projected } from "../testing/projection.ts";

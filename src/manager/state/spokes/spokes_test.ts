@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { idOf } from "../conversation_test.ts";
+import { idOf } from "../testing/conversation.ts";
 import { boxFacts, fleetAfter, sayAll } from "../testing/fleet.ts";
 import { projected } from "../testing/projection.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { OWN_LEVEL } from "../../../protocol/mod.ts";
-import { StateConversation } from "../conversation_test.ts";
+import { StateConversation } from "./conversation.ts";
 
 /** The facts of a box, as words of a line. All shops have the same LAN. */
 export function boxFacts(box: string): string {

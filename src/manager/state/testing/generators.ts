@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { OWN_LEVEL, UNNAMED_LEVEL, WORKLOAD_TROUBLES } from "../../../protocol/mod.ts";
-import { hashOf, idOf, StateConversation } from "../conversation_test.ts";
+import { hashOf, idOf, StateConversation } from "./conversation.ts";
 import { conflictingLine } from "./conflicts.ts";
 
 const SIGNED = { text: "text", signature: "signature", signer: "key" };

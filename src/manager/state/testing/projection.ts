@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { encodeNews, type Id, PieceReader } from "../../../base/mod.ts";
 import type { Projection } from "../../../model/mod.ts";
 import { readProjection } from "../../../protocol/mod.ts";
-import { idOf, StateConversation } from "../conversation_test.ts";
+import { idOf, StateConversation } from "./conversation.ts";
 import { type ClusterState, type InstalledSource, NOTHING_INSTALLED, project } from "../mod.ts";
 
 /** The projection as a node first reads it; null: it is not a member. */

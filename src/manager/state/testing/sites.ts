@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { StateConversation } from "../conversation_test.ts";
+import { StateConversation } from "./conversation.ts";
 
 /** Says these lines. Each of them must succeed. */
 export function sayAll(talk: StateConversation, ...lines: readonly string[]): void {

@@ -7,7 +7,7 @@ import {
   encodeUtf8,
   type Id,
   sha256,
-} from "../../base/mod.ts";
+} from "../../../base/mod.ts";
 import type {
   AllowedNodes,
   Command,
@@ -18,11 +18,11 @@ import type {
   PublishedPort,
   RuleEnd,
   RuleTerms,
-} from "../../model/mod.ts";
-import { DEFAULT_SETTINGS, OWN_LEVEL } from "../../protocol/mod.ts";
-import { versionAt } from "./entry.ts";
-import { type Applied, ClusterState, encodeEntry } from "./mod.ts";
-import { identified } from "./rules/rules.ts";
+} from "../../../model/mod.ts";
+import { DEFAULT_SETTINGS, OWN_LEVEL } from "../../../protocol/mod.ts";
+import { versionAt } from "../entry.ts";
+import { type Applied, ClusterState, encodeEntry } from "../mod.ts";
+import { identified } from "../rules/rules.ts";
 
 type Options = Readonly<Record<string, string>>;
 
