@@ -300,6 +300,16 @@ export const projection = named(
         nodeId: id,
         vtepAddress: addressText,
       })),
+      routes: z.array(modelShape("ProjectedRoute", {
+        prefix: addressText,
+        endpointId: id.nullable(),
+        source: addressText.exactOptional(),
+        routers: z.array(modelShape("ProjectedRouter", {
+          nodeId: id,
+          endpointId: id.nullable(),
+          source: addressText.exactOptional(),
+        })).exactOptional(),
+      })).exactOptional(),
     })),
     ingress: z.array(modelShape("IngressPort", {
       protocol,

@@ -57,8 +57,8 @@ Deno.test("a partner sees only the fixed sources of a route's routers", (t) =>
       assert.deepEqual(await wire.stop(`not src host ${FIRST} and not src host ${STANDBY}`), []);
     });
 
-    await t.step("removing a router warns, and its standby keeps its own source", async () => {
-      const { stderr } = await one.agent("node", "rm", two.name);
+    await t.step("a router that leaves warns, and its standby keeps its own source", async () => {
+      const { stderr } = await two.agent("leave");
       assert.match(stderr, /leaves only with 198\.51\.100\.8/);
       await answers(near, PARTNER, 80, `partner sees ${STANDBY}`);
     });

@@ -6,6 +6,8 @@ import { format, runDir, stateDir } from "../../options.ts";
 import type { Ports, Say } from "../../ports.ts";
 import { note, print } from "../../print.ts";
 import { keepRoot, noteDeparture } from "../cluster/ca_text.ts";
+import { ownSourceWarnings } from "../network/route_sources.ts";
+
 /** `agent leave` */
 export const leave = command("leave", {
   brief: "Leave the cluster and remove all agent state from this host.",
@@ -51,6 +53,9 @@ async function tellCluster(
   departure: { readonly keepRoot: boolean },
 ): Promise<void> {
   const { nodeId, role, hostname } = await agent.status();
+  // A host that has not heard from a leader has no projection, and must still be able to leave.
+  const projection = await agent.projection().catch(() => null);
+  for (const one of projection ? ownSourceWarnings(hostname, projection) : []) note(ports, one);
   note(ports, "Notifying the cluster that this node is leaving");
   await agent.removeNode(nodeId, departure);
   if (role === "manager") noteDeparture(ports, hostname, departure);

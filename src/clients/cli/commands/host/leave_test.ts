@@ -28,6 +28,30 @@ Deno.test("leave tells the cluster first, then cleans up", CLEAN, async () => {
   assert.deepEqual(JSON.parse(json.stdout), { left: true, clusterTold: true });
 });
 
+Deno.test("a router with a fixed source says what its departure changes", CLEAN, async () => {
+  const { nodeId } = SELF["GET /v1/self"];
+  const routers = [{ nodeId: "other", source: "192.0.2.8" }, { nodeId, source: "192.0.2.7" }];
+  const network = {
+    endpoints: [{ id: "here", nodeId }, { id: "there", nodeId: "other" }],
+    routes: [
+      { prefix: "203.0.113.0/26", endpointId: "here", source: "192.0.2.7" },
+      { prefix: "203.0.113.64/26", endpointId: "there", routers },
+      { prefix: "203.0.113.128/26", endpointId: "there", source: "192.0.2.8" },
+      { prefix: "203.0.113.192/26", endpointId: "here" },
+    ],
+  };
+  const { code, stderr, left } = await leave("", {
+    "GET /v1/self": { nodeId, hostname: "host2" },
+    "GET /v1/self/projection": { node: { id: nodeId }, networks: [network] },
+    [REMOVE]: null,
+  });
+  assert.deepEqual([code, left], [EXIT_CODES.ok, true]);
+  const [last, standby, ...others] = stderr.match(/^Warning: .*/gm) ?? [];
+  assert.match(last, /host2 routes 203.0.113.0\/26 with the source 192.0.2.7.*ordinary egress/);
+  assert.match(standby, /203.0.113.64\/26.*leaves only with 192.0.2.8/);
+  assert.deepEqual(others, []);
+});
+
 Deno.test("if the cluster refuses, the host does not change without --force", CLEAN, async () => {
   const answers = { ...SELF, [REMOVE]: problem(409, "last-manager", "It is the last manager") };
   const refused = await leave("", answers);

@@ -1,22 +1,56 @@
 /** What users must know about routes with a fixed source. */
-import type { NetworkView, NodeView, RouteView } from "../../../../protocol/schema/mod.ts";
+import { projectedRoutersOf } from "../../../../protocol/mod.ts";
+import type {
+  NetworkView,
+  NodeView,
+  ProjectionView,
+  RouteView,
+} from "../../../../protocol/schema/mod.ts";
+
+/** A router of a route. */
+interface Router {
+  /** Undefined: it is not known. */
+  readonly nodeId: string | undefined;
+  readonly source?: string | undefined;
+}
+
+/** A node that is about to be removed. */
+type Departing = Pick<NodeView, "id" | "hostname">;
 
 /** What changes for the partners of these routes when a node is removed, each as a warning. */
-export function lostSourceWarnings(
-  { id, hostname }: Pick<NodeView, "id" | "hostname">,
-  routes: readonly RouteView[],
+export function lostSourceWarnings(node: Departing, routes: readonly RouteView[]): string[] {
+  return routes.flatMap((route) =>
+    warningsOfRoute(node, route.prefix, [route, ...route.standbys ?? []])
+  );
+}
+
+/** The same from a host's own projection, because a worker may not list routes. It covers the networks that the host is attached to. */
+export function ownSourceWarnings(hostname: string, { node, networks }: ProjectionView): string[] {
+  return networks.flatMap(({ routes = [], endpoints }) =>
+    routes.flatMap((route) => {
+      const routers = projectedRoutersOf(route).filter(({ source }) => source !== undefined)
+        .map(({ nodeId, endpointId, source }) => ({
+          nodeId: nodeId ?? endpoints.find(({ id }) => id === endpointId)?.nodeId,
+          source,
+        }));
+      return warningsOfRoute({ id: node.id, hostname }, route.prefix, routers);
+    })
+  );
+}
+
+function warningsOfRoute(
+  { id, hostname }: Departing,
+  prefix: string,
+  routers: readonly Router[],
 ): string[] {
-  return routes.flatMap((route) => {
-    const routers = [route, ...route.standbys ?? []];
-    const source = routers.find(({ nodeId }) => nodeId === id)?.source;
-    if (source === undefined) return [];
-    const others = routers.filter(({ nodeId }) => nodeId !== id).map((one) => one.source);
-    return `Warning: ${hostname} routes ${route.prefix} with the source ${source}. ` +
-      (others.length === 0
-        ? "The route is deleted with the node. Its traffic then leaves as ordinary egress, " +
-          "with the address of each workload's host."
-        : `Without the node, that traffic leaves only with ${others.join(" or ")}.`);
-  });
+  const source = routers.find(({ nodeId }) => nodeId === id)?.source;
+  if (source === undefined) return [];
+  const others = routers.filter(({ nodeId }) => nodeId !== id).map((one) => one.source);
+  const outcome = others.length === 0
+    ? "The route is deleted with the node. Its traffic then leaves as ordinary egress, " +
+      "with the address of each workload's host."
+    : `Without the node, that traffic leaves only with ${others.join(" or ")}.`;
+  return [`Warning: ${hostname} routes ${prefix} with the source ${source}. ${outcome}`];
 }
 
 /** Says that a route is exempt from its network's restrictions on egress. Null: it has no source, or there are none. */
