@@ -188,6 +188,20 @@ export const RESTRICTIONS: Readonly<Record<string, LifecycleRow>> = {
       };
     },
   },
+  "a route's fixed source": {
+    kinds: ["route.add"],
+    warning: /fixed sources/,
+    async prepare(world) {
+      const { id: networkId } = await world.addNetwork("partnered");
+      const [nodeId, source] = [await world.join("exit"), "198.51.100.7"];
+      const route = { networkId, prefix: "192.168.8.0/24", nodeId, via: null };
+      await world.write("route.add", route);
+      return {
+        impose: () => world.write("route.add", { ...route, source }),
+        holds: () => world.host.network("partnered").routes[0].source === source,
+      };
+    },
+  },
   "a removed service": {
     kinds: ["service.delete"],
     warning: /removed .*services/,
@@ -455,7 +469,6 @@ export const EXEMPTIONS: Readonly<Record<string, readonly CommandKind[]>> = {
     "operator.login",
     "network.create",
     "site.create",
-    "route.add",
     "service.set",
     "record.set",
     "device.add",
