@@ -53,6 +53,12 @@ Deno.test("records are added, shown, replaced and removed in any spelling, with 
   ]);
 });
 
+Deno.test("a missing target with its network's name is not mistaken for an external name", async () => {
+  await using scene = await acme();
+  assert.match((await scene.run("record add acme www --to www.acme")).stderr, /is called www\.\n$/);
+  assert.match((await scene.run("record add acme www --to www.test")).stderr, /an external name/);
+});
+
 Deno.test("a bad name, a bad target or a loop is refused with its cause, and changes nothing", async () => {
   await using scene = await acme();
   await scene.must("record add acme www.a.test --to proxy");

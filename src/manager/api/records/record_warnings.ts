@@ -1,7 +1,7 @@
 /** What may surprise the author of a DNS record. */
 import { isSameJson } from "../../../base/mod.ts";
 import type { DnsRecord, Network, NetworkPut } from "../../../model/mod.ts";
-import { isAddressTarget, Level, RecordIndex } from "../../../protocol/mod.ts";
+import { isAddressTarget, Level, RecordIndex, unqualifiedName } from "../../../protocol/mod.ts";
 import type { View } from "../control.ts";
 import { hostsBelow } from "../older_hosts.ts";
 import { TargetNames } from "./record_targets.ts";
@@ -42,10 +42,12 @@ function warningsOfRecord(network: Network, record: DnsRecord, names: TargetName
   const [target = ""] = RecordIndex.of(network).endOf(record)?.to ?? [];
   const warnings: string[] = [];
   if (!isAddressTarget(target) && !names.resolves(target)) {
+    const name = unqualifiedName(target, network.name);
+    const mayBeExternal = name === target && name.includes(".");
     warnings.push(
       `${record.name} does not resolve until a workload or service on ${network.name} is ` +
-        `called ${target}.` +
-        (target.includes(".") ? " A record cannot point to an external name." : ""),
+        `called ${name}.` +
+        (mayBeExternal ? " A record cannot point to an external name." : ""),
     );
   }
   if (names.has(record.name)) {
