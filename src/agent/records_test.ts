@@ -59,6 +59,18 @@ Deno.test("a missing target with its network's name is not mistaken for an exter
   assert.match((await scene.run("record add acme www --to www.test")).stderr, /an external name/);
 });
 
+Deno.test("a target that both a workload and a wildcard have gets advice that works", async () => {
+  await using scene = await acme();
+  await scene.ask("POST", "/v1/networks/acme/endpoints", {
+    body: { node: "host2", name: "db", aliases: ["db.shop.example"] },
+  });
+  await scene.must("record add acme *.shop.example --to proxy");
+  const warningFor = async (to) => (await scene.run(`record add acme sql --to ${to}`)).stderr;
+  assert.equal(await warningFor("db.shop.example.acme"), "");
+  assert.match(await warningFor("db.shop.example"), /follows the wildcard.* db.shop.example.acme/);
+  assert.doesNotMatch(await warningFor("www.shop.example"), /follows the wildcard/);
+});
+
 Deno.test("a bad name, a bad target or a loop is refused with its cause, and changes nothing", async () => {
   await using scene = await acme();
   await scene.must("record add acme www.a.test --to proxy");

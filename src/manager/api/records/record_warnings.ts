@@ -1,7 +1,13 @@
 /** What may surprise the author of a DNS record. */
 import { isSameJson } from "../../../base/mod.ts";
 import type { DnsRecord, Network, NetworkPut } from "../../../model/mod.ts";
-import { isAddressTarget, Level, RecordIndex, unqualifiedName } from "../../../protocol/mod.ts";
+import {
+  isAddressTarget,
+  isWildcard,
+  Level,
+  RecordIndex,
+  unqualifiedName,
+} from "../../../protocol/mod.ts";
 import type { View } from "../control.ts";
 import { hostsBelow } from "../older_hosts.ts";
 import { TargetNames } from "./record_targets.ts";
@@ -48,6 +54,14 @@ function warningsOfRecord(network: Network, record: DnsRecord, names: TargetName
       `${record.name} does not resolve until a workload or service on ${network.name} is ` +
         `called ${name}.` +
         (mayBeExternal ? " A record cannot point to an external name." : ""),
+    );
+  }
+  const [, next] = RecordIndex.of(network).chainFrom(record);
+  const [given = ""] = record.to;
+  if (next !== undefined && isWildcard(next.name) && names.has(given)) {
+    warnings.push(
+      `${record.name} follows the wildcard ${next.name}. To point it to the workload or ` +
+        `service ${given}, write its target as ${given}.${network.name}`,
     );
   }
   if (names.has(record.name)) {
