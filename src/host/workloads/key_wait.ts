@@ -3,8 +3,8 @@ import type { Projection } from "../../model/mod.ts";
 import { receivedFrom } from "../../protocol/mod.ts";
 import type { NewestProjection } from "../leader/newest_projection.ts";
 
-/** How long the leader may take to pass this host's report on to the network's members. */
-const OWN_REPORT_TIMEOUT_MS = 5_000;
+/** How long this host's report may take to come back from the leader: three round trips if it needs a new connection. */
+const OWN_REPORT_TIMEOUT_MS = 8_000;
 /** How much longer the peers' reports may take. One of the peers may be down. */
 const PEER_REPORTS_TIMEOUT_MS = 1_000;
 

@@ -57,7 +57,7 @@ Deno.test("a peer that is down delays the first attachment by a second, and no l
 Deno.test("the wait ends without an error when the leader is lost or the agent stops", async () => {
   const [lost, stopped] = [scene(), scene()];
   const waits = [lost.begin(), stopped.begin()];
-  lost.clock.pass(5_000);
+  lost.clock.pass(8_000);
   stopped.closing.abort();
   assert.deepEqual([await waits[0](), await waits[1]()], [true, true]);
   assert.equal(stopped.clock.timers, 0);
