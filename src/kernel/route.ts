@@ -219,7 +219,7 @@ export function hostInterfaces(host: Host): readonly UnderlayInterface[] {
   });
 }
 
-/** Those of these addresses that the host does not reach by its interface on a network, or by its pods' bridge. */
+/** The addresses that the host does not reach by its interface on a network, or by its pods' bridge. */
 export function outsideOverlay(host: Host, addresses: readonly IpAddress[]): readonly IpAddress[] {
   return inHost(
     host,

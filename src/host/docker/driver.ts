@@ -70,7 +70,7 @@ export interface DriverListener {
   onDeleted(dockerId: string): Promise<void>;
   /** Throws if a container on this network would cut off those of a bridge. */
   requireHarmless(networkId: Id): void;
-  /** Rejects if this network of Docker leads to another cluster network than its Compose file means. */
+  /** Rejects if this Docker network belongs to a different cluster network than its Compose file names. */
   requireAccepted(dockerId: string): Promise<void>;
   /** The container that waits for an address of this network, if it can be found. `told` is the name that dockerd sent. */
   findStarting(networkId: Id, told: string | undefined): Promise<KnownContainer | null>;

@@ -16,7 +16,7 @@ const member = z.object({
   Name: z.string(),
   EndpointID: z.string(),
   MacAddress: z.string().nullish(),
-  /** These two have a prefix length, or are empty. */
+  /** Both addresses have a prefix length, or are empty. */
   IPv4Address: z.string().nullish(),
   IPv6Address: z.string().nullish(),
 });

@@ -28,7 +28,7 @@ export function* ofAccess(observation: Observation): Iterable<string> {
   );
 }
 
-/** Those whose expiry is closest to now. */
+/** The items whose expiry is closest to now. */
 function nearest<One extends { readonly expiresAt: string }>(
   all: readonly One[],
   nowMs: number,

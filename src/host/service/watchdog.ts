@@ -10,7 +10,7 @@ import { forbidCoreDumps, onFileSynced } from "../../lib/sys/mod.ts";
 
 /** How long the event loop may be blocked. */
 const HANG_MS = 120_000;
-/** The same while the agent starts: a manager then loads its snapshot and replays its log without a pause. */
+/** The watchdog's timeout while the agent starts: a manager then loads its snapshot and replays its log without a pause. */
 const START_MS = 15 * 60_000;
 /** Time between two keep-alive messages. */
 const KEEP_ALIVE_MS = 10_000;

@@ -64,7 +64,7 @@ export class AttachedPorts {
   #bridgeIndex: number | null = null;
   /** All ports of the bridge, by ifindex. Null: they have to be read. */
   #links: ReadonlyMap<number, Link> | null = null;
-  /** Those of them that were pinned since they were read. */
+  /** The links that were pinned since they were read. */
   readonly #pinned = new WeakSet<Link>();
   /** Null: it has to be read. */
   #routing: Pick<BridgeSenders, "gateways" | "routes"> | null = null;

@@ -85,7 +85,7 @@ const VLAN_TYPES = [0x8100, 0x88a8];
 
 const [CHECKED, UNVERIFIED, ADVERTISED] = ["checked", "unverified", "advertised"];
 const [TAKEN_MACS, TAKEN] = ["taken_macs", { 4: "taken", 6: "taken6" }];
-/** The same as `taken6`. `nft` would not load a rule that looks up raw bytes in a set of addresses. */
+/** A copy of the set `taken6`. `nft` would not load a rule that looks up raw bytes in a set of addresses. */
 const TAKEN_TARGETS = "taken_targets";
 const [FROM_CHECKED, FROM_CHECKED6, TO_CHECKED] = ["from_checked", "from_checked6", "to_checked"];
 const [CLAIMS, PORTS] = ["claims", "ports"];

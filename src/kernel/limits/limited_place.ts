@@ -23,7 +23,7 @@ export interface UnenforcedLimit {
 /** Keeps the table of one namespace. It holds nothing open while there is none. */
 export class LimitedPlace {
   readonly place: EgressPlace;
-  /** Those with a workload here that are not in the table. */
+  /** The limits of networks with a workload here that are not in the table. */
   unenforced: readonly UnenforcedLimit[] = [];
   readonly #options: LimitedPlaceOptions;
   #open: { readonly namespace: Namespace; readonly tables: KeptTables } | null = null;

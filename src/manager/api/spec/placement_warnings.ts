@@ -20,7 +20,7 @@ export async function placeHostsFor(
   return [...await leader.moveHostsWithoutEsp(network.id)];
 }
 
-/** The same for a dry run, which neither probes nor moves. */
+/** Returns the placement warnings for a dry run, which neither probes nor moves. */
 export function previewPlacement(
   state: State,
   network: Network,

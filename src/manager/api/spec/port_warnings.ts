@@ -35,7 +35,7 @@ export async function portWarnings(
   ];
 }
 
-/** The same for the services of a specification that publish a new port. @param before the network's present services */
+/** Warns about ports in use, for the services of a specification that publish a new port. @param before the network's present services */
 export async function specPortWarnings(
   leader: Leader,
   before: readonly ServiceTerms[],

@@ -10,7 +10,7 @@ export function remainingMs({ created, extended, lifetimeMs }: Expiring, now: Mo
   return lifetimeMs - ageMs(extended ?? created, now);
 }
 
-/** The same thing, valid for at least this long from now. It is the same object if nothing changes. */
+/** Returns a copy that is valid for at least this long from now. It is the same object if nothing changes. */
 export function extendedBy<One extends Expiring>(one: One, lifetimeMs: number, now: Moment): One {
   return lifetimeMs > remainingMs(one, now) ? { ...one, extended: now, lifetimeMs } : one;
 }

@@ -14,7 +14,7 @@ import { findReplaceable } from "./replacement.ts";
 
 /** How long an expired token is kept, so that a host that tries it learns that it has expired. */
 const EXPIRED_KEPT_MS = 7 * 24 * 60 * 60 * 1000;
-/** The same for a long-lived token, which can still be extended. Images that contain it may be out of reach. */
+/** How long to keep an expired long-lived token, which can still be extended. Images that contain it may be out of reach. */
 const LONG_LIVED_KEPT_MS = 365 * 24 * 60 * 60 * 1000;
 
 export const createToken: Decide<"token.create"> = (tables, body) => {

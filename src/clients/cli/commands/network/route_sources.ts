@@ -24,7 +24,7 @@ export function lostSourceWarnings(node: Departing, routes: readonly RouteView[]
   );
 }
 
-/** The same from a host's own projection, because a worker may not list routes. It covers the networks that the host is attached to. */
+/** Warns about fixed sources from a host's own projection, because a worker may not list routes. It covers the networks that the host is attached to. */
 export function ownSourceWarnings(hostname: string, { node, networks }: ProjectionView): string[] {
   return networks.flatMap(({ routes = [], endpoints }) =>
     routes.flatMap((route) => {

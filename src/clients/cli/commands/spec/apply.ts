@@ -33,7 +33,7 @@ const PROGRESS_STEP = 100;
 /** What is to happen to one network. */
 interface Step {
   readonly difference: NetworkDifference;
-  /** Those of its warnings that say who else uses the network. */
+  /** The warnings that say who else uses the network. */
   readonly sharing: readonly string[];
   /** Resolves with what to say at once, such as which hosts it has moved. */
   run(): Promise<readonly string[] | void>;
