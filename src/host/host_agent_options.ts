@@ -104,6 +104,8 @@ export interface HostAgentOptions {
   readonly line?: () => LineMeasurement | null;
   /** Changes whenever something changes that affects packets to other hosts. */
   readonly pathRevision: () => number;
+  /** Changes only when the wall clock steps. Absent: the difference between the two times of `clock`. */
+  readonly clockOffsetMs?: () => number;
   /** Probes the peers of a network. */
   readonly check: (order: CheckOrder, projection: Projection | null) => Promise<CheckReport>;
   /** What the host would lose if these prefixes were closed; absent: nothing. */

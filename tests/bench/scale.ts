@@ -71,6 +71,7 @@ const ROWS: Readonly<Record<string, (scene: Scene) => Promise<Figures>>> = {
       failover_back_s: loss.backSeconds,
       failover_further_elections: loss.furtherElections,
       failover_cpu_s: loss.cpuMs / 1000,
+      failover_cpu_ms_per_host: loss.cpuMs / count,
       failover_mb: loss.mb,
     };
   },
@@ -83,6 +84,7 @@ const ROWS: Readonly<Record<string, (scene: Scene) => Promise<Figures>>> = {
       cable_back_s: loss.backSeconds,
       cable_further_elections: loss.furtherElections,
       cable_cpu_s: loss.cpuMs / 1000,
+      cable_cpu_ms_per_host: loss.cpuMs / count,
     };
   },
 

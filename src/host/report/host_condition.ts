@@ -154,7 +154,8 @@ export class HostCondition {
   }
 
   #clockOffsetMs(): number {
-    return this.#options.clock.nowMs() - this.#options.clock.monotonicMs();
+    const { clock, clockOffsetMs } = this.#options;
+    return clockOffsetMs?.() ?? clock.nowMs() - clock.monotonicMs();
   }
 
   #describe(bootKeys: ReportParts["bootKeys"]): NodeReport {

@@ -215,6 +215,8 @@ export class LightMember {
       peerCounts: () => ({ atMs: 0, peers: [] }),
       plainRates: () => [],
       pathRevision: () => 0,
+      // A member's monotonic clock stops while the process is behind. That is no clock step, and must cause no report.
+      clockOffsetMs: () => 0,
       check: async (order, projection) => {
         this.checkedAtMs = Date.now();
         await after(PROBES_MS);
