@@ -5,7 +5,7 @@
  * without UDP, beside OpenVPN over TCP; with --by-tcp only they.
  *
  * Usage: scripts/bench anywhere [--quick] [--turns N] [--joins N] [--events N] [--nebula-events N] [--idle-seconds N]
- *   [--site-mtu BYTES] [--by-tcp]
+ *   [--site-mtu BYTES] [--by-tcp | --first-replies]
  *
  * The lab's links pass 1500 bytes, which the near pair uses. Far pairs use the setting `site-mtu`, by default 1400.
  * With --quick each part runs once or twice.
@@ -38,6 +38,7 @@ const { values } = parseArgs({
   options: {
     "quick": { type: "boolean" },
     "by-tcp": { type: "boolean" },
+    "first-replies": { type: "boolean" },
     "turns": text,
     "joins": text,
     "events": text,
@@ -76,6 +77,11 @@ await withWorld(layout, async (world) => {
       "Nebula is a process, so it may use them. But its system calls are very slow in this guest.",
     );
   }
+  const print = (figures: object): void =>
+    console.log(
+      JSON.stringify({ bench: "anywhere", ...about, kernel_aes: kernelHasAes, ...figures }),
+    );
+  if (values["first-replies"]) return print(await measureFirstReplies(scene, nebula, joins));
   const byUdp = values["by-tcp"] ? {} : {
     ...await measureThroughput(scene, nebula, turns),
     ...await measureFirstReplies(scene, nebula, joins),
@@ -84,8 +90,5 @@ await withWorld(layout, async (world) => {
     ...await measureHealing(scene, events),
     ...await measureNebulaHealing(scene, nebula, nebulaEvents),
   };
-  const figures = { ...byUdp, ...await measureByTcp(scene, turns) };
-  console.log(
-    JSON.stringify({ bench: "anywhere", ...about, kernel_aes: kernelHasAes, ...figures }),
-  );
+  print({ ...byUdp, ...await measureByTcp(scene, turns) });
 });

@@ -12,7 +12,13 @@ import { parseArgs } from "node:util";
 import { onlyLeft, serve } from "../containers/docker_scene.ts";
 import { startDocker, withRuntimeCluster } from "../containers/runtimes.ts";
 import type { ClusterHost } from "../lab/cluster/cluster.ts";
-import { median, type Pair, ratioSpread } from "./statistics.ts";
+import { pause } from "../lab/cluster/wait.ts";
+import { inOwnTurns, sideBySide } from "./against/own_turn.ts";
+import { withCpuMs } from "./agent_process.ts";
+import { median, ratioSpread } from "./statistics.ts";
+
+/** How long the agents get to finish their work on a container, which would otherwise slow down the next run. */
+const SETTLE_MS = 300;
 
 const { values } = parseArgs({ options: { runs: { type: "string", default: "20" } } });
 const runs = Number(values.runs);
@@ -23,6 +29,7 @@ async function firstReplyMs(host: ClusterHost, network: string, server: string):
     docker run --rm --network ${network} busybox wget -qO- http://${server}/ | { read -r page; date +%s%3N; echo $page; }`);
   const [beganMs, repliedMs, page] = output.split("\n");
   assert.equal(page, server, "the first try is answered");
+  await pause(SETTLE_MS);
   return Number(repliedMs) - Number(beganMs);
 }
 
@@ -39,13 +46,12 @@ await withRuntimeCluster(2, async (cluster) => {
   await host.sh("docker network create own");
   await serve(host, "near", "--network own");
   await onlyLeft(cluster, "neighbour", "web");
-  const pairs: Pair[] = [];
-  for (let run = 0; run < runs; run++) {
-    pairs.push({
-      ours: await firstReplyMs(host, "shop", "web"),
-      byHand: await firstReplyMs(host, "own", "near"),
-    });
-  }
+  // The setup of a second cluster must not run beside the first turns.
+  await sideBySide(1, () => pause(SETTLE_MS));
+  const pairs = await inOwnTurns(runs, async () => {
+    const [ours, cpuMs] = await withCpuMs(cluster.hosts, () => firstReplyMs(host, "shop", "web"));
+    return { ours, cpuMs, byHand: await firstReplyMs(host, "own", "near") };
+  });
   const ratio = ratioSpread(pairs);
   console.log(`ratios of ${runs} pairs: ${ratio.min.toFixed(2)} to ${ratio.max.toFixed(2)}`);
   console.log(JSON.stringify({
@@ -54,6 +60,7 @@ await withRuntimeCluster(2, async (cluster) => {
     runs,
     agent_ms: median(pairs.map(({ ours }) => ours)),
     bridge_ms: median(pairs.map(({ byHand }) => byHand)),
+    agents_cpu_ms: Math.round(pairs.reduce((sum, { cpuMs }) => sum + cpuMs, 0) / runs),
     first_reply_ratio: Number(ratio.median.toFixed(3)),
   }));
 });

@@ -56,6 +56,12 @@ function parse(args: string[]): Options {
   return options;
 }
 
+/** The hosts of a lab share the runtime's caches. A real host has only unpacked the program when it joins. */
+async function emptyCaches(host: ClusterHost): Promise<void> {
+  await host.sh(`rm -r ${STATE_DIR}/runtime/*/cache`);
+  await host.must("--version");
+}
+
 /** Lets fresh hosts join, one after the other. */
 async function measureJoins(
   manager: ClusterHost,
@@ -63,6 +69,7 @@ async function measureJoins(
 ): Promise<readonly number[]> {
   const { token } = await manager.createToken({ uses: fresh.length });
   const joins = await inOwnTurns(fresh.length, async (number): Promise<Join> => {
+    await emptyCaches(fresh[number]);
     const join = await timedJoin(fresh[number], manager.address, token);
     await fresh[number].ready();
     return join;

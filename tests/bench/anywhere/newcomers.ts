@@ -9,7 +9,14 @@ import { pause, waitFor } from "../../lab/cluster/wait.ts";
 import { range } from "../load/first_replies.ts";
 import { median } from "../statistics.ts";
 import type { Nebula } from "./nebula.ts";
-import { firstReply, joinAndAsk, PATIENCE_MS, type Scene, startNebula } from "./scene.ts";
+import {
+  type Arrival,
+  firstReply,
+  joinAndAsk,
+  PATIENCE_MS,
+  type Scene,
+  startNebula,
+} from "./scene.ts";
 
 const DAY_MS = 86_400_000;
 /** How long a host must be idle before it counts as resting. Until then its peers may still ping, and the leader repeat its check of a new pair. */
@@ -23,10 +30,10 @@ export async function measureFirstReplies(
 ): Promise<Record<string, number>> {
   const { world, office } = scene;
   const hosts: ClusterHost[] = [];
-  const ours: number[] = [];
+  const arrivals: Arrival[] = [];
   for (const letter of "abcdefghi".slice(0, count)) {
     const host = (await world.addSite(`new${letter}`, { nat: "masquerade" })).host();
-    ours.push((await joinAndAsk(world, host, office)).firstReplyMs);
+    arrivals.push(await joinAndAsk(world, host, office));
     hosts.push(host);
   }
   const theirs: number[] = [];
@@ -40,6 +47,9 @@ export async function measureFirstReplies(
   }
   await nebula.stop();
   const { firstRepliesMs } = scene;
+  const ours = arrivals.map(({ firstReplyMs }) => firstReplyMs);
+  const medianOf = (read: (one: Arrival) => number): number =>
+    Math.round(median(arrivals.map(read)));
   const later = `hosts 6 to ${world.hosts.length}`;
   console.log("\nfirst reply to a new host, median (min–max)");
   console.log(`  ours, from the end of the join, hosts 3 to 5: ${range(firstRepliesMs, 0)} ms`);
@@ -49,6 +59,10 @@ export async function measureFirstReplies(
     first_reply_ms: Math.round(median(firstRepliesMs)),
     first_reply_crowded_ms: Math.round(median(ours)),
     first_reply_worst_ms: Math.round(Math.max(...firstRepliesMs, ...ours)),
+    join_ms: medianOf(({ joinMs }) => joinMs),
+    attach_ms: medianOf(({ attachMs }) => attachMs),
+    reply_after_attach_ms: medianOf(({ firstReplyMs, attachMs }) => firstReplyMs - attachMs),
+    newcomer_cpu_ms: medianOf(({ ownCpuMs }) => ownCpuMs),
     nebula_first_reply_ms: Math.round(median(theirs)),
   };
 }

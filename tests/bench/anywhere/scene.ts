@@ -7,6 +7,7 @@ import type { ClusterHost, Workload } from "../../lab/cluster/cluster.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 import type { World } from "../../lab/sites/world.ts";
 import type { PathEnd } from "../../lab/traffic/udp_pair.ts";
+import { withCpuMs } from "../agent_process.ts";
 import { Echo } from "./echo.ts";
 import { type Nebula, NEBULA_PORT } from "./nebula.ts";
 
@@ -56,18 +57,36 @@ export async function setUp(world: World): Promise<Scene> {
   return { world, relays, home, office, shop, firstRepliesMs };
 }
 
-/** Joins a host. The time runs from the end of `agent join`, by the attachment of a workload, to its first reply. */
+/** The steps of a new host. */
+export interface Arrival {
+  readonly workload: Workload;
+  /** The time of `agent join`, which starts the agent. */
+  readonly joinMs: number;
+  /** From the end of the join until the workload is attached. */
+  readonly attachMs: number;
+  /** From the end of the join until the workload's first reply. */
+  readonly firstReplyMs: number;
+  /** The CPU time of the new host's agent during `firstReplyMs`. */
+  readonly ownCpuMs: number;
+}
+
+/** Joins a host, attaches a workload, and waits for a reply from the peer. */
 export async function joinAndAsk(
   world: World,
   host: ClusterHost,
   peer: Workload,
-): Promise<{ readonly workload: Workload; readonly firstReplyMs: number }> {
+): Promise<Arrival> {
   await host.sh(`ip netns add ${NETWORK}`);
-  await world.join(host);
   const beganMs = performance.now();
-  const workload = await host.attachWorkload(NETWORK, [NETWORK]);
-  await firstReply(workload, peer);
-  return { workload, firstReplyMs: performance.now() - beganMs };
+  await world.join(host);
+  const joinedMs = performance.now();
+  const [steps, ownCpuMs] = await withCpuMs([host], async () => {
+    const workload = await host.attachWorkload(NETWORK, [NETWORK]);
+    const attachMs = performance.now() - joinedMs;
+    await firstReply(workload, peer);
+    return { workload, attachMs, firstReplyMs: performance.now() - joinedMs };
+  });
+  return { ...steps, joinMs: joinedMs - beganMs, ownCpuMs };
 }
 
 export async function firstReply(from: PathEnd, to: PathEnd): Promise<void> {
