@@ -138,6 +138,7 @@ export const Level = {
    * - A token and its nodes can be ephemeral, and the leader can evict such a node.
    * - A join tests ESP. A node stores the result, and whether someone named its site.
    * - The leader can ask a host whether ports are in use.
+   * - A host reports its round-trip time to the leader.
    */
   tenants: 14,
 } as const;

@@ -18,6 +18,7 @@ import type {
 import { Level, namedTimeMs, QUICK_PACE, UNNAMED_LEVEL } from "../../protocol/mod.ts";
 import type { LeaderLink } from "../leader/leader_link.ts";
 import type { OwnLeader, PeerCounts } from "../ports.ts";
+import { MinimumRoundTrip } from "./minimum_round_trip.ts";
 import { RateMeter } from "./rate_meter.ts";
 import { WholeReport } from "./whole_report.ts";
 
@@ -56,6 +57,7 @@ export class Reporter {
   readonly #options: ReporterOptions;
   readonly #reports: RepeatingTask;
   readonly #looks: RepeatingTask;
+  readonly #roundTrip = new MinimumRoundTrip();
   /** The time until the next report, as the leader has last named it. */
   #nextMs = QUICK_PACE.reportMs;
   /** The last whole report, if the leader has taken it and knows unchanged ones. */
@@ -212,7 +214,13 @@ export class Reporter {
 
   #make(): NodeReport {
     const slackMs = this.#slackMs;
-    return { ...this.#options.report(), ...this.#rates(), ...(slackMs > 0 && { slackMs }) };
+    const roundTripMs = this.#level >= Level.tenants ? this.#roundTrip.ms : 0;
+    return {
+      ...this.#options.report(),
+      ...this.#rates(),
+      ...(slackMs > 0 && { slackMs }),
+      ...(roundTripMs > 0 && { roundTripMs }),
+    };
   }
 
   get #slackMs(): number {
@@ -224,10 +232,11 @@ export class Reporter {
     first: NodeReport,
     bodyOf: (report: NodeReport) => NodeReport | UnchangedReport,
   ): Promise<Delivery> {
-    const { link, ownLeader } = this.#options;
+    const { link, ownLeader, clock } = this.#options;
     const path = form === "whole" ? WHOLE_PATH : UNCHANGED_PATH;
     let report = first;
     let tries = 0;
+    let sentAtMs = 0;
     const request = {
       method: "POST",
       headers: { "content-type": "application/json" },
@@ -239,6 +248,7 @@ export class Reporter {
             ? next
             : { ...first, number: next.number, nowMs: next.nowMs ?? 0 };
         }
+        sentAtMs = clock.monotonicMs();
         return encodeUtf8(JSON.stringify(bodyOf(report)));
       },
     } as const;
@@ -249,6 +259,7 @@ export class Reporter {
         const own = new Request(`http://agent${path}`, { ...request, body: request.body() });
         return await ownLeader.fetch(own) ?? Promise.reject(error);
       });
+    this.#roundTrip.sample(sentAtMs, clock.monotonicMs());
     return { answer, report, form };
   }
 }

@@ -19,6 +19,8 @@ async function setUp(nextReportMs: number | undefined) {
     nextReportMs,
     level: undefined,
     slackMs: undefined,
+    delayMs: 0,
+    roundTripMs: undefined,
     async pass(seconds: number) {
       scene.sent = [];
       for (let second = 0; second < seconds; second++) {
@@ -35,6 +37,8 @@ async function setUp(nextReportMs: number | undefined) {
     assert.equal(report.number, number);
     scene.sent.push(`${clock.monotonicMs() / 1000} ${form}`);
     scene.slackMs = report.slackMs;
+    scene.roundTripMs = report.roundTripMs;
+    if (scene.delayMs > 0) clock.pass(scene.delayMs);
     const { nextReportMs, level } = scene;
     const reply = { stateTimeMs: 0, seenBefore: 0, faults: [], nextReportMs, level };
     return Promise.resolve({ status: scene.statusOf(form), json: () => reply });
@@ -125,4 +129,29 @@ Deno.test("traffic counters alone renew a large report less often, and errors ne
   assert.equal(await formsWith(25, { sentPackets: 3 }), "whole");
   assert.equal(await formsWith(25, { sentPackets: 4 }, 60), "unchanged,unchanged,whole");
   assert.equal(await formsWith(25, { sentPackets: 5, replays: 1 }), "whole");
+});
+
+Deno.test("a host reports its shortest recent round trip, if the leader knows that field", async () => {
+  const scene = await setUp(undefined);
+  for (
+    const [level, delayMs, seconds, reported] of [
+      [Level.unattended, 200, 61, undefined],
+      [Level.tenants, 200, 7, 200],
+      [Level.tenants, 900, 20, 200],
+      [Level.tenants, 600, 70, 600],
+      [Level.tenants, 30, 7, 30],
+    ]
+  ) {
+    Object.assign(scene, { level, delayMs });
+    for (let ms = 0; ms < seconds * 1000; ms += delayMs) await scene.reporter.send();
+    assert.equal(scene.roundTripMs, reported);
+  }
+});
+
+Deno.test("a new round-trip time alone causes no whole report", async () => {
+  const scene = await setUp(20_000);
+  Object.assign(scene, { level: Level.tenants, delayMs: 200 });
+  await scene.pass(30);
+  const forms = (await scene.pass(100)).map((line) => line.split(" ")[1]);
+  assert.deepEqual(new Set(forms), new Set(["unchanged"]));
 });

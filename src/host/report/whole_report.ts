@@ -40,7 +40,8 @@ export class WholeReport {
 
 /** All of a report that an unchanged one does not repeat. Without paths, the leader keeps the earlier ones. */
 function contentOf(report: NodeReport): string {
-  return JSON.stringify({ ...report, number: 0, nowMs: 0, paths: undefined, line: undefined });
+  const measurements = { paths: undefined, line: undefined, roundTripMs: undefined };
+  return JSON.stringify({ ...report, number: 0, nowMs: 0, ...measurements });
 }
 
 /** Also drops the order of the networks, which follows their traffic. */

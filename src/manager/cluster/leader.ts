@@ -648,7 +648,10 @@ export class Leader implements LeaderControl {
     this.#contacts.heard(nodeId);
     this.#ephemeral.heard(nodeId);
     this.#readiness.heard(nodeId, report);
-    this.#streams.heard(nodeId, report.received, this.#presence.slackMsOf(nodeId));
+    this.#streams.heard(nodeId, report.received, {
+      slackMs: this.#presence.slackMsOf(nodeId),
+      roundTripMs: report.roundTripMs,
+    });
     void this.#deviceEndings.heard(node, report.hostFaults);
     await this.#reports.take(node, report);
     if (node.role === "manager") void this.#levelRaise.heard(nodeId, report.facts.featureLevel);

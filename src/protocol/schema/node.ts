@@ -501,6 +501,7 @@ export const nodeReport: z.ZodType<NodeReport> = named(
       16,
     ).optional(),
     slackMs: wholeNumber.optional(),
+    roundTripMs: wholeNumber.optional(),
     plainRates: listOf(
       modelShape("HostRate", {
         networkId: id,

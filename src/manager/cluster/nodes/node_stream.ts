@@ -11,6 +11,7 @@ import {
 } from "../../../base/mod.ts";
 import type {
   HeartbeatHeader,
+  NodeReport,
   OrderOf,
   ProjectionHeader,
   QuestionKind,
@@ -27,6 +28,9 @@ const PART_BYTES = 512 * 1024;
 
 /** Whether a change may wait until the host has had its rest. */
 export type Urgency = "urgent" | "patient";
+
+/** What a node has reported about its line to the leader. */
+export type LineDelays = Pick<NodeReport, "slackMs" | "roundTripMs">;
 
 /** What is sent with each projection, and is not part of its digest. */
 export type AboutManagers = Required<Pick<ProjectionHeader, "managers">> & RootExposure;
@@ -169,10 +173,13 @@ export class NodeStream {
     return encodeMissing(projection, names);
   }
 
-  /** The node has reported, and has the projection that was sent here, or a later one. Its line may need `slackMs` more for the next report. */
-  heard(slackMs: number): void {
+  /** The node has reported, and has the projection that was sent here, or a later one. */
+  heard({ slackMs = 0, roundTripMs = 0 }: LineDelays): void {
     if (this.#closed) return;
-    if (!this.#acknowledged) this.#rest.charge(this.#sentAtMs, this.#options.clock.monotonicMs());
+    if (!this.#acknowledged) {
+      // Time on the line is no work. The acknowledgement takes one round trip, and may wait for an earlier report to take another.
+      this.#rest.charge(this.#sentAtMs + 2 * roundTripMs, this.#options.clock.monotonicMs());
+    }
     this.#acknowledged = true;
     this.#cancelDeadline();
     this.#cancelDeadline = this.#scheduleDeadline(slackMs);

@@ -15,7 +15,7 @@ import type {
   PiecedProjection,
 } from "../../state/mod.ts";
 import { managerAddresses, rootExposureOf } from "./lookup.ts";
-import { type AboutManagers, NodeStream, type Urgency } from "./node_stream.ts";
+import { type AboutManagers, type LineDelays, NodeStream, type Urgency } from "./node_stream.ts";
 import { StreamRest } from "./stream_rest.ts";
 
 /** Maximum number of streams to a node: an old one, and the new one that replaces it. */
@@ -157,12 +157,12 @@ export class NodeStreams {
    * The node has reported; `received` is the digest of the newest projection that it has. This acknowledges
    * all earlier ones too, on any stream: a node may receive two on two streams before it reports.
    */
-  heard(nodeId: Id, received: string | null, slackMs: number = 0): void {
+  heard(nodeId: Id, received: string | null, line: LineDelays = {}): void {
     const sends = this.#sends.get(nodeId) ?? [];
     sends.splice(0, sends.findLastIndex(({ digest }) => digest === received) + 1);
     const waiting = new Set(sends.map(({ stream }) => stream));
     for (const stream of [...this.#streams.get(nodeId) ?? []]) {
-      if (!waiting.has(stream)) stream.heard(slackMs);
+      if (!waiting.has(stream)) stream.heard(line);
     }
   }
 

@@ -439,3 +439,21 @@ Deno.test("a node on a slow line keeps its stream for longer", sanitized, async 
   await acknowledge(received);
   assert(await isConnected());
 });
+
+Deno.test("a distant host gets new endpoints at once, unless it is also slow", async () => {
+  const { cluster, clock, member, network, acknowledge } = await setUp();
+  await using _ = cluster;
+  const other = await cluster.member("other");
+  for (const { id } of [member, other]) await cluster.endpoint(network.id, id);
+  const stream = await TestReader.open(cluster, member.id);
+  await acknowledge((await stream.projection()).digest);
+  for (const ms of [220, 420, 220, 700]) {
+    await cluster.endpoint(network.id, other.id);
+    const { digest: received } = await stream.projection();
+    clock.pass(ms);
+    const report = reportOf(member.facts, { received, roundTripMs: 200 });
+    await cluster.plane.leader().report(member.id, report);
+  }
+  await cluster.endpoint(network.id, other.id);
+  assert(await stream.isQuiet());
+});

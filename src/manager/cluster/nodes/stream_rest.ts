@@ -1,6 +1,6 @@
 /**
  * Paces the projections of one host by what they cost. The cost is the time until the host acknowledges one, which has the work of
- * both ends and all their waiting. So a slow host, a slow leader and a large network all lengthen the rest. The leader paces its rounds
+ * both ends and all their waiting, but not the time on the line. So a slow host, a slow leader and a large network all lengthen the rest. The leader paces its rounds
  * over all hosts in the same way.
  */
 
