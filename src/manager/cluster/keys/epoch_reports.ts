@@ -51,11 +51,14 @@ interface Shown {
   readonly pieces: Partial<Record<InstalledForm, Piece | null>>;
 }
 
-/** Which spokes the reports about a network concern that have not been sent. */
+/** Who needs the reports about a network that have not been sent yet. */
 interface ReportNews {
-  /** Those whose own hosts have reported. */
+  /** The spokes whose own hosts have reported. Undefined stands for the hubs, whose reports concern every holder. */
   readonly spokes: Set<Spoke>;
-  /** Those that know a holder with a later revision: a host of a hub has SAs from it now, or has lost them. */
+  /**
+   * A hub's host has gained or lost the SAs from holders with a later revision than this. Only those holders need to know,
+   * because a host compares a report with no revision but its own.
+   */
   after: number;
 }
 
@@ -161,21 +164,26 @@ export class EpochReports {
     return shown.pieces[form] ??= encode(networkId, form, keys.holders, shown.byHolder);
   }
 
-  /** The hosts on a network whose projections may lack a report. Each is returned once for it. */
+  /** The hosts on a network that need a report which their projections may lack. Each is returned once for it. */
   takeConcerned(networkId: Id): readonly Id[] {
     const state = this.#state();
     const { spokes, after } = this.#news.get(networkId) ?? { spokes: new Set(), after: Infinity };
     this.#news.delete(networkId);
     const keys = state.keysOf(networkId);
     if (keys === null) return [];
-    for (const one of after === Infinity ? [] : keys.holders) {
-      if (state.revisionOf(one) > after) spokes.add(spokeOf(state.nodes.get(one.nodeId)));
-    }
+    // A newcomer's own report brings it all the others. An earlier projection would delay that one by a round trip.
+    const hasReported = ({ nodeId }: KeyHolder): boolean =>
+      (this.#reported(nodeId, networkId)?.upTo ?? 0) > 0;
+    const newcomers = after === Infinity
+      ? []
+      : keys.holders.filter((one) => state.revisionOf(one) > after && hasReported(one));
     const sites = [...spokes].map((spoke) => state.siteMembers.get(spoke ?? "") ?? []);
     const holders = spokes.has(undefined)
       ? keys.holders
+      : spokes.size === 0
+      ? []
       : holdersAmong(keys, new Set([state.hubHosts, ...sites].flatMap((ids) => [...ids])));
-    return holders.filter(isAttached).map(({ nodeId }) => nodeId);
+    return [...new Set([...holders, ...newcomers])].filter(isAttached).map(({ nodeId }) => nodeId);
   }
 
   /** Projections show the newest reports about these networks from now on. */

@@ -32,16 +32,22 @@ Deno.test(
     await one.report([reported(id, [1], { oldestSending: null })]);
     clock.pass(500);
     assert(await follower.isQuiet());
+    await two.report([reported(id, [1])]);
+    clock.pass(0);
+    await follower.next();
+    assert(await follower.isQuiet());
+    const nextOfOne = async () =>
+      (await follower.next()).installed[0].members.find(({ nodeId }) => nodeId === one.id);
     for (let upTo = 1; upTo <= 100; upTo++) await one.report([reported(id, [1], { upTo })]);
     assert(await follower.isQuiet());
     clock.pass(20);
-    assert.equal((await follower.next()).installed[0]?.members[0]?.upTo, 100);
+    assert.equal((await nextOfOne()).upTo, 100);
     clock.pass(500);
     assert(await follower.isQuiet());
     const except = [{ nodeId: two.id, epoch: 1 }];
     await one.report([reported(id, [1], { upTo: 100, except })]);
     clock.pass(20);
-    assert.deepEqual((await follower.next()).installed[0]?.members[0]?.except, except);
+    assert.deepEqual((await nextOfOne()).except, except);
     const members = (await cluster.plane.leader().read()).members(id);
     assert.deepEqual(members.find(({ nodeId }) => nodeId === one.id)?.report?.installed, []);
   },
@@ -195,3 +201,41 @@ Deno.test("a large network waits for reports while they come, but not with a los
   await pass(20);
   assert.deepEqual(refreshed, ["a", "b", "c"]);
 });
+
+for (const first of ["peer", "newcomer"]) {
+  Deno.test(`a peer's keys for a newcomer concern only the newcomer, if the ${first} reports first`, async () => {
+    const { clock, cluster, one: peer, two: bystander, id } = await pairOnBank();
+    await using _ = cluster;
+    const newcomer = await KeyMember.join(cluster, "host3");
+    const report = async (member) => {
+      await member.report([reported(id, [1], { upTo: cluster.plane.state.revision })]);
+      for (const ms of [0, 20]) {
+        clock.pass(ms);
+        await new Promise((resolve) => setTimeout(resolve, 0));
+      }
+    };
+    for (const member of [peer, bystander, newcomer]) await member.report();
+    for (const member of [peer, bystander]) await report(member);
+    await cluster.endpoint(id, newcomer.id);
+    const followers = [
+      await Follower.open(cluster, newcomer),
+      await Follower.open(cluster, bystander),
+    ];
+    const areQuiet = () => Promise.all(followers.map((one) => one.isQuiet()));
+    for (const one of followers) await one.next();
+    assert.deepEqual(await areQuiet(), [true, true]);
+
+    if (first === "peer") await report(peer);
+    assert.deepEqual(await areQuiet(), [true, true]);
+    await report(newcomer);
+    for (const one of followers) await one.next();
+    assert.deepEqual(await areQuiet(), [true, true]);
+    if (first === "newcomer") {
+      await report(peer);
+      await followers[0].next();
+      assert.deepEqual(await areQuiet(), [true, true]);
+    }
+    const shown = followers[0].newest.installed[0].members.find(({ nodeId }) => nodeId === peer.id);
+    assert.equal(shown.upTo, cluster.plane.state.revision);
+  });
+}
