@@ -276,6 +276,7 @@ export async function startHost(
     peerCounts: () => ipsec.peerCounts,
     plainRates: () => plainRates.take(agent.projection()?.networks ?? []),
     paths: () => farPaths.list(),
+    awaitNewPaths: (isWanted) => farPaths.awaitNewPaths(isWanted),
     relayPaths: () => farPaths.relays(),
     line: () => farPaths.line(),
     pathRevision: () => paths.revision,

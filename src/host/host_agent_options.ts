@@ -98,6 +98,8 @@ export interface HostAgentOptions {
   readonly plainRates: () => readonly HostRate[];
   /** The paths to hosts of other sites; null or absent: the cluster has one site. */
   readonly paths?: () => readonly PeerPath[] | null;
+  /** Resolves when the new paths to these hosts of other sites carry packets, or after 2 s at most. Never rejects. */
+  readonly awaitNewPaths?: (isWanted: (nodeId: Id) => boolean) => Promise<void>;
   /** The paths to the relays. */
   readonly relayPaths?: () => readonly RelayPath[];
   /** The line to other sites; null or absent: it is not measured. */

@@ -146,6 +146,11 @@ export class HostPaths implements FarPaths {
     }
   }
 
+  /** As {@linkcode RunningPaths.awaitNewPaths}. */
+  async awaitNewPaths(isWanted: (nodeId: Id) => boolean): Promise<void> {
+    await this.#running?.awaitNewPaths(isWanted);
+  }
+
   /** What is wrong now. */
   faults(): readonly KnownFault[] {
     const [running, sites] = [this.#running, this.#taken?.projection.sites];

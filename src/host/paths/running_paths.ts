@@ -80,6 +80,8 @@ export class RunningPaths {
   #isStale = true;
   #storedAtMs = -Infinity;
   #failure: string | null = null;
+  /** Resolves at the next tick. Null: nothing waits for one. */
+  #ticked: PromiseWithResolvers<void> | null = null;
 
   /** Begins at once. */
   constructor(options: RunningPathsOptions, members: PathMembers) {
@@ -162,6 +164,15 @@ export class RunningPaths {
     void this.#ticks.want();
   }
 
+  /** Resolves when those of the present {@linkcode PathFinder.pendingPeers} that are wanted are no longer pending. */
+  async awaitNewPaths(isWanted: (nodeId: Id) => boolean): Promise<void> {
+    const awaited = new Set(this.#finder?.pendingPeers.filter(isWanted));
+    // Without a socket, no further tick comes.
+    while (this.#families.size > 0 && this.#finder?.pendingPeers.some((id) => awaited.has(id))) {
+      await (this.#ticked ??= Promise.withResolvers()).promise;
+    }
+  }
+
   /** The carrier may have been made. */
   lookNow(): void {
     void this.#looks.want();
@@ -182,12 +193,15 @@ export class RunningPaths {
     this.#tcp.close();
     for (const { close } of this.#families.values()) close();
     this.#families.clear();
+    this.#ticked?.resolve();
     this.#tables?.close();
     this.#tables = null;
     if (this.#finder !== null) this.#options.floors.write(this.#finder.floors);
   }
 
   #tick(): void {
+    this.#ticked?.resolve();
+    this.#ticked = null;
     if (this.#finder === null || this.#families.size === 0) return;
     const nowMs = this.#nowMs;
     this.#ticks.later(this.#finder.tick(nowMs));

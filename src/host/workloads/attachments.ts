@@ -40,7 +40,7 @@ export class Attachments {
     this.#options = options;
     this.#lives = new AttachmentLives(options.workloads, (id) => this.#leave(id));
     this.#records = options.records;
-    this.#keyWait = new KeyWait(options.projection, this.#closing.signal);
+    this.#keyWait = new KeyWait(options, this.#closing.signal);
     this.#source = new EndpointSource(options, {
       draft: (request, origin) => this.#newRecord(request, origin),
       fail: (record, event) => this.#fail(record, event),
@@ -243,9 +243,10 @@ export class Attachments {
     try {
       this.#lives.begin(record);
       this.#options.refresh();
-      const keys = this.#awaitKeys(record);
+      const networkIds = this.#networksToAwait(record);
+      const keys = this.#keyWait.forNetworks(networkIds);
       await this.#awaitKernel(record, origin.signal);
-      await unlessAborted(keys, origin.signal);
+      await unlessAborted(Promise.all([keys, this.#awaitPaths(networkIds)]), origin.signal);
       return record;
     } catch (error) {
       // A start that fails costs no place, and earns none.
@@ -343,11 +344,20 @@ export class Attachments {
     ]).difference(vouched);
   }
 
-  /** Only a leader passes reports on. An unclaimed endpoint means that none has just answered. */
-  async #awaitKeys({ endpoints }: AttachmentRecord): Promise<void> {
+  /** Without a leader, a workload does not wait for its peers. An unclaimed endpoint means that none has just answered. */
+  #networksToAwait({ endpoints }: AttachmentRecord): readonly Id[] {
     const { isConnected } = this.#options.desired.connection;
-    if (!isConnected || endpoints.some(({ isUnclaimed }) => isUnclaimed)) return;
-    await this.#keyWait.forNetworks(endpoints.flatMap(({ networkId }) => networkId ?? []));
+    if (!isConnected || endpoints.some(({ isUnclaimed }) => isUnclaimed)) return [];
+    return endpoints.flatMap(({ networkId }) => networkId ?? []);
+  }
+
+  /** Hosts in different sites look for a path only once they share a network. Call it when the kernel has these networks. */
+  async #awaitPaths(networkIds: readonly Id[]): Promise<void> {
+    const { projection, awaitNewPaths } = this.#options;
+    const networks = projection.value?.networks.filter(({ id }) => networkIds.includes(id)) ?? [];
+    await awaitNewPaths?.((nodeId) =>
+      networks.some(({ endpoints }) => BY_NODE.of(endpoints, nodeId).length > 0)
+    );
   }
 
   async #awaitKernel(record: AttachmentRecord, signal: AbortSignal): Promise<void> {

@@ -1,5 +1,6 @@
 import type { Clock, Id, Random } from "../../base/mod.ts";
 import type { AttachmentRequest, HostTarget } from "../../model/mod.ts";
+import type { HostAgentOptions } from "../host_agent_options.ts";
 import type { NewestProjection } from "../leader/newest_projection.ts";
 import type { ConnectionState, MergedProjection, Overlay, Workloads } from "../ports.ts";
 import type { Spare } from "./spares/spare.ts";
@@ -33,7 +34,7 @@ export interface SpareSource {
 }
 
 /** Ports and callbacks of `Attachments`. */
-export interface AttachmentsOptions {
+export interface AttachmentsOptions extends Pick<HostAgentOptions, "awaitNewPaths"> {
   /** Throws when the host cannot hold this many attachments. */
   readonly requireResources: (attachments: number) => void;
   readonly records: AttachmentRecords;

@@ -2,6 +2,7 @@ import type { Id } from "../../base/mod.ts";
 import type { Projection } from "../../model/mod.ts";
 import { receivedFrom } from "../../protocol/mod.ts";
 import type { NewestProjection } from "../leader/newest_projection.ts";
+import type { AttachmentsOptions } from "./attachments_options.ts";
 
 /** How long this host's report may take to come back from the leader: three round trips if it needs a new connection. */
 const OWN_REPORT_TIMEOUT_MS = 8_000;
@@ -14,12 +15,17 @@ const PEER_REPORTS_TIMEOUT_MS = 1_000;
  */
 export class KeyWait {
   readonly #projection: NewestProjection;
+  readonly #overlay: AttachmentsOptions["overlay"];
   readonly #closing: AbortSignal;
   /** By network. Workloads that start together share one wait, so a peer that is down delays no later workload. */
   readonly #waits = new Map<Id, Promise<void>>();
 
-  constructor(projection: NewestProjection, closing: AbortSignal) {
+  constructor(
+    { projection, overlay }: Pick<AttachmentsOptions, "projection" | "overlay">,
+    closing: AbortSignal,
+  ) {
     this.#projection = projection;
+    this.#overlay = overlay;
     this.#closing = closing;
   }
 
@@ -38,6 +44,8 @@ export class KeyWait {
     try {
       if (!await until(() => !this.#isOwnReportMissing(networkId), OWN_REPORT_TIMEOUT_MS)) return;
       await until(() => this.#missingReports(networkId).length === 0, PEER_REPORTS_TIMEOUT_MS);
+      // The kernel sends to a peer only after the round that follows its report.
+      await this.#overlay.settled();
     } catch (error) {
       if (!this.#closing.aborted) throw error;
     }

@@ -22,13 +22,20 @@ function scene(first = projectionOf({ a: 1, b: 1 })) {
   const [clock, closing] = [new HandClock(), new AbortController()];
   const projection = new NewestProjection(clock);
   projection.set(first);
-  const wait = new KeyWait(projection, closing.signal);
+  const overlay = { settled: () => Promise.resolve() };
+  const wait = new KeyWait({ projection, overlay }, closing.signal);
   /** The result tells whether the wait has ended. */
   const begin = (network = "bank") => {
     const done = wait.forNetworks([network]).then(() => true);
     return () => Promise.race([done, new Promise((resolve) => setTimeout(resolve, 0, false))]);
   };
-  return { clock, closing, begin, report: (reports) => projection.set(projectionOf(reports)) };
+  return {
+    clock,
+    closing,
+    overlay,
+    begin,
+    report: (reports) => projection.set(projectionOf(reports)),
+  };
 }
 
 Deno.test("the first attachments wait until this host and all peers have reported their SAs", async () => {
@@ -41,6 +48,17 @@ Deno.test("the first attachments wait until this host and all peers have reporte
   assert.deepEqual([await first(), await second()], [false, false]);
   report({ own: 9, a: 9, b: 9 });
   assert.deepEqual([await first(), await second()], [true, true]);
+});
+
+Deno.test("the wait lasts until the kernel has the last report", async () => {
+  const { overlay, begin, report } = scene();
+  const round = Promise.withResolvers();
+  overlay.settled = () => round.promise;
+  const first = begin();
+  report({ own: 9, a: 9, b: 9 });
+  assert.equal(await first(), false);
+  round.resolve();
+  assert.equal(await first(), true);
 });
 
 Deno.test("a peer that is down delays the first attachment by a second, and no later one", async () => {

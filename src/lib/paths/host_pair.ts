@@ -5,6 +5,7 @@ import type { Failback } from "./failback.ts";
 import { isSameLeg, isTcp, type Leg, sparePortOf, TCP_FLOW, type UdpFlow } from "./flow.ts";
 import { Hints } from "./hints.ts";
 import type { CarrierEntry, PathHost } from "./members.ts";
+import type { PathSetup } from "./path_setup.ts";
 import { type TcpEffects, TcpNeed } from "./tcp_need.ts";
 import { PathTiming } from "./timing.ts";
 import { PingedWay } from "./pinged_way.ts";
@@ -28,6 +29,8 @@ export interface PairContext {
   hasFreshCounts(nowMs: number): boolean;
   /** The pair's {@linkcode CarrierEntry} is different now. */
   moved(pair: HostPair): void;
+  /** The pair's {@linkcode HostPair.setup} is complete. */
+  setUp(): void;
   /** The other host sees this one at a different place than before. */
   seenElsewhere(pair: HostPair, before: UdpPlace, nowMs: number): void;
 }
@@ -60,6 +63,8 @@ export class HostPair {
   host: PathHost;
   /** Where the other host has last seen this one. */
   seenAs: UdpPlace | null = null;
+  /** Null unless the other host is a new peer, and packets may not pass yet. */
+  setup: PathSetup | null = null;
   readonly deliveries = new Deliveries();
   readonly pings = { answered: 0, lost: 0 };
   readonly #context: PairContext;
@@ -245,6 +250,8 @@ export class HostPair {
       seen,
     } as const;
     this.#context.send(this, leg, pong, nowMs);
+    // On the same leg, so that the ping cannot overtake the pong.
+    if (this.setup?.pongSent(nowMs)) this.#ask(leg, 0, nowMs);
     if (typeof leg !== "number") return this.heardFrom(leg, { follows }, nowMs);
     const isNews = this.#hints.named(this.#flowNamedBy(leg, seen));
     if (flags === 0 || !this.#mayReact(isNews, nowMs)) return;
@@ -297,6 +304,10 @@ export class HostPair {
     else this.#answeredAt(asked, question, pong, nowMs);
     if (hop !== this.#hop) this.deliveries.moved(nowMs);
     if (flow !== this.#flow || hop !== this.#hop) this.#context.moved(this);
+    if (this.#hop !== null && this.setup?.isCompletedBy(question.atMs)) {
+      this.setup = null;
+      this.#context.setUp();
+    }
   }
 
   /** A pair without a measurement goes by the quickest relay, since a queue on this host's line delays all of them. */

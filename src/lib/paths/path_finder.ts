@@ -5,6 +5,7 @@ import { Failback } from "./failback.ts";
 import { isTcp, type Leg, sparePortOf, TCP_FLOW, type UdpFlow } from "./flow.ts";
 import type { CarrierEntry, PathHost, PathMembers } from "./members.ts";
 import { HostPair, type PairContext } from "./host_pair.ts";
+import { PathSetup } from "./path_setup.ts";
 import { Session } from "./session.ts";
 import { type SparePortEffects, SparePorts } from "./spare_ports.ts";
 import type { TcpEffects } from "./tcp_need.ts";
@@ -71,6 +72,8 @@ export class PathFinder {
   readonly #earlierFloors: Map<string, number>;
   /** The relays that answered at the last tick. */
   readonly #reached = new Set<HostPair>();
+  /** The pairs that had a setup at the last tick, or have begun one since. */
+  readonly #newPairs = new Set<HostPair>();
   readonly #lostAtMs = new WeakMap<HostPair, number>();
   readonly #context: PairContext & { isRelay: boolean };
   readonly #ports: SparePorts;
@@ -97,6 +100,7 @@ export class PathFinder {
         this.#hasNews = true;
         options.onMove(pair.host.index, pair.entry);
       },
+      setUp: () => void (this.#hasNews = true),
       seenElsewhere: (pair, before, nowMs) => this.#seenElsewhere(pair, before, nowMs),
     };
   }
@@ -111,6 +115,11 @@ export class PathFinder {
     const former = [...this.#earlierFloors].slice(-MAX_FORMER_KEYS);
     const present = [...this.#sessions.values()].map((one) => [one.keyId, one.highest] as const);
     return Object.fromEntries([...former, ...present]);
+  }
+
+  /** The new peers with which packets may not pass yet. Each leaves this list at a tick, within two seconds. */
+  get pendingPeers(): readonly Id[] {
+    return [...this.#newPairs].map(({ host }) => host.nodeId);
   }
 
   /** Takes the hosts of a new projection. Tick afterwards. @returns whether {@linkcode entries} has lost one */
@@ -191,6 +200,7 @@ export class PathFinder {
   /** Sends what is due. @returns the time until the next tick */
   tick(nowMs: number): number {
     this.#noteRelays(nowMs);
+    this.#endSetups(nowMs);
     const pairs = [...this.#pairs.values()];
     const busy = pairs.filter((pair) => pair.isBusy(nowMs));
     const busyPingMs = Math.max(PathTiming.busyPingMs, busy.length * PathTiming.pingCostMs);
@@ -298,7 +308,20 @@ export class PathFinder {
     const isMoved = before?.places.join() !== host.places.join();
     if (isRekeyed || isMoved || before?.isRelay !== host.isRelay) pair.refresh();
     if (host.isPeer && (isRekeyed || before?.isPeer !== true)) pair.wake(nowMs);
+    // The kernel has kept the paths of an earlier process.
+    if (host.isPeer && before?.isPeer !== true && !this.#adopted.has(index)) {
+      pair.setup = new PathSetup(nowMs);
+      this.#newPairs.add(pair);
+    }
     return pair;
+  }
+
+  #endSetups(nowMs: number): void {
+    for (const pair of this.#newPairs) {
+      if (pair.setup?.hasTimedOut(nowMs)) pair.setup = null;
+      if (pair.setup === null) this.#newPairs.delete(pair);
+      else if (this.#reached.size > 0) pair.setup.relayReached(nowMs);
+    }
   }
 
   /** Tells the pairs of relays that have come or gone. */

@@ -1,5 +1,5 @@
 // needs: root netns vxlan esp nft netem by-name
-/** A short job connects as soon as it starts, on a host that has no other workload on the network. */
+/** A short job connects as soon as it starts. Every host is 200 ms away from the others. */
 import assert from "node:assert/strict";
 import { AGENT, Cluster, withHosts } from "../../lab/cluster/cluster.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
@@ -14,30 +14,35 @@ async function retransmissions(host, network, ip) {
   return Number(values[names.indexOf("RetransSegs")]);
 }
 
-Deno.test("a host's first workload on an encrypted network repeats no SYN at a round trip of 200 ms", (t) =>
+Deno.test("a new workload repeats no SYN at a round trip of 200 ms", (t) =>
   withHosts(4, async (lab, hosts) => {
     const [leader, server, neighbour, remote] = hosts;
+    for (const { lab: { port } } of hosts) {
+      await lab.underlay.exec(...`tc qdisc add dev ${port} root netem delay 100ms`.split(" "));
+    }
     await Cluster.form([leader, server, neighbour]);
     const { token } = await leader.createToken();
     await remote.must("join", leader.address, "--token", token, "--new-site", "remote");
     await remote.ready();
-    await leader.createNetwork("vault", { encrypted: true, internal: true });
-    const { ip } = await server.addWorkload("server", ["vault"]);
-    for (const { lab: { port } } of hosts) {
-      await lab.underlay.exec(...`tc qdisc add dev ${port} root netem delay 100ms`.split(" "));
-    }
 
-    for (const [name, client] of [["within a site", neighbour], ["between sites", remote]]) {
-      await t.step(name, async () => {
-        const counts = [];
-        while (counts.length < JOBS) {
-          counts.push(await retransmissions(client, "vault", ip));
-          await waitFor("the job's endpoint to be deleted", async () => {
-            const { items } = await leader.socket.get("/v1/networks/vault/endpoints");
-            return items.length === 1;
-          });
-        }
-        assert.deepEqual(counts, Array(JOBS).fill(0));
-      });
+    for (const [network, encrypted] of [["vault", true], ["plain", false]]) {
+      await leader.createNetwork(network, { encrypted, internal: true });
+      const { ip } = await server.addWorkload(network, [network]);
+      const countEndpoints = async () =>
+        (await leader.socket.get(`/v1/networks/${network}/endpoints`)).items.length;
+      const runJobs = (name, client) =>
+        t.step(`${network}: ${name}`, async () => {
+          const [counts, before] = [[], await countEndpoints()];
+          while (counts.length < JOBS) {
+            counts.push(await retransmissions(client, network, ip));
+            await waitFor("the job's endpoint to be deleted", async () =>
+              await countEndpoints() === before);
+          }
+          assert.deepEqual(counts, Array(JOBS).fill(0));
+        });
+      await runJobs("a host's first workload, within a site", neighbour);
+      await runJobs("a host's first workload, between sites", remote);
+      await neighbour.addWorkload(`on-${network}`, [network]);
+      await runJobs("a further workload", neighbour);
     }
   }));

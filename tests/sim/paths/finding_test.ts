@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { decodeDatagram } from "../../../src/lib/paths/datagram.ts";
 import { forSeeds, type LanKind, wayOf, type World } from "./world.ts";
 
 const KINDS: readonly LanKind[] = ["public", "one-to-one", "masquerade", "double", "random"];
@@ -141,5 +142,74 @@ Deno.test("paths: hosts that share no network send each other nothing", () => {
     world.start();
     talk(world, 5_000);
     assert.deepEqual([...senders], [`${relay.address}:19998`]);
+  });
+});
+
+/** Runs until the host has no pending peer. Returns how long that took. */
+function awaitSetup(world: World, host): number {
+  const beganMs = world.nowMs;
+  assert.notDeepEqual(host.finder.pendingPeers, []);
+  while (host.finder.pendingPeers.length > 0 && world.nowMs - beganMs < 5_000) world.run(1);
+  return world.nowMs - beganMs;
+}
+
+Deno.test("paths: a new peer is pending until both hosts have a path, and no longer", () => {
+  for (const [kind, otherKind] of KINDS.flatMap((one) => KINDS.map((other) => [one, other]))) {
+    forSeeds(1, (world) => {
+      world.add("public", { isRelay: true });
+      const [one, other] = [world.add(kind, { delayMs: 30 }), world.add(otherKind)];
+      world.start();
+      world.run(3_000);
+      world.share(one, other);
+      one.project();
+      other.project();
+      const tookMs = awaitSetup(world, one);
+      const ways = [one.pathTo(other).way, other.pathTo(one).way];
+      assert(
+        !ways.includes("none") && tookMs < 500,
+        `${kind} to ${otherKind}: ${ways}, ${tookMs} ms`,
+      );
+    });
+  }
+});
+
+Deno.test("paths: a new peer that answers pings is pending while it gets no pong", () => {
+  forSeeds(1, (world) => {
+    const [one, other] = [world.add("public"), world.add("public")];
+    other.intercept = (payload) => decodeDatagram(payload)?.message.kind === "pong";
+    one.intercept = (payload) => decodeDatagram(payload)?.message.kind === "ping";
+    world.share(one, other);
+    world.start();
+    world.run(500);
+    assert.deepEqual([wayOf(one, other), one.finder.pendingPeers], ["direct", [other.nodeId]]);
+  });
+});
+
+Deno.test("paths: a new peer is pending for at most a second if it or the relay is down", () => {
+  for (const down of [0, 2]) {
+    forSeeds(1, (world) => {
+      world.add("public", { isRelay: true });
+      const [one, other] = [world.add("random"), world.add("random")];
+      world.start();
+      world.hosts[down].powerOff();
+      world.run(3_000);
+      world.share(one, other);
+      one.project();
+      other.project();
+      const tookMs = awaitSetup(world, one);
+      assert(tookMs >= 900 && tookMs <= 1_000, `${tookMs} ms`);
+    });
+  }
+});
+
+Deno.test("paths: a restarted agent has no pending peers", () => {
+  forSeeds(1, (world) => {
+    const [one, other] = [world.add("public"), world.add("public")];
+    world.share(one, other);
+    world.start();
+    world.run(3_000);
+    one.stopAgent();
+    one.startAgent();
+    assert.deepEqual(one.finder.pendingPeers, []);
   });
 });

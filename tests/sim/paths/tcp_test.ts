@@ -85,6 +85,9 @@ Deno.test("paths: a relay that comes back gets no connection from hosts whose UD
     world.run(40_000);
     relay.stopAgent();
     world.run(45_000 + world.prng.below(10_000));
+    // A host dials shortly after each unanswered ping. The next test has a relay that returns in between.
+    const sentBytes = () => world.hosts.reduce((sum, host) => sum + host.sentBytes, 0);
+    for (let before = -1; before !== sentBytes(); world.run(1_000)) before = sentBytes();
     relay.startAgent();
     const dials = () => world.hosts.map((host) => host.dials);
     const before = dials();
