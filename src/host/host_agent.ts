@@ -257,9 +257,9 @@ export class HostAgent {
   /** The overlay's status has changed. */
   overlayChanged(status: OverlayStatus): void {
     this.workloads.endpointsGone(status.gone);
-    this.#condition.overlayChanged(status);
+    const isNews = this.#condition.overlayChanged(status);
     this.#desired.overlayChanged(status);
-    void this.#reporter.send();
+    if (isNews) void this.#reporter.send();
   }
 
   /** A workload of this host or a peer has become ready, or is no longer. */

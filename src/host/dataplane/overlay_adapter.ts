@@ -62,7 +62,7 @@ export class ReconciledOverlay implements Overlay {
   readonly #lacksIpv6: boolean;
   #askDocker: AskDocker = () => Promise.resolve(new Map());
   #status = NOTHING;
-  /** The result that the status was made from. Each status causes a report. */
+  /** The result that the status was made from. */
   #taken: ReconcileResult | null = null;
 
   /** Creates the reconciler. Calls `onStatus` with each new status. */

@@ -29,7 +29,7 @@ import type { FaultSources } from "./fault_sources.ts";
 import { HostCiphers } from "./host_ciphers.ts";
 import { KernelLag } from "./kernel_lag.ts";
 import { PathNews } from "./path_news.ts";
-import { outlineOf, reportOf, type ReportParts } from "./report.ts";
+import { isSameStatus, outlineOf, reportOf, type ReportParts } from "./report.ts";
 import type { Reporter } from "./reporter.ts";
 
 /** Faults with which a host is not ready, even if its kernel has all of the projection. */
@@ -78,6 +78,8 @@ export class HostCondition {
   #toldOutline = "";
   /** How far the wall clock was from the monotonic one at the last report. */
   #reportedOffsetMs = 0;
+  /** The overlay's status in the last report. */
+  #reportedStatus: OverlayStatus | null = null;
 
   constructor(options: HostAgentOptions, parts: Parts) {
     this.#options = options;
@@ -126,13 +128,16 @@ export class HostCondition {
     this.#lag.received(digest, this.#options.overlay.status.applied);
   }
 
-  overlayChanged(status: OverlayStatus): void {
+  /** Returns whether the leader needs a report. Only one is under way at a time, so a needless one delays the next by a round trip. */
+  overlayChanged(status: OverlayStatus): boolean {
     if (this.#isHeard && this.#isApplied(status)) this.#ready.resolve();
+    return this.#reportedStatus === null || !isSameStatus(this.#reportedStatus, status);
   }
 
   /** The next report to the leader. */
   report(): NodeReport {
     this.#reportedOffsetMs = this.#clockOffsetMs();
+    this.#reportedStatus = this.#options.overlay.status;
     const paths = this.#parts.level() >= Level.sites ? this.#pathNews.next() : {};
     const report = { ...this.#describe(this.#options.bootKeys), ...paths };
     // With a kept projection, the next process would hand out an endpoint that this report deletes.

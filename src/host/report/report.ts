@@ -1,4 +1,4 @@
-import type { Id } from "../../base/mod.ts";
+import { type Id, isSameJson } from "../../base/mod.ts";
 import type {
   Fault,
   NodeFacts,
@@ -95,6 +95,16 @@ export function outlineOf(report: NodeReport): string {
       report.upgrade?.keys,
     ],
   );
+}
+
+/** Whether two statuses of the data plane make the same report. */
+export function isSameStatus(one: OverlayStatus, other: OverlayStatus): boolean {
+  return one.bootKey === other.bootKey && isSameJson(comparable(one), comparable(other));
+}
+
+function comparable(status: OverlayStatus): unknown {
+  const { attached, gone, problems, encryption, projection, bootKey: _, ...plain } = status;
+  return [plain, projection?.digest, [...attached], [...gone], [...problems], [...encryption]];
 }
 
 /** Null until the data plane has checked its SAs with the present boot key. */

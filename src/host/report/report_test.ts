@@ -6,7 +6,7 @@ import { faultIf, Level } from "../../protocol/mod.ts";
 import { nodeReport } from "../../protocol/schema/node.ts";
 import { SimulatedOverlay } from "../testing/overlay.ts";
 import { FaultSources } from "./fault_sources.ts";
-import { reportOf } from "./report.ts";
+import { isSameStatus, reportOf } from "./report.ts";
 
 const FAULTS = [...faultIf("docker", "no dockerd"), ...faultIf("host-incomplete", "EPERM")];
 
@@ -50,5 +50,25 @@ Deno.test("reports repeat a reading of faults, and a slow one for longer", () =>
       sources.recent();
     }
     assert.equal(readings, expected);
+  }
+});
+
+Deno.test("every change of the data plane's status is news, and an equal status is none", () => {
+  const { status } = new SimulatedOverlay({ pair: null }, () => true);
+  assert(isSameStatus(status, structuredClone(status)));
+  const changes = {
+    applied: "digest",
+    attached: new Set(["web"]),
+    gone: new Set(["web"]),
+    problems: new Map([["web", "EPERM"]]),
+    encryption: new Map([["bank", { installed: [1] }]]),
+    unguarded: [{ networkNames: ["shop"] }],
+    faults: FAULTS,
+    gateway: "no NAT",
+    bootKey: {},
+    projection: { digest: "digest" },
+  };
+  for (const [name, value] of Object.entries(changes)) {
+    assert(!isSameStatus(status, { ...status, [name]: value }), name);
   }
 });
