@@ -309,7 +309,8 @@ Deno.test("a container sends on Docker's bridge only with the addresses that Doc
   await step(
     "the wait for a port that never comes ends after a while, or with the agent",
     async () => {
-      const isWaiting = async () => (await scene.sh("nft list ruleset")).includes('"veth*"');
+      const isWaiting = async () =>
+        (await scene.sh("nft list set bridge agent_docker waiting")).includes("expires");
       await scene.attach([SHOP, addressesOf("portless", 6)]);
       assert(await isWaiting());
       scene.skewMs += 60_000;
@@ -335,7 +336,6 @@ Deno.test("a container sends on Docker's bridge only with the addresses that Doc
       "the end of the wait",
       async () => !(await scene.sh("nft list set bridge agent_docker waiting")).includes("expires"),
     );
-    assert.match(await scene.sh("nft list ruleset"), /"veth\*"/);
     assert.deepEqual(await scene.passing(SWARM, claims(SWARM, SHOP)), everyClaim);
   });
 

@@ -51,6 +51,8 @@ export class DockerSendersPart implements KernelPart {
   #planned: readonly NftTable[] = [];
   /** When the wait for a port ends. Null: none is expected. */
   #waitEndMs: number | null = null;
+  /** Whether the kernel may still be waiting for a port, such as for an earlier agent. */
+  #mayBeWaiting = true;
   #isApplied = true;
   /** Whether the kernel may have the table, such as from an earlier agent. */
   #mayExist = true;
@@ -136,10 +138,10 @@ export class DockerSendersPart implements KernelPart {
     this.#ports.close();
     if (this.#planned.length > 0 && this.#failure === null && this.#waitEndMs !== null) {
       // Until the kernel ends the wait, Docker may give a known address to a container that is not attached.
-      this.#sinceMs = new Map();
-      this.#judge();
+      this.#waitEndMs = null;
       try {
         this.#tables.setAtOnce(this.#planned);
+        this.#renewWait();
       } catch {
         // The wait expires.
       }
@@ -148,9 +150,11 @@ export class DockerSendersPart implements KernelPart {
   }
 
   #renewWait(): void {
-    if (this.#waitEndMs === null) return;
-    const remainingMs = Math.ceil(this.#waitEndMs - this.#options.clock.monotonicMs());
+    const endMs = this.#waitEndMs;
+    if (endMs === null && !this.#mayBeWaiting) return;
+    const remainingMs = endMs === null ? 0 : Math.ceil(endMs - this.#options.clock.monotonicMs());
     this.#tables.connection.transact(planWait(remainingMs));
+    this.#mayBeWaiting = endMs !== null;
   }
 
   #look(desired: Desired): void {
@@ -198,7 +202,6 @@ export class DockerSendersPart implements KernelPart {
       ...this.#ports.routing,
       checked: ports.flatMap(({ checked }) => checked ?? []),
       unverified: unverified.map(({ name }) => name),
-      expectsPort: this.#waitEndMs !== null,
     });
     this.#verified = ports.flatMap(({ path, checked }) => {
       const networkIds = endpointsAt(path).map(({ networkId }) => networkId);

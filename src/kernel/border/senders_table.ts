@@ -68,8 +68,6 @@ export interface BridgeSenders {
   readonly checked: readonly CheckedPort[];
   /** The names of the ports of attached containers whose addresses are not known yet. */
   readonly unverified: readonly string[];
-  /** Whether an attached container may be about to get a port. It takes effect with {@linkcode planWait}. */
-  readonly expectsPort: boolean;
   /** The bridge's own addresses. */
   readonly gateways: readonly IpAddress[];
   readonly routes: readonly BridgeRoute[];
@@ -119,15 +117,14 @@ const TARGET = { type: "integer128", from: "network", offset: 48 } as const sati
 
 /** None while no attached container has a port. */
 export function planSendersTables(senders: BridgeSenders): readonly NftTable[] {
-  const { checked, unverified, expectsPort } = senders;
+  const { checked, unverified } = senders;
   const ports = [...checked.map(({ name }) => name), ...unverified];
   if (ports.length === 0) return [];
   const fromPort: readonly NftRule[] = [
     [{ fields: [iifname], in: CHECKED }, { jump: FROM_CHECKED }],
     [{ fields: [iifname], in: UNVERIFIED }, { jump: CLAIMS }],
-    ...expectsPort
-      ? [[FROM_VETH, { fields: [metaProtocol], in: WAITING.name }, { jump: CLAIMS }]]
-      : [],
+    // The rule stays while its set is empty. Otherwise each start of a container would rewrite all rules twice.
+    [FROM_VETH, { fields: [metaProtocol], in: WAITING.name }, { jump: CLAIMS }],
   ];
   return [{
     ...SENDERS_TABLE,
@@ -149,14 +146,15 @@ export function planSendersTables(senders: BridgeSenders): readonly NftTable[] {
   }];
 }
 
-/** One transaction that makes a table which expects a port do so for this long. */
+/** One transaction that makes the table expect a port for this long. A time of 0 or less ends the wait. */
 export function planWait(remainingMs: number): readonly Request[] {
   const keys = [ETH_P.ip, ETH_P.ipv6, ETH_P.arp, ...VLAN_TYPES].map((type) => [type]);
+  const renewed = remainingMs > 0 ? keys.map((key) => ({ key, remainingMs })) : [];
   return [
     // An element keeps its timeout on older kernels, and deleting a missing one would fail the transaction.
     ...addNftElements(SENDERS_TABLE, WAITING, keys),
     ...deleteNftElements(SENDERS_TABLE, WAITING, keys),
-    ...addExpiringNftElements(SENDERS_TABLE, WAITING, keys.map((key) => ({ key, remainingMs }))),
+    ...addExpiringNftElements(SENDERS_TABLE, WAITING, renewed),
   ];
 }
 

@@ -65,6 +65,7 @@ export class SenderPlanner {
   readonly #side: Reach["side"];
   readonly #networks = new Memo<NetworkElements>();
   readonly #outers = new Memo<IpAddress>();
+  readonly #chains = new Memo<readonly NftChain[]>();
 
   constructor(side: Reach["side"]) {
     this.#side = side;
@@ -111,6 +112,8 @@ export class SenderPlanner {
         subnetsOf(grants).map((prefix) => ({ key: [vni], prefix }))
       ),
     );
+    const lookups = { routes: routes.map(lookupOf), subnets: subnets.map(lookupOf), untracked };
+    this.#chains.begin();
     return {
       sets: [
         setOfFields(MEMBERS, member, tunnel.concat(all("members"))),
@@ -129,11 +132,10 @@ export class SenderPlanner {
         refusedSet(family),
         ...[...routes, ...subnets].map(({ set }) => set),
       ],
-      chains: senderChains(family, {
-        routes: routes.map(lookupOf),
-        subnets: subnets.map(lookupOf),
-        untracked,
-      }),
+      chains: this.#chains.of(
+        JSON.stringify([family, lookups]),
+        () => senderChains(family, lookups),
+      ),
     };
   }
 
