@@ -1,5 +1,7 @@
+import { existsSync } from "node:fs";
+import { dirname } from "node:path";
 import { messageOf, RepeatingTask } from "../../base/mod.ts";
-import { SyscallError, systemClock, type Watcher } from "../../lib/sys/mod.ts";
+import { type DirectoryWatch, SyscallError, systemClock, type Watcher } from "../../lib/sys/mod.ts";
 import { intercept, type Interception, INTERCEPTION_PORT, type NameServer } from "../names/mod.ts";
 import type { ContainerView } from "./container_view.ts";
 import { DockerNames } from "./docker_names.ts";
@@ -9,8 +11,8 @@ import type { ContainerResolvers } from "./host.ts";
 export const DOCKERD = "127.0.0.11";
 
 /**
- * How often to look for the namespace of a container that starts. Docker before version 28 makes it after its last
- * call to the driver, some 100 ms before the container's program runs.
+ * How often to try the namespace of a container that starts, once its file exists. Docker before version 28 makes it after
+ * its last call to the driver, some 100 ms before the container's program runs.
  */
 const STARTING_MS = 5;
 /** How long a start may take. After that, a failure is a problem, and is tried again less often. */
@@ -33,6 +35,7 @@ export class DockerResolvers implements ContainerResolvers {
   readonly #containers = new Map<string, Container>();
   readonly #names: DockerNames;
   readonly #opening = new RepeatingTask(systemClock, () => this.#openMissing());
+  #newFiles: DirectoryWatch | null = null;
 
   /** `watcher` reports datagrams. */
   constructor(watcher: Watcher, server: NameServer, view: ContainerView) {
@@ -61,11 +64,25 @@ export class DockerResolvers implements ContainerResolvers {
   suspend(): void {
     for (const { open } of this.#containers.values()) open?.suspend();
     this.#containers.clear();
+    this.#newFiles?.close();
+    this.#newFiles = null;
   }
 
   /** Why it does not answer in some containers. */
   problems(): readonly string[] {
     return [...this.#containers.values()].flatMap(({ problem }) => problem ?? []);
+  }
+
+  /** Returns whether the file is missing, and its creation will cause the next try. */
+  #watchFor(path: string): boolean {
+    try {
+      this.#newFiles ??= this.#watcher.watchDirectories(() => void this.#opening.want());
+      this.#newFiles.add(dirname(path));
+      return !existsSync(path);
+    } catch {
+      // The directory comes with the first container, and other programs may have used up inotify.
+      return false;
+    }
   }
 
   #openMissing(): void {
@@ -80,7 +97,7 @@ export class DockerResolvers implements ContainerResolvers {
       } catch (error) {
         const isEarly = systemClock.monotonicMs() - container.sinceMs < START_MS;
         if (isEarly && error instanceof SyscallError && NOT_YET.includes(error.errnoName)) {
-          this.#opening.later(STARTING_MS);
+          this.#opening.later(this.#watchFor(path) ? START_MS : STARTING_MS);
           continue;
         }
         container.problem =

@@ -118,6 +118,11 @@ export const BPF_RET_K = 0x06;
 export const POLLIN = 1;
 export const EFD_CLOEXEC = O_CLOEXEC;
 export const EFD_NONBLOCK = 0o4000;
+
+// linux/inotify.h
+export const IN_CLOEXEC = O_CLOEXEC;
+export const IN_NONBLOCK = 0o4000;
+export const IN_CREATE = 0x100;
 export const SIGHUP = 1;
 export const SIGINT = 2;
 export const SIGUSR1 = 10;

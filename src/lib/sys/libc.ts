@@ -28,6 +28,8 @@ const library = Deno.dlopen("libc.so.6", {
     parameters: ["i32", "i32", "i32", "buffer", "buffer"],
     result: "i32",
   },
+  inotify_add_watch: { parameters: ["i32", "buffer", "u32"], result: "i32" },
+  inotify_init1: { parameters: ["i32"], result: "i32" },
   ioctl: { parameters: ["i32", "usize"], result: "i32" },
   listen: { parameters: ["i32", "i32"], result: "i32" },
   localtime: { parameters: ["buffer"], result: "pointer" },

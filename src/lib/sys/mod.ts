@@ -130,4 +130,4 @@ export {
 } from "./namespaces/resolv_conf.ts";
 export { limitSegments } from "./sockets/segment_size.ts";
 export { BlockingUnixStream } from "./sockets/unix_stream.ts";
-export { Watcher } from "./watcher.ts";
+export { type DirectoryWatch, Watcher } from "./watcher.ts";

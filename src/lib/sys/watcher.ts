@@ -1,8 +1,16 @@
 import type { Cancel } from "../../base/mod.ts";
-import { EFD_CLOEXEC, EFD_NONBLOCK, POLLIN, SYS_pidfd_open } from "./constants.ts";
+import {
+  EFD_CLOEXEC,
+  EFD_NONBLOCK,
+  IN_CLOEXEC,
+  IN_CREATE,
+  IN_NONBLOCK,
+  POLLIN,
+  SYS_pidfd_open,
+} from "./constants.ts";
 import { closeDescriptor, readDescriptor, writeDescriptor } from "./descriptor.ts";
 import { check, isErrno, SyscallError } from "./errors.ts";
-import { lastErrno, libc, pinnedBytes } from "./libc.ts";
+import { cString, lastErrno, libc, pinnedBytes } from "./libc.ts";
 import { BATCH_DATAGRAMS } from "./sockets/datagram_batch.ts";
 import { type EspListener, type EspSelector, EspSocket } from "./sockets/esp_socket.ts";
 import {
@@ -46,6 +54,17 @@ const DATAGRAMS_PER_TURN = 256;
 /** The same for batches of UDP, where any workload can send as many as it likes. */
 const UDP_BATCHES_PER_TURN = 8;
 
+/** Maximum size of the inotify events that are read at once. One with the longest name has 272 bytes. */
+const INOTIFY_BYTES = 4096;
+
+/** Reports new files in some directories. */
+export interface DirectoryWatch {
+  /** Adding a directory again does nothing, unless it was replaced meanwhile. @throws {SyscallError} */
+  add(directory: string): void;
+  /** Blocks the thread for some milliseconds, so keep one watch rather than open many. */
+  close(): void;
+}
+
 /** A watched descriptor, with the callback for when it is readable. */
 interface Watched {
   readonly fd: number;
@@ -53,7 +72,7 @@ interface Watched {
 }
 
 /**
- * Reports kernel notifications, received frames and datagrams, and the ends of processes. Deno's event loop cannot watch foreign
+ * Reports kernel notifications, received frames and datagrams, new files, and the ends of processes. Deno's event loop cannot watch foreign
  * descriptors, so all of them share one blocking `poll` off the thread. It takes one of the runtime's pool threads,
  * and no CPU time while nothing happens. An eventfd wakes it, because closing a descriptor would not.
  *
@@ -253,6 +272,30 @@ export class Watcher implements AsyncDisposable {
       },
     });
     return cancel;
+  }
+
+  /**
+   * Calls `onChange` when a file is created in one of the directories, or one of them is deleted.
+   *
+   * @throws {SyscallError} `EMFILE` at the limit `fs.inotify.max_user_instances`
+   */
+  watchDirectories(onChange: () => void): DirectoryWatch {
+    this.#assertOpen();
+    const fd = check(libc.inotify_init1(IN_CLOEXEC | IN_NONBLOCK), "inotify_init1");
+    const watched: Watched = {
+      fd,
+      onReadable: () => {
+        readDescriptor(fd, INOTIFY_BYTES);
+        onChange();
+      },
+    };
+    return {
+      add: (path) => {
+        if (!this.#watched.has(watched)) throw new TypeError("Cannot watch: the watch is closed");
+        check(libc.inotify_add_watch(fd, cString(path), IN_CREATE), "inotify_add_watch", path);
+      },
+      close: this.#watch(watched),
+    };
   }
 
   /** Ends all watches, and leaves nothing in the event loop. */

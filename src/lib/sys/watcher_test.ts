@@ -190,3 +190,24 @@ Deno.test("nothing stays open", async () => {
   for (let index = 0; index < 5; index++) await round();
   assert.equal(count(), before);
 });
+
+Deno.test("a new file is reported, also in a directory that was replaced", async () => {
+  await using watcher = new Watcher();
+  const directory = Deno.makeTempDirSync();
+  let changed = Promise.withResolvers();
+  const watch = watcher.watchDirectories(() => changed.resolve());
+  const expectChange = async (change) => {
+    changed = Promise.withResolvers();
+    change();
+    await changed.promise;
+  };
+  for (let round = 0; round < 2; round++) {
+    Deno.mkdirSync(directory, { recursive: true });
+    watch.add(directory);
+    await expectChange(() => Deno.writeTextFileSync(`${directory}/new`, ""));
+    await expectChange(() => Deno.removeSync(directory, { recursive: true }));
+  }
+  assert.throws(() => watch.add(directory), { errnoName: "ENOENT" });
+  watch.close();
+  assert.throws(() => watch.add("/"), /closed/);
+});
