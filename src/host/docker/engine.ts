@@ -2,8 +2,8 @@
 import { existsSync, statSync } from "node:fs";
 import { type IncomingMessage, request } from "node:http";
 import { createInterface } from "node:readline";
-import { text } from "node:stream/consumers";
 import * as z from "zod";
+import { type EngineRequest, sendRequest } from "./engine_socket.ts";
 
 const SOCKET = "/run/docker.sock";
 const PING = "/_ping";
@@ -99,6 +99,9 @@ const event = z.object({
   Action: z.string(),
   Actor: z.object({ ID: z.string(), Attributes: texts }),
 });
+// A schema costs more to build than to use.
+const [networks, containers] = [z.array(network), z.array(listed)];
+const [networkOrNull, containerOrNull] = [network.nullable(), container.nullable()];
 
 /** Something that has happened to a container. */
 export type ContainerEvent = z.infer<typeof event>;
@@ -131,8 +134,8 @@ export function ownerOf({ HostConfig }: Pick<ListedContainer, "HostConfig">): st
 
 /** Each function rejects with dockerd's own words. What does not exist is null, and no error. */
 export const engine = {
-  networks: async () => z.array(network).parse(await call("GET", "/networks")),
-  network: async (id: string) => network.nullable().parse(await call("GET", `/networks/${id}`)),
+  networks: async () => networks.parse(await call("GET", "/networks")),
+  network: async (id: string) => networkOrNull.parse(await call("GET", `/networks/${id}`)),
   createNetwork: async (body: object) =>
     z.object({ Id: z.string() }).parse(await call("POST", "/networks/create", body)),
   deleteNetwork: (id: string) => call("DELETE", `/networks/${id}`),
@@ -141,13 +144,13 @@ export const engine = {
   disconnect: (id: string, Container: string) =>
     call("POST", `/networks/${id}/disconnect`, { Container, Force: true }),
   container: async (id: string) =>
-    container.nullable().parse(await call("GET", `/containers/${id}/json`)),
-  running: async () => z.array(listed).parse(await call("GET", "/containers/json")),
+    containerOrNull.parse(await call("GET", `/containers/${id}/json`)),
+  running: async () => containers.parse(await call("GET", "/containers/json")),
   /** Resolves when dockerd has answered about the container. */
   probe: (id: string, signal: AbortSignal) =>
     call("GET", `/containers/${id}/json`, undefined, signal),
   /** Also the stopped ones, newest first. */
-  all: async () => z.array(listed).parse(await call("GET", "/containers/json?all=1")),
+  all: async () => containers.parse(await call("GET", "/containers/json?all=1")),
   /** 28 for Docker 28.5.1. */
   majorVersion: async (): Promise<number> =>
     Number.parseInt(z.object({ Version: z.string() }).parse(await call("GET", "/version")).Version),
@@ -181,7 +184,9 @@ async function follow(
 ): Promise<void> {
   const filters = encodeURIComponent(JSON.stringify({ type: ["container"], event: actions }));
   const path = `${await versionPrefix(signal)}/events?filters=${filters}`;
-  const input = await send("GET", path, undefined, signal);
+  const input = await new Promise<IncomingMessage>((resolve, reject) => {
+    request({ socketPath: SOCKET, agent: false, path, signal }, resolve).on("error", reject).end();
+  });
   input.on("error", () => {}).on("close", onEnd);
   createInterface({ input }).on("error", () => {}).on("line", (line) => {
     try {
@@ -199,40 +204,24 @@ let version: { readonly prefix: string; readonly daemon: number | undefined } | 
 async function versionPrefix(signal: AbortSignal): Promise<string> {
   const daemon = statSync(PID_FILE, { throwIfNoEntry: false })?.mtimeMs;
   if (version !== null && version.daemon === daemon) return version.prefix;
-  const named = (await send("HEAD", PING, undefined, signal)).resume().headers["api-version"];
-  if (typeof named !== "string" || !/^\d+\.\d+$/.test(named)) return "";
+  const named = (await sendRequest(SOCKET, { method: "HEAD", path: PING, signal })).header(
+    "api-version",
+  );
+  if (named === undefined || !/^\d+\.\d+$/.test(named)) return "";
   version = { prefix: `/v${named}`, daemon };
   return version.prefix;
 }
 
-function send(
-  method: string,
-  path: string,
-  body: object | undefined,
-  signal: AbortSignal,
-): Promise<IncomingMessage> {
-  const headers = { "content-type": "application/json" };
-  return new Promise((resolve, reject) => {
-    request({ socketPath: SOCKET, agent: false, method, path, headers, signal }, resolve)
-      .on("error", reject).end(body === undefined ? undefined : JSON.stringify(body));
-  });
-}
-
 async function call(
-  method: "HEAD" | "GET" | "POST" | "DELETE",
+  method: EngineRequest["method"],
   path: string,
   body?: object,
   signal: AbortSignal = AbortSignal.timeout(ANSWER_MS),
 ): Promise<unknown> {
-  const response = await send(
-    method,
-    path === PING ? path : await versionPrefix(signal) + path,
-    body,
-    signal,
-  );
-  const answer: unknown = JSON.parse(await text(response) || "null");
-  const { statusCode = 0 } = response;
-  if (statusCode < 400) return answer;
-  if (statusCode === 404 && method !== "POST") return null;
+  const prefix = path === PING ? "" : await versionPrefix(signal);
+  const response = await sendRequest(SOCKET, { method, path: prefix + path, body, signal });
+  const answer: unknown = JSON.parse(response.body || "null");
+  if (response.status < 400) return answer;
+  if (response.status === 404 && method !== "POST") return null;
   throw new Error(z.object({ message: z.string() }).parse(answer).message);
 }
