@@ -103,9 +103,9 @@ async function well(tab: Tab): Promise<void> {
   assert.equal(await talks.getByRole("img").locator("path.rate").count(), 4);
   await shows(
     tab.find("row").last(),
-    /^host5 192\.0\.2\.5 in office Well worker ledger \S+ 90 days left$/,
+    /^host5 192\.0\.2\.5 in office Healthy worker ledger \S+ 90 days left$/,
   );
-  await shows(tab.find("table"), /host4 \S+ in default Well worker rack=b db /);
+  await shows(tab.find("table"), /host4 \S+ in default Healthy worker rack=b db /);
   const shop = tab.find("article", "shop");
   await shows(
     shop,
@@ -155,11 +155,14 @@ async function ill(tab: Tab): Promise<void> {
   await shows(tab.headline, /^4 problems need attention\.$/);
   const notices = tab.find("region", "Needs attention");
   await shows(notices, /Fault: host5 is unreachable .* ssh host5 /);
-  await shows(notices, /the firewall of host4/);
+  await shows(
+    notices,
+    /from host1 to host4 on the network metrics Packets leave .* the firewall of host4/,
+  );
   await shows(notices, /host3 has no path to host5 .* through host5, which is unreachable/);
   await shows(
     tab.find("table"),
-    /host4 \S+ in default Packets are being lost .* host5 \S+ in office Unreachable .* host2 \S+ in default Well/,
+    /host4 \S+ in default Packets are being lost .* host5 \S+ in office Unreachable .* host2 \S+ in default Healthy/,
   );
   await shows(
     tab.find("article").first(),

@@ -23,7 +23,7 @@ export function hostRows(sight: Sight): ReadonlyMap<Id, HostRow> {
     address: node.vtepAddress,
     ...(showsSites && { site: siteOf(node) }),
     state: stateOf(node.hostname, noticesWith(node).find(({ title }) => !general.has(title))),
-    role: node.id === managers?.leaderId ? "manager, leads" : node.role,
+    role: node.id === managers?.leaderId ? "leader" : node.role,
     labels: someLabels(node.labels, node.claimedLabels),
     workloads: namesOf(endpointsOf.get(node.id)?.filter(({ isSpare }) => !isSpare) ?? []),
     version: node.agentVersion,
@@ -54,7 +54,7 @@ export function compareHosts(a: HostRow, b: HostRow): number {
 
 /** The title of the notice without the host's name: `Unreachable`. */
 function stateOf(hostname: string, worst: Notice | undefined): Remark {
-  if (worst === undefined) return { tone: "ok", text: "Well" };
+  if (worst === undefined) return { tone: "ok", text: "Healthy" };
   const { tone, title } = worst;
   const subject = [`${hostname} is `, `${hostname} `].find((words) => title.startsWith(words));
   const place = ` on ${hostname}`;
@@ -71,6 +71,6 @@ function namesOf(workloads: readonly { readonly name: string | null }[]): string
 function endOf(notAfter: Timestamp | undefined, nowMs: number): ShownTime | null {
   if (notAfter === undefined) return null;
   const atMs = Date.parse(notAfter);
-  const text = atMs < nowMs ? "ended" : `${plainDuration(atMs - nowMs)} left`;
+  const text = atMs < nowMs ? "expired" : `${plainDuration(atMs - nowMs)} left`;
   return { text, exact: plainTime(atMs) };
 }

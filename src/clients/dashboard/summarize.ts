@@ -3,6 +3,7 @@ import { headlineOf, leaderTimeMs, noticesOf, progressOf } from "../../health/mo
 import { compareHosts, hostRows, ownRow } from "./host_rows.ts";
 import type { Sight } from "./lookout.ts";
 import { networkCards, ownCards } from "./network_cards.ts";
+import { noticeRow } from "./notice_rows.ts";
 import { ownPathRows, pathRows } from "./path_rows.ts";
 import { find, type Matcher, matcherOf } from "./search.ts";
 import { siteRows } from "./site_rows.ts";
@@ -26,9 +27,7 @@ export function summarize(sight: Sight, search: string): Summary {
     place: placeOf(sight),
     asOf: plainTime(sight.nowMs),
     headline: { tone: notices[0]?.tone ?? "ok", text: headlineOf(notices) },
-    notices: excerptOf(notices, MAX_ROWS.notices, (notice) => (
-      { ...notice, title: clipped(notice.title), text: clipped(notice.text) }
-    )),
+    notices: excerptOf(notices, MAX_ROWS.notices, noticeRow),
     found: search.trim() === "" ? "" : foundOf(parts),
     ...parts,
   };
