@@ -120,7 +120,7 @@ export class HostCondition {
   /** A stream has begun, perhaps from a new leader. */
   streamOpened(): void {
     this.#pathNews.tellAgain();
-    this.#parts.reporter.forgetWhole();
+    this.#parts.reporter.streamOpened();
   }
 
   /** The leader has sent a different projection. The kernel gets it afterwards. */

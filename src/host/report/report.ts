@@ -97,7 +97,7 @@ export function outlineOf(report: NodeReport): string {
   );
 }
 
-/** Whether two statuses of the data plane make the same report. */
+/** Whether two statuses of the data plane are equal. */
 export function isSameStatus(one: OverlayStatus, other: OverlayStatus): boolean {
   return one.bootKey === other.bootKey && isSameJson(comparable(one), comparable(other));
 }

@@ -18,7 +18,6 @@ import type {
 import { Level, namedTimeMs, QUICK_PACE, UNNAMED_LEVEL } from "../../protocol/mod.ts";
 import type { LeaderLink } from "../leader/leader_link.ts";
 import type { OwnLeader, PeerCounts } from "../ports.ts";
-import { MinimumRoundTrip } from "./minimum_round_trip.ts";
 import { RateMeter } from "./rate_meter.ts";
 import { WholeReport } from "./whole_report.ts";
 
@@ -57,7 +56,8 @@ export class Reporter {
   readonly #options: ReporterOptions;
   readonly #reports: RepeatingTask;
   readonly #looks: RepeatingTask;
-  readonly #roundTrip = new MinimumRoundTrip();
+  /** The shortest round trip since the stream opened. It never ages, or a leader that stays busy would pass for a long line. */
+  #roundTripMs: number | null = null;
   /** The time until the next report, as the leader has last named it. */
   #nextMs = QUICK_PACE.reportMs;
   /** The last whole report, if the leader has taken it and knows unchanged ones. */
@@ -126,8 +126,9 @@ export class Reporter {
     this.#reports.later(SOON_MS);
   }
 
-  /** A different manager may lead now, which would refuse an unchanged report. */
-  forgetWhole(): void {
+  /** A different manager may lead now, which would refuse an unchanged report. The line may be a different one, too. */
+  streamOpened(): void {
+    this.#roundTripMs = null;
     this.#whole = null;
   }
 
@@ -214,7 +215,7 @@ export class Reporter {
 
   #make(): NodeReport {
     const slackMs = this.#slackMs;
-    const roundTripMs = this.#level >= Level.tenants ? this.#roundTrip.ms : 0;
+    const roundTripMs = this.#level >= Level.tenants ? Math.round(this.#roundTripMs ?? 0) : 0;
     return {
       ...this.#options.report(),
       ...this.#rates(),
@@ -259,7 +260,7 @@ export class Reporter {
         const own = new Request(`http://agent${path}`, { ...request, body: request.body() });
         return await ownLeader.fetch(own) ?? Promise.reject(error);
       });
-    this.#roundTrip.sample(sentAtMs, clock.monotonicMs());
+    this.#roundTripMs = Math.min(this.#roundTripMs ?? Infinity, clock.monotonicMs() - sentAtMs);
     return { answer, report, form };
   }
 }

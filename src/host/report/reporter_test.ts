@@ -73,7 +73,7 @@ Deno.test("an idle host sends unchanged reports, at the pace that the leader nam
 
 Deno.test("the first report on a new stream is whole: a new leader would refuse an unchanged one", async () => {
   const scene = await setUp(20_000);
-  scene.reporter.forgetWhole();
+  scene.reporter.streamOpened();
   assert.deepEqual(await scene.pass(41), ["20 whole", "40 unchanged"]);
 });
 
@@ -131,27 +131,27 @@ Deno.test("traffic counters alone renew a large report less often, and errors ne
   assert.equal(await formsWith(25, { sentPackets: 5, replays: 1 }), "whole");
 });
 
-Deno.test("a host reports its shortest recent round trip, if the leader knows that field", async () => {
+Deno.test("a host reports the shortest round trip of its stream, if the leader knows that field", async () => {
   const scene = await setUp(undefined);
-  for (
-    const [level, delayMs, seconds, reported] of [
-      [Level.unattended, 200, 61, undefined],
-      [Level.tenants, 200, 7, 200],
-      [Level.tenants, 900, 20, 200],
-      [Level.tenants, 600, 70, 600],
-      [Level.tenants, 30, 7, 30],
-    ]
-  ) {
+  const reportedAfter = async (level, delayMs) => {
     Object.assign(scene, { level, delayMs });
-    for (let ms = 0; ms < seconds * 1000; ms += delayMs) await scene.reporter.send();
-    assert.equal(scene.roundTripMs, reported);
-  }
+    for (let count = 0; count < 100; count++) await scene.reporter.send();
+    return scene.roundTripMs;
+  };
+  scene.reporter.streamOpened();
+  assert.equal(await reportedAfter(Level.unattended, 200), undefined);
+  assert.equal(await reportedAfter(Level.tenants, 2_000), 200, "the leader stays busy");
+  scene.reporter.streamOpened();
+  assert.equal(await reportedAfter(Level.tenants, 600), 600);
 });
 
 Deno.test("a new round-trip time alone causes no whole report", async () => {
   const scene = await setUp(20_000);
-  Object.assign(scene, { level: Level.tenants, delayMs: 200 });
-  await scene.pass(30);
-  const forms = (await scene.pass(100)).map((line) => line.split(" ")[1]);
-  assert.deepEqual(new Set(forms), new Set(["unchanged"]));
+  scene.level = Level.tenants;
+  scene.reporter.streamOpened();
+  for (scene.delayMs of [90, 80, 70, 60, 50]) await scene.reporter.send();
+  assert.deepEqual(scene.sent.slice(-2).map((line) => line.split(" ")[1]), [
+    "unchanged",
+    "unchanged",
+  ]);
 });
