@@ -11,8 +11,8 @@ import type { ContainerResolvers } from "./host.ts";
 export const DOCKERD = "127.0.0.11";
 
 /**
- * How often to try the namespace of a container that starts, once its file exists. Docker before version 28 makes it after
- * its last call to the driver, some 100 ms before the container's program runs.
+ * How often to try the namespace of a container that starts, unless inotify will report it. Docker before version 28 makes
+ * it after its last call to the driver, some 100 ms before the container's program runs.
  */
 const STARTING_MS = 5;
 /** How long a start may take. After that, a failure is a problem, and is tried again less often. */
@@ -95,9 +95,9 @@ export class DockerResolvers implements ContainerResolvers {
         });
         container.problem = null;
       } catch (error) {
-        const isEarly = systemClock.monotonicMs() - container.sinceMs < START_MS;
-        if (isEarly && error instanceof SyscallError && NOT_YET.includes(error.errnoName)) {
-          this.#opening.later(this.#watchFor(path) ? START_MS : STARTING_MS);
+        const remainingMs = container.sinceMs + START_MS - systemClock.monotonicMs();
+        if (remainingMs > 0 && error instanceof SyscallError && NOT_YET.includes(error.errnoName)) {
+          this.#opening.later(this.#watchFor(path) ? remainingMs : STARTING_MS);
           continue;
         }
         container.problem =

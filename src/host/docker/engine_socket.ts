@@ -1,5 +1,5 @@
 /**
- * One request to dockerd. The start of a container takes more than a dozen, and `node:http` needs seven times the CPU time for each.
+ * One request to dockerd. A container's start and end take more than a dozen, and `node:http` needs seven times the CPU time for each.
  *
  * It speaks HTTP/1.0, so the body of a response is never chunked and ends with the connection (RFC 9112, sections 6.1 and 9.3).
  */

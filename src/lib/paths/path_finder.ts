@@ -308,7 +308,7 @@ export class PathFinder {
     const isMoved = before?.places.join() !== host.places.join();
     if (isRekeyed || isMoved || before?.isRelay !== host.isRelay) pair.refresh();
     if (host.isPeer && (isRekeyed || before?.isPeer !== true)) pair.wake(nowMs);
-    // The kernel has kept the paths of an earlier process.
+    // A path that the kernel has kept from an earlier process needs no setup.
     if (host.isPeer && before?.isPeer !== true && !this.#adopted.has(index)) {
       pair.setup = new PathSetup(nowMs);
       this.#newPairs.add(pair);
@@ -318,7 +318,8 @@ export class PathFinder {
 
   #endSetups(nowMs: number): void {
     for (const pair of this.#newPairs) {
-      if (pair.setup?.hasTimedOut(nowMs)) pair.setup = null;
+      const isPeer = pair.host.isPeer && this.#pairs.get(pair.host.index) === pair;
+      if (!isPeer || pair.setup?.hasTimedOut(nowMs)) pair.setup = null;
       if (pair.setup === null) this.#newPairs.delete(pair);
       else if (this.#reached.size > 0) pair.setup.relayReached(nowMs);
     }

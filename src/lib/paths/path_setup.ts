@@ -3,8 +3,8 @@ import { PathTiming } from "./timing.ts";
 /**
  * Tells when packets pass in both directions between this host and a new peer.
  *
- * A host sends only after it has had a pong, so this host's first pong opens the way back. The peer has handled that pong
- * once it answers a later ping.
+ * A host sends only after it has had a pong, so the first pong that this host sends opens the way back. The peer has
+ * handled that pong once it answers a later ping.
  */
 export class PathSetup {
   #deadlineMs: number;

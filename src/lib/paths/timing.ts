@@ -24,7 +24,7 @@ export const PathTiming = {
   spareRelayMs: 60_000,
   /** Maximum time between two searches of an idle pair. A host that comes back calls by itself. */
   idleSearchMs: 300_000,
-  /** How long a new workload waits for a relay, and then again for the path to a new peer. With one tick, it is a second. */
+  /** How long a new workload waits for a relay, and then again for the path to a new peer. The next tick ends it, within a second. */
   setupMs: 900,
   /** How long a pair is busy after its last packet. */
   busyMs: 30_000,

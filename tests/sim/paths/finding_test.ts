@@ -213,3 +213,14 @@ Deno.test("paths: a restarted agent has no pending peers", () => {
     assert.deepEqual(one.finder.pendingPeers, []);
   });
 });
+
+Deno.test("paths: a peer that leaves is no longer pending", () => {
+  forSeeds(1, (world) => {
+    const [one, other] = [world.add("random"), world.add("random")];
+    world.share(one, other);
+    world.start();
+    one.peers.clear();
+    one.project();
+    assert(awaitSetup(world, one) <= 1);
+  });
+});
