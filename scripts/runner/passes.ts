@@ -18,22 +18,26 @@ const RECORDS = [RECORD, "scripts/runner/times.json"];
 /** `DATE HASH`, with the commit date in UTC. Newer commits sort later, without the history and after a rebase. */
 export type Commit = string;
 
+function git(checkout: string, ...args: string[]): string | undefined {
+  const { status, stdout } = spawnSync("git", ["-C", checkout, "--no-optional-locks", ...args]);
+  return status === 0 ? stdout.toString().trim() : undefined;
+}
+
+/** The commit that a revision names; undefined if git does not know it. */
+export function commitAt(checkout: string, revision: string): Commit | undefined {
+  const log = ["log", "-1", "--no-show-signature", "--format=%ct %H", "--end-of-options"];
+  const [seconds, hash] = git(checkout, ...log, revision, "--")?.split(" ") ?? [];
+  if (hash === undefined) return undefined;
+  return `${new Date(Number(seconds) * 1000).toISOString().slice(0, 19)}Z ${hash.slice(0, 12)}`;
+}
+
 /** The commit that is checked out; undefined if there are uncommitted changes, or git cannot tell. */
 export function cleanCommit(checkout: string): Commit | undefined {
-  const git = (...args: string[]): string | undefined => {
-    const { status, stdout } = spawnSync("git", ["-C", checkout, "--no-optional-locks", ...args]);
-    return status === 0 ? stdout.toString().trim() : undefined;
-  };
   // An unpacked archive may lie in an ignored directory of some other repository.
   if (!existsSync(`${checkout}/.git`)) return undefined;
   const excluded = RECORDS.map((path) => `:!${path}`);
-  if (git("status", "--porcelain", "--untracked-files=normal", ...excluded) !== "") {
-    return undefined;
-  }
-  const [seconds, hash] = git("log", "-1", "--no-show-signature", "--format=%ct %H")?.split(" ") ??
-    [];
-  if (hash === undefined) return undefined;
-  return `${new Date(Number(seconds) * 1000).toISOString().slice(0, 19)}Z ${hash.slice(0, 12)}`;
+  const changes = git(checkout, "status", "--porcelain", "--untracked-files=normal", ...excluded);
+  return changes === "" ? commitAt(checkout, "HEAD") : undefined;
 }
 
 export class Passes {

@@ -27,6 +27,7 @@ can also be one of ${
                     also after an edit; the failures come first, and a SIZE or a SUITE narrows the choice
   --stale MINUTES   runs the jobs whose last pass is oldest, stops within MINUTES, and updates the record of
                     passes; a SIZE or a SUITE narrows the choice, and --list shows the record and the plan
+  --since COMMIT    with --stale, leaves out the jobs that have passed at COMMIT or later
   --shard K/N       runs part K of N
   --continue        goes on with an interrupted run of the same files and arguments; its results stand
   --list            prints the files, and runs nothing
@@ -62,6 +63,8 @@ export interface Request {
   readonly coverage: boolean;
   readonly savesTimes: boolean;
   readonly staleMinutes: number | undefined;
+  /** A revision, as git names it. */
+  readonly since: string | undefined;
   /** With `--save-passes`, the other clones whose passes are saved. */
   readonly passesFrom: readonly string[] | undefined;
 }
@@ -74,6 +77,7 @@ export function parseRequest(args: readonly string[], suites: readonly string[])
     options: {
       shard: { type: "string" },
       stale: { type: "string" },
+      since: { type: "string" },
       "save-passes": { type: "boolean", default: false },
       form: { type: "string" },
       release: { type: "string" },
@@ -93,6 +97,7 @@ export function parseRequest(args: readonly string[], suites: readonly string[])
   for (const option of ["failed", "continue", "form", "release"] as const) {
     if (isStale && values[option]) throw new Error(`--stale cannot be combined with --${option}`);
   }
+  if (values.since !== undefined && !isStale) throw new Error("--since needs --stale");
   const words = savesPasses ? [] : positionals;
   const [what = values.failed || isStale ? "all" : "main", filter, surplus] = words;
   if (!isSize(what) && !suites.includes(what)) {
@@ -122,6 +127,7 @@ export function parseRequest(args: readonly string[], suites: readonly string[])
     coverage: values.coverage,
     savesTimes: values["save-times"],
     staleMinutes: values.stale === undefined ? undefined : parseMinutes(values.stale),
+    since: values.since,
     passesFrom: savesPasses ? positionals : undefined,
   };
 }

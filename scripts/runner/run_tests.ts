@@ -11,7 +11,7 @@ import { availableCpus, onInterrupt } from "./child.ts";
 import { fillDenoCache } from "./deno_cache.ts";
 import type { Failures } from "./failures.ts";
 import type { Outcome } from "./jobs.ts";
-import { type Passes, RECORD } from "./passes.ts";
+import { commitAt, type Passes, RECORD } from "./passes.ts";
 import { type Choice, choose, narrow, prepare, type Prepared } from "./prepare.ts";
 import { isPrivileged } from "./privileges.ts";
 import { failuresOf, passesOf, progressOf, recordTimes, tolerant, variationIn } from "./records.ts";
@@ -131,7 +131,11 @@ async function runStale(whole: Choice, minutes: number, invocation: Invocation):
   }
   const jobs = trackedJobs(whole, new Set(await missingFeatures(features)));
   const cpuCount = availableCpus().length;
-  const plan = planStale(jobs, { passes: passes.read(), commit, minutes, cpuCount });
+  const since = request.since === undefined ? undefined : commitAt(Deno.cwd(), request.since);
+  if (request.since !== undefined && since === undefined) {
+    throw new Error(`--since ${request.since} is not a commit`);
+  }
+  const plan = planStale(jobs, { passes: passes.read(), commit, since, minutes, cpuCount });
   if (request.lists) {
     console.log(formatPlan(plan).join("\n"));
     return 0;
@@ -146,7 +150,8 @@ async function runStale(whole: Choice, minutes: number, invocation: Invocation):
   if (parts.length > 0) return await runChoice(narrow(whole, new Set(parts)), leftOut, invocation);
   if (leftOut.length > 0) throw new Error(`nothing to run. ${leftOut.join(" ")}`);
   savePasses(passes);
-  console.log("Every job has passed at this commit.\n0 passed, 0 failed");
+  const when = since === undefined ? "at this commit" : `since ${request.since}`;
+  console.log(`Every job has passed ${when}.\n0 passed, 0 failed`);
   return 0;
 }
 

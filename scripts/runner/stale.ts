@@ -48,7 +48,7 @@ export function trackedJobs(
   ];
 }
 
-/** What a run does with a job. `current`: it has passed at this commit. */
+/** What a run does with a job. `current`: it has passed at this commit, or recently enough. */
 export type Verdict = "run" | "later" | "too long" | "current";
 
 export interface StaleJob extends TrackedJob {
@@ -59,6 +59,8 @@ export interface StaleJob extends TrackedJob {
 export interface StaleOptions {
   readonly passes: ReadonlyMap<string, Commit>;
   readonly commit: Commit | undefined;
+  /** A pass at this commit or a later one is recent enough. */
+  readonly since?: Commit | undefined;
   readonly minutes: number;
   readonly cpuCount: number;
 }
@@ -66,13 +68,13 @@ export interface StaleOptions {
 /** All jobs, oldest pass first. Among equally old ones, those that CI leaves out come first, and then the longest. */
 export function planStale(
   jobs: readonly TrackedJob[],
-  { passes, commit, minutes, cpuCount }: StaleOptions,
+  { passes, commit, since, minutes, cpuCount }: StaleOptions,
 ): StaleJob[] {
   const budgetSeconds = minutes * 60 * PLANNED_SHARE;
   const passOf = ({ name }: TrackedJob): string => passes.get(name) ?? "";
   const chosen: TrackedJob[] = [];
   const verdictOf = (job: TrackedJob): Verdict => {
-    if (passOf(job) === commit) return "current";
+    if (passOf(job) === commit || (since !== undefined && passOf(job) >= since)) return "current";
     if (job.seconds > budgetSeconds) return "too long";
     return estimateSeconds([...chosen, job], cpuCount) > budgetSeconds ? "later" : "run";
   };

@@ -8,8 +8,8 @@ import { allTestFiles } from "./test_files.ts";
 const job = (name, seconds, more) => ({ name, seconds, place: "host", isInCi: false, ...more });
 
 /** Ten minutes on two CPUs, at the commit `2027 c`. */
-function plan(jobs, passes = {}) {
-  const options = { commit: "2027 c", minutes: 10, cpuCount: 2 };
+function plan(jobs, passes = {}, since) {
+  const options = { since, commit: "2027 c", minutes: 10, cpuCount: 2 };
   return planStale(jobs, { ...options, passes: new Map(Object.entries(passes)) });
 }
 
@@ -22,6 +22,14 @@ Deno.test("jobs that never passed come first, those outside CI before the others
   assert.deepEqual(
     verdicts(jobs, { now: "2027 c", new: "2026 a", old: "2025 b" }),
     ["never: run", "ci: run", "old: run", "new: run", "now: current"],
+  );
+});
+
+Deno.test("--since leaves out the jobs that have passed at that commit or later", () => {
+  const jobs = ["never", "before", "at", "after"].map((name) => job(name, 9));
+  assert.deepEqual(
+    verdicts(jobs, { before: "2024 z", at: "2025 b", after: "2026 a" }, "2025 b"),
+    ["never: run", "before: run", "at: current", "after: current"],
   );
 });
 
