@@ -1,15 +1,21 @@
 import { AGENT, type ClusterHost } from "../lab/cluster/cluster.ts";
 import { cpuMsOf } from "./scale/processes.ts";
 
+/** Returns a function that tells how much CPU time the agents of these hosts have used since this call. */
+export function cpuTimerOf(hosts: readonly ClusterHost[]): () => number {
+  const read = () =>
+    hosts.reduce((sum, host) => sum + cpuMsOf(host.lab.path(`/proc/${host.agentPid()}`)), 0);
+  const before = read();
+  return () => read() - before;
+}
+
 /** The result of some work, and the CPU time that the agents of these hosts have used meanwhile. */
 export async function withCpuMs<T>(
   hosts: readonly ClusterHost[],
   work: () => Promise<T>,
 ): Promise<readonly [result: T, cpuMs: number]> {
-  const read = () =>
-    hosts.reduce((sum, host) => sum + cpuMsOf(host.lab.path(`/proc/${host.agentPid()}`)), 0);
-  const before = read();
-  return [await work(), read() - before];
+  const usedMs = cpuTimerOf(hosts);
+  return [await work(), usedMs()];
 }
 
 /** Memory of an agent's process. */

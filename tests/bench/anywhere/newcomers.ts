@@ -22,23 +22,27 @@ const DAY_MS = 86_400_000;
 /** How long a host must be idle before it counts as resting. Until then its peers may still ping, and the leader repeat its check of a new pair. */
 const REST_MS = 40_000;
 
-/** More hosts join, and ask the office. Each member has work with a join, and here one CPU does it for all in turn. */
+/**
+ * More hosts join, and ask the office. Each member has work with a join, and here one CPU does it for all in turn.
+ * New pairs ping each other for 30 s, which would fill that CPU. So each turn, also Nebula's, waits until they have stopped.
+ */
 export async function measureFirstReplies(
   scene: Scene,
   nebula: Nebula,
   count: number,
 ): Promise<Record<string, number>> {
   const { world, office } = scene;
-  const hosts: ClusterHost[] = [];
   const arrivals: Arrival[] = [];
   for (const letter of "abcdefghi".slice(0, count)) {
+    const members = world.hosts;
     const host = (await world.addSite(`new${letter}`, { nat: "masquerade" })).host();
-    arrivals.push(await joinAndAsk(world, host, office));
-    hosts.push(host);
+    await awaitIdlePaths(members);
+    arrivals.push(await joinAndAsk(world, members, host, office));
   }
   const theirs: number[] = [];
   await startNebula(scene, nebula);
-  for (const host of hosts) {
+  await awaitIdlePaths(world.hosts);
+  for (const { workload: { host } } of arrivals) {
     await nebula.prepare(host);
     const beganMs = performance.now();
     nebula.launch(host);
@@ -46,25 +50,55 @@ export async function measureFirstReplies(
     theirs.push(performance.now() - beganMs);
   }
   await nebula.stop();
-  const { firstRepliesMs } = scene;
-  const ours = arrivals.map(({ firstReplyMs }) => firstReplyMs);
-  const medianOf = (read: (one: Arrival) => number): number =>
-    Math.round(median(arrivals.map(read)));
+  const [first, ours] = [scene.arrivals, arrivals].map((some) =>
+    some.map(({ firstReplyMs }) => firstReplyMs)
+  );
   const later = `hosts 6 to ${world.hosts.length}`;
   console.log("\nfirst reply to a new host, median (min–max)");
-  console.log(`  ours, from the end of the join, hosts 3 to 5: ${range(firstRepliesMs, 0)} ms`);
+  console.log(`  ours, from the end of the join, hosts 3 to 5: ${range(first, 0)} ms`);
   console.log(`  ours, ${later}: ${range(ours, 0)} ms`);
   console.log(`  Nebula, from the start of its process, ${later}: ${range(theirs, 0)} ms`);
   return {
-    first_reply_ms: Math.round(median(firstRepliesMs)),
+    first_reply_ms: Math.round(median(first)),
     first_reply_crowded_ms: Math.round(median(ours)),
-    first_reply_worst_ms: Math.round(Math.max(...firstRepliesMs, ...ours)),
-    join_ms: medianOf(({ joinMs }) => joinMs),
-    attach_ms: medianOf(({ attachMs }) => attachMs),
-    reply_after_attach_ms: medianOf(({ firstReplyMs, attachMs }) => firstReplyMs - attachMs),
-    newcomer_cpu_ms: medianOf(({ ownCpuMs }) => ownCpuMs),
+    first_reply_worst_ms: Math.round(Math.max(...first, ...ours)),
     nebula_first_reply_ms: Math.round(median(theirs)),
+    ...stepsOf(scene.arrivals, ""),
+    ...stepsOf(arrivals, "_crowded"),
   };
+}
+
+/** Where the time of these hosts has gone, as medians. */
+function stepsOf(arrivals: readonly Arrival[], suffix: string): Record<string, number> {
+  const steps: Record<string, (one: Arrival) => number> = {
+    join: ({ joinMs }) => joinMs,
+    reply_after_attach: ({ firstReplyMs, attachMs }) => firstReplyMs - attachMs,
+    newcomer_cpu: ({ cpuMs }) => cpuMs.newcomer,
+    leader_cpu: ({ cpuMs }) => cpuMs.leader,
+    others_cpu: ({ cpuMs }) => cpuMs.others,
+    waiting: ({ firstReplyMs, cpuMs }) =>
+      firstReplyMs - cpuMs.newcomer - cpuMs.leader - cpuMs.others,
+  };
+  return Object.fromEntries(
+    Object.entries(steps).map((
+      [name, read],
+    ) => [`${name}${suffix}_ms`, Math.round(median(arrivals.map(read)))]),
+  );
+}
+
+async function hasIdlePaths(host: ClusterHost | undefined): Promise<boolean> {
+  const status = await host?.socket.get<HostStatus>("/v1/self");
+  return status?.paths?.every(({ isIdle }) => isIdle) === true;
+}
+
+async function awaitIdlePaths(hosts: readonly ClusterHost[]): Promise<void> {
+  for (const host of hosts) {
+    await waitFor(`the paths of ${host.name} to be idle`, async () => {
+      if (await hasIdlePaths(host)) return true;
+      await pause(2_000);
+      return false;
+    }, 6 * PATIENCE_MS);
+  }
 }
 
 /** What the newest host sends, with IP headers, once it has come to rest. */
@@ -77,8 +111,7 @@ export async function measureIdle(
   let busyAtMs = performance.now();
   await waitFor("the newest host to rest", async () => {
     await pause(2_000);
-    const status = await host?.socket.get<HostStatus>("/v1/self");
-    if (status?.paths?.every(({ isIdle }) => isIdle) !== true) busyAtMs = performance.now();
+    if (!await hasIdlePaths(host)) busyAtMs = performance.now();
     return performance.now() - busyAtMs >= REST_MS;
   }, 6 * PATIENCE_MS);
   await using wire = await world.watch();

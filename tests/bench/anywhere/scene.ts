@@ -7,7 +7,7 @@ import type { ClusterHost, Workload } from "../../lab/cluster/cluster.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 import type { World } from "../../lab/sites/world.ts";
 import type { PathEnd } from "../../lab/traffic/udp_pair.ts";
-import { withCpuMs } from "../agent_process.ts";
+import { cpuTimerOf } from "../agent_process.ts";
 import { Echo } from "./echo.ts";
 import { type Nebula, NEBULA_PORT } from "./nebula.ts";
 
@@ -33,8 +33,8 @@ export interface Scene {
   readonly home: Workload;
   readonly office: Workload;
   readonly shop: Workload;
-  /** Of these three, from the end of the join. */
-  readonly firstRepliesMs: readonly number[];
+  /** Of these three. */
+  readonly arrivals: readonly Arrival[];
 }
 
 export async function setUp(world: World): Promise<Scene> {
@@ -45,16 +45,17 @@ export async function setUp(world: World): Promise<Scene> {
   await edge.must("join", cloud.address, "--token", (await cloud.createToken()).token);
   await cloud.must("node", "update", edge.name, "--relay");
   await cloud.createNetwork(NETWORK, { encrypted: true, internal: true });
-  const firstRepliesMs: number[] = [];
+  const arrivals: Arrival[] = [];
   const add = async (name: string, peer: Workload) => {
-    const { workload, firstReplyMs } = await joinAndAsk(world, world.host(name), peer);
-    firstRepliesMs.push(firstReplyMs);
-    return workload;
+    const members = [...relays, ...arrivals.map(({ workload }) => workload.host)];
+    const arrival = await joinAndAsk(world, members, world.host(name), peer);
+    arrivals.push(arrival);
+    return arrival.workload;
   };
   const home = await add("home1", await cloud.addWorkload(NETWORK, [NETWORK]));
   const [office, shop] = [await add("office1", home), await add("shop1", home)];
   await edge.addWorkload(NETWORK, [NETWORK]);
-  return { world, relays, home, office, shop, firstRepliesMs };
+  return { world, relays, home, office, shop, arrivals };
 }
 
 /** The steps of a new host. */
@@ -66,13 +67,14 @@ export interface Arrival {
   readonly attachMs: number;
   /** From the end of the join until the workload's first reply. */
   readonly firstReplyMs: number;
-  /** The CPU time of the new host's agent during `firstReplyMs`. */
-  readonly ownCpuMs: number;
+  /** The CPU time of the agents during `firstReplyMs`. They share one CPU, so the rest of that time is spent waiting. */
+  readonly cpuMs: { readonly newcomer: number; readonly leader: number; readonly others: number };
 }
 
 /** Joins a host, attaches a workload, and waits for a reply from the peer. */
 export async function joinAndAsk(
   world: World,
+  members: readonly ClusterHost[],
   host: ClusterHost,
   peer: Workload,
 ): Promise<Arrival> {
@@ -80,13 +82,18 @@ export async function joinAndAsk(
   const beganMs = performance.now();
   await world.join(host);
   const joinedMs = performance.now();
-  const [steps, ownCpuMs] = await withCpuMs([host], async () => {
-    const workload = await host.attachWorkload(NETWORK, [NETWORK]);
-    const attachMs = performance.now() - joinedMs;
-    await firstReply(workload, peer);
-    return { workload, attachMs, firstReplyMs: performance.now() - joinedMs };
-  });
-  return { ...steps, joinMs: joinedMs - beganMs, ownCpuMs };
+  const workers = members.filter((one) => one !== world.manager);
+  const [newcomer, leader, others] = [[host], [world.manager], workers].map(cpuTimerOf);
+  const workload = await host.attachWorkload(NETWORK, [NETWORK]);
+  const attachMs = performance.now() - joinedMs;
+  await firstReply(workload, peer);
+  return {
+    workload,
+    joinMs: joinedMs - beganMs,
+    attachMs,
+    firstReplyMs: performance.now() - joinedMs,
+    cpuMs: { newcomer: newcomer(), leader: leader(), others: others() },
+  };
 }
 
 export async function firstReply(from: PathEnd, to: PathEnd): Promise<void> {
