@@ -192,7 +192,7 @@ export interface PortConflict {
 export interface PortReport {
   /** Version of the format. */
   readonly v: 1;
-  /** That of the order. */
+  /** The id of the order that this answers. */
   readonly orderId: Id;
   /** The agent's own published ports are not conflicts. */
   readonly conflicts: readonly PortConflict[];

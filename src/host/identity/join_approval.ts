@@ -106,7 +106,7 @@ export class JoinKey {
   readonly #owner: string;
   /** The machine's identity without its network devices. */
   readonly #machine: string;
-  /** The same without a transient machine id. Undefined on other machines. */
+  /** The identity from the hardware alone. Undefined unless the machine id is transient. */
   readonly #hardware: string | undefined;
   /** The previous file. A join with a wrong token must not destroy a key that awaits approval. */
   #replaced: Uint8Array | null = null;

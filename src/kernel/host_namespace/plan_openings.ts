@@ -17,7 +17,7 @@ export interface FirewallWish {
   /** Those of them that a chain needs if it drops by default. */
   readonly wanted: readonly ForwardRule[];
   /**
-   * Those that go before a rule that denies everything, in a chain whose policy accepts. Such a rule is more deliberate
+   * The rules to insert before a rule that denies everything, in a chain whose policy accepts. Such a rule is more deliberate
    * than a policy, so they admit only egress. Replies are listed in both forms.
    */
   readonly beforeDenial?: readonly ForwardRule[];

@@ -103,7 +103,7 @@ export interface DesiredSubnets {
   readonly routed?: readonly string[];
   /** The LANs behind this host. For them, a summary route is a route of its own. Absent: none. */
   readonly routedHere?: readonly string[];
-  /** Those of them that have a fixed source. For them, a default route counts, too. Absent: none. */
+  /** The LANs of `routedHere` that have a fixed source. For them, a default route counts, too. Absent: none. */
   readonly withSource?: readonly string[];
   /** Further prefixes that are closed only to its containers. Absent: none. */
   readonly forwarded?: readonly string[];

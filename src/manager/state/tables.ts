@@ -91,7 +91,7 @@ export interface NetworkPiece extends Piece {
 export interface ProjectedViews {
   /** For the hosts of hubs. */
   whole?: NetworkPiece;
-  /** The same for those that set a fixed source. It differs only in its level. */
+  /** For the hubs' hosts that set a fixed source. It differs from `whole` only in its level. */
   withSource?: NetworkPiece;
   /** What all spokes share. */
   ofHubs?: HubsPart;

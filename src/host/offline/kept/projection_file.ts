@@ -22,7 +22,7 @@ const WITH_BORDER = 2;
 const OF_SPOKES = 3;
 /** The version of a file with a ban, an added subnet or a switchover. A program that would ignore them refuses the file. */
 const OF_FLEETS = 4;
-/** The same for the file of a router with a fixed source. */
+/** The version of the file of a router with a fixed source. A program that would ignore the source refuses the file. */
 const WITH_SOURCE = 5;
 
 /** Content of the file: a line with the format and a checksum, then this as a line. */

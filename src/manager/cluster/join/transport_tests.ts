@@ -100,7 +100,7 @@ export class TransportTests {
     return this.#waitFor(() => nodeIds, (node) => isConnected(node.id), timeoutMs);
   }
 
-  /** The same until they have tested their IPsec, for all members. */
+  /** Waits until all members that are just starting, or looking for a new leader, have tested their IPsec. */
   untilIpsecTested(timeoutMs: number): Promise<void> {
     const { state } = this.#options;
     const isTested = ({ facts }: Node): boolean => facts.encryption !== UNTRIED;

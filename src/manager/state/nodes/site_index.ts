@@ -18,7 +18,7 @@ export class SiteIndex {
   readonly #withoutEsp = new Set<Id>();
   /** The members with a public VTEP address, by site. */
   readonly #public = new Map<string, Set<Id>>();
-  /** Those sets that have several members. */
+  /** The entries of `#public` that have several members. */
   readonly #publicGroups = new Map<string, ReadonlySet<Id>>();
 
   /** The members of each site. */

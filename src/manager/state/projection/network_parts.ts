@@ -40,7 +40,7 @@ export interface ListsPart extends ListsOfNetwork {
   readonly nodes: readonly Node[];
   /** The same list while they do not change. */
   readonly rules: readonly Rule[];
-  /** The same list while they do not change. */
+  /** Stays the same object until a record changes. */
   readonly records: readonly DnsRecord[];
 }
 
@@ -48,7 +48,7 @@ export interface ListsPart extends ListsOfNetwork {
 export interface HubsPart extends ListsPart {
   /** The rules that name something of one spoke. Only that spoke and the hubs get them. */
   readonly rulesOfSpokes: ReadonlyMap<Spoke | null, readonly Rule[]>;
-  /** The same for DNS records. */
+  /** The DNS records that name something of one spoke. Only that spoke and the hubs get them. */
   readonly recordsOfSpokes: RecordsOfSpokes;
 }
 
