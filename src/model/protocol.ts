@@ -346,7 +346,7 @@ export interface NodeReport {
   readonly plainRates?: readonly HostRate[] | undefined;
   /** How much later than usual the next report may arrive, because the host's line is slow. Absent: 0. */
   readonly slackMs?: number | undefined;
-  /** The shortest round trip of a report since the host's stream opened. Absent: unknown, or below a millisecond. */
+  /** The shortest round trip to the leader since the host's stream opened. Absent: unknown, or below a millisecond. */
   readonly roundTripMs?: number | undefined;
   /**
    * The node's paths to cross-site peers and relays, at most 1,024. Absent: the earlier ones still hold, or the cluster has one site.

@@ -56,7 +56,10 @@ export class Reporter {
   readonly #options: ReporterOptions;
   readonly #reports: RepeatingTask;
   readonly #looks: RepeatingTask;
-  /** The shortest round trip since the stream opened. It never ages, or a leader that stays busy would pass for a long line. */
+  /**
+   * The shortest round trip since the stream opened, of a report or of a TCP handshake. A busy leader must not pass for a long line,
+   * and after a failover it is busy from the first report on.
+   */
   #roundTripMs: number | null = null;
   /** The time until the next report, as the leader has last named it. */
   #nextMs = QUICK_PACE.reportMs;
@@ -260,7 +263,9 @@ export class Reporter {
         const own = new Request(`http://agent${path}`, { ...request, body: request.body() });
         return await ownLeader.fetch(own) ?? Promise.reject(error);
       });
-    this.#roundTripMs = Math.min(this.#roundTripMs ?? Infinity, clock.monotonicMs() - sentAtMs);
+    const tookMs = clock.monotonicMs() - sentAtMs;
+    const connectMs = "connectMs" in answer ? answer.connectMs : undefined;
+    this.#roundTripMs = Math.min(this.#roundTripMs ?? tookMs, tookMs, connectMs ?? tookMs);
     return { answer, report, form };
   }
 }

@@ -20,6 +20,7 @@ async function setUp(nextReportMs: number | undefined) {
     level: undefined,
     slackMs: undefined,
     delayMs: 0,
+    connectMs: undefined,
     roundTripMs: undefined,
     async pass(seconds: number) {
       scene.sent = [];
@@ -39,9 +40,9 @@ async function setUp(nextReportMs: number | undefined) {
     scene.slackMs = report.slackMs;
     scene.roundTripMs = report.roundTripMs;
     if (scene.delayMs > 0) clock.pass(scene.delayMs);
-    const { nextReportMs, level } = scene;
+    const { nextReportMs, level, connectMs } = scene;
     const reply = { stateTimeMs: 0, seenBefore: 0, faults: [], nextReportMs, level };
-    return Promise.resolve({ status: scene.statusOf(form), json: () => reply });
+    return Promise.resolve({ status: scene.statusOf(form), connectMs, json: () => reply });
   };
   const reporter = new Reporter({
     link: { request, returns: {}, measuredSlackMs: 5_000 } as unknown as LeaderLink,
@@ -143,6 +144,14 @@ Deno.test("a host reports the shortest round trip of its stream, if the leader k
   assert.equal(await reportedAfter(Level.tenants, 2_000), 200, "the leader stays busy");
   scene.reporter.streamOpened();
   assert.equal(await reportedAfter(Level.tenants, 600), 600);
+});
+
+Deno.test("a leader that is busy from the first report on does not pass for a long line", async () => {
+  const scene = await setUp(undefined);
+  Object.assign(scene, { level: Level.tenants, delayMs: 2_000, connectMs: 30 });
+  scene.reporter.streamOpened();
+  for (let count = 0; count < 3; count++) await scene.reporter.send();
+  assert.equal(scene.roundTripMs, 30);
 });
 
 Deno.test("a new round-trip time alone causes no whole report", async () => {

@@ -18,7 +18,7 @@ export interface DialWay {
 }
 
 /** An answer of which only the headers have been read, and the manager that sent it. */
-export interface Begun extends Pick<DialResponse, "status" | "headers" | "peer"> {
+export interface Begun extends Pick<DialResponse, "status" | "headers" | "peer" | "connectMs"> {
   readonly message: IncomingMessage;
 }
 
@@ -52,7 +52,8 @@ export function exchangeHeaders(
         link.socket.destroy();
         return reject(requestTimeoutError(request.address));
       }
-      resolve({ message, status, headers: headersOf(message.headers), peer: link.peer });
+      const { peer, connectMs } = link;
+      resolve({ message, status, headers: headersOf(message.headers), peer, connectMs });
     });
     sent.once("close", onClose);
     sent.end(body);

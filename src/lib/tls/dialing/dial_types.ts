@@ -92,6 +92,8 @@ export interface DialResponse {
   readonly body: Bytes;
   /** The manager that answered. */
   readonly peer: PeerIdentity;
+  /** How long the TCP handshake of its connection took. The manager's kernel answers that, however busy the manager is. */
+  readonly connectMs?: number;
   /**
    * The body as text.
    *

@@ -119,6 +119,21 @@ test("a manager's server gets the request, and sessions are never resumed", asyn
   await server.close();
 });
 
+test("the time of the TCP handshake leaves out the delays that follow it", async () => {
+  const server = await recordingServer(manager);
+  let nowMs = 0;
+  const dialer = new Dialer({
+    identity: worker.identity,
+    trust: cluster.trust,
+    clock: { ...clock, monotonicMs: () => nowMs },
+    screen: () => Promise.resolve(null).finally(() => nowMs = 2_000),
+  });
+  const { connectMs } = await dialer.request({ address: server.address, ...GET_X });
+  assert.deepEqual([connectMs, nowMs], [0, 2_000]);
+  dialer.closeAll();
+  await server.close();
+});
+
 test("each reason for a missing answer has its own code", async () => {
   const dialer = dial();
   const silent = createTcpServer((socket) => void socket.on("error", () => {}).resume());

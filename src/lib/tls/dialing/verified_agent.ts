@@ -39,6 +39,8 @@ export interface DialedConnection extends OpenConnection {
   readonly peer: PeerIdentity;
   readonly server: SocketAddress;
   readonly agent: VerifiedAgent;
+  /** How long the TCP handshake took. */
+  readonly connectMs: number;
   /** When it became idle, as monotonic time; `null` while it is in use. */
   idleSinceMs: number | null;
 }
@@ -147,6 +149,8 @@ export class VerifiedAgent extends Agent {
     const { clock, links, connecting } = this.#options;
     const { address } = server;
     const socket = connect(this.#connectionOptions(server));
+    const beganMs = clock.monotonicMs();
+    let connectMs = Infinity;
     connecting.set(socket, { agent: this, address });
     let cancel: Cancel = () => {};
     const settle = (error: Error | null) => {
@@ -161,7 +165,10 @@ export class VerifiedAgent extends Agent {
     cancel = scheduleTimeout(clock, timeoutMs, onTimeout);
     // Never removed: without it, an error on an idle connection would be unhandled.
     socket.on("error", settle);
-    socket.once("connect", () => this.#options.onAccepted(address));
+    socket.once("connect", () => {
+      connectMs = clock.monotonicMs() - beganMs;
+      this.#options.onAccepted(address);
+    });
     socket.once("close", () => settle(closedError(address)));
     socket.once("secureConnect", async () => {
       const certificate = presentedCertificate(socket) ?? new Uint8Array();
@@ -180,7 +187,8 @@ export class VerifiedAgent extends Agent {
       if (again instanceof Error) return settle(again);
       if (this.#options.pooling === "once") socket.setKeepAlive(true, PROBE_AFTER_MS);
       const { notAfterMs } = peer;
-      links.add({ socket, server, agent: this, certificate, peer, notAfterMs, idleSinceMs: null });
+      const link = { socket, server, agent: this, certificate, peer, notAfterMs, connectMs };
+      links.add({ ...link, idleSinceMs: null });
       settle(null);
     });
   }
