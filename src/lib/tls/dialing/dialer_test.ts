@@ -125,11 +125,13 @@ test("the time of the TCP handshake leaves out the delays that follow it", async
   const dialer = new Dialer({
     identity: worker.identity,
     trust: cluster.trust,
-    clock: { ...clock, monotonicMs: () => nowMs },
-    screen: () => Promise.resolve(null).finally(() => nowMs = 2_000),
+    // Each reading takes a millisecond, so every measured interval is positive.
+    clock: { ...clock, monotonicMs: () => nowMs++ },
+    screen: () => Promise.resolve(null).finally(() => nowMs += 2_000),
   });
   const { connectMs } = await dialer.request({ address: server.address, ...GET_X });
-  assert.deepEqual([connectMs, nowMs], [0, 2_000]);
+  assert.ok(nowMs > 2_000);
+  assert.ok(connectMs > 0 && connectMs < 2_000, `connectMs is ${connectMs}`);
   dialer.closeAll();
   await server.close();
 });
