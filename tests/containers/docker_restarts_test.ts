@@ -143,8 +143,8 @@ const STEPS: Record<string, (scene: Scene) => Promise<void>> = {
     { host },
   ) {
     await stopDocker(host, "TERM");
-    const call = (method: string, body: object) =>
-      host.lab.exec(
+    const call = async (method: string, body: object) => {
+      const answer = await host.lab.exec(
         "curl",
         "-s",
         "--unix-socket",
@@ -153,11 +153,14 @@ const STEPS: Record<string, (scene: Scene) => Promise<void>> = {
         "-d",
         JSON.stringify(body),
       );
+      assert.equal(JSON.parse(answer).Err, undefined, `${method}: ${answer}`);
+    };
     await call("IpamDriver.RequestAddress", { PoolID: "shop", Address: WEB });
     await startDocker(host, "--live-restore");
     assert.match(await host.sh("docker inspect -f '{{.State.Error}}' web"), /address is not free/);
     // Without these two calls, the agent would wait a minute for them.
     await call("NetworkDriver.CreateEndpoint", {
+      NetworkID: (await host.sh("docker network inspect -f '{{.Id}}' shop")).trim(),
       EndpointID: "lost",
       Interface: { Address: WEB, MacAddress: "" },
     });
