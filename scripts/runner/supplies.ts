@@ -19,6 +19,7 @@ export const RELEASES = [
   "bc230115",
   "9322af8d",
   "75097bd5",
+  "34d4bf0b",
 ] as const;
 
 /** Single commands, each with its Debian package. */

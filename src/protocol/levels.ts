@@ -124,7 +124,7 @@ export const Level = {
    */
   unattended: 13,
   /**
-   * Release 0.8.0. Each change of a format until that release belongs to this level.
+   * Release 0.8.0:
    *
    * - A network remembers the sets that list it, and can be exclusive to one.
    * - A device has a deadline in steady time, and the cluster stores the end of its access. A renewal can keep its expiry.
@@ -141,6 +141,10 @@ export const Level = {
    * - A host reports its round-trip time to the leader.
    */
   tenants: 14,
+  /**
+   * Release 0.9.0. Each change of a format until that release belongs to this level.
+   */
+  applications: 15,
 } as const;
 
 /** The highest level that this program understands. */
