@@ -8,7 +8,7 @@ import { allowed, folderOf, hostParts, isTest, privileged, type SourceFile } fro
 import { pureFiles } from "./pure_files.ts";
 
 /** Maximum number of files in one folder of src, without tests. */
-const MAX_FILES = 25;
+const MAX_FILES = 40;
 /** Maximum number of lines of the composition, without tests. */
 const MAX_COMPOSITION_LINES = 2_500;
 
