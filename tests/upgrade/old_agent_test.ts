@@ -1,5 +1,5 @@
 // needs: root vxlan by-name
-// uses: c7976cd a1c3dc2 648144cf 529dc90d bc230115 9322af8d 75097bd5
+// uses: c7976cd a1c3dc2 648144cf 529dc90d bc230115 9322af8d 75097bd5 34d4bf0b
 import assert from "node:assert/strict";
 import { withHosts } from "../lab/cluster/cluster.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
@@ -53,7 +53,7 @@ async function refusedBy(release: string): Promise<string[]> {
   return refused;
 }
 
-for (const release of ["a1c3dc2", "648144cf", "529dc90d", "bc230115", "9322af8d", "75097bd5"]) {
+for (const release of ["a1c3dc2", "648144cf", "529dc90d", "bc230115", "9322af8d", "75097bd5", "34d4bf0b"]) {
   Deno.test(`commands go on working with a running agent of ${release}`, async () => {
     assert.deepEqual(await refusedBy(release), []);
   });
