@@ -25,6 +25,10 @@ Deno.test("the table of access rules has every route", () => {
   );
 });
 
+Deno.test("every route declares its scope", () => {
+  assert.deepEqual(CLUSTER_ROUTES.filter(({ scope }) => !scope).map(({ path }) => path), []);
+});
+
 for (const [route, allowed] of Object.entries(ALLOWED_CALLERS)) {
   for (const caller of ["anonymous", "worker", "manager", "operator", "viewer", "recovering"]) {
     const words = allowed.split(" ");

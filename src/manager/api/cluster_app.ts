@@ -89,13 +89,16 @@ export function clusterAppRoutes(
     ...operatorRoutes,
     ...eventRoutes,
     ...selfRoutes,
-    metricsRoute("operator", metrics),
-    documentRoute({
-      access: "member",
-      title: "agent, control port",
-      version,
-      routes: () => Promise.resolve(routes),
-    }),
+    { ...metricsRoute("operator", metrics), scope: "cluster" },
+    {
+      ...documentRoute({
+        access: "member",
+        title: "agent, control port",
+        version,
+        routes: () => Promise.resolve(routes),
+      }),
+      scope: "open",
+    },
   ];
   return routes;
 }

@@ -22,6 +22,7 @@ import {
   isPortError,
   problemOfRejection,
   type Route,
+  type RouteScope,
   type RouteSpec,
 } from "../../protocol/http/mod.ts";
 import { Header, knowEachOther, Level, spokeOf } from "../../protocol/mod.ts";
@@ -48,9 +49,9 @@ type AnyClusterCall = Pick<
   "context" | "request" | "mark" | "ifRevision"
 >;
 
-/** {@linkcode defineRoute} for the cluster's routes. */
+/** {@linkcode defineRoute} for the cluster's routes, each of which must declare its scope. */
 export function clusterRoute<Body, Query, Reply>(
-  spec: RouteSpec<ClusterContext, Body, Query, Reply>,
+  spec: RouteSpec<ClusterContext, Body, Query, Reply> & { readonly scope: RouteScope },
 ): Route<ClusterContext> {
   return defineRoute(spec);
 }

@@ -15,6 +15,7 @@ export const listTargets: Route<ClusterContext> = clusterRoute({
   summary: "List all workloads for Prometheus `http_sd_configs`; each manager serves its own " +
     "copy of the state",
   access: "operator",
+  scope: "cluster",
   status: 200,
   problems: ["not-found"],
   body: nothing,

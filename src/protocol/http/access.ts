@@ -60,6 +60,15 @@ export const HOW_TO_GET_ACCESS =
 /** Name of a rule in {@linkcode ACCESS}. */
 export type AccessRule = keyof typeof ACCESS;
 
+/**
+ * What a route means for an operator that is limited to some networks. It applies in addition to the access rule.
+ *
+ * - `cluster`: such an operator is refused. Choose this when in doubt.
+ * - `networks`: the handler shows and changes only the caller's networks.
+ * - `open`: the route reveals nothing about any network, so the limit does not matter.
+ */
+export type RouteScope = "cluster" | "networks" | "open";
+
 /** The kind of a principal that its rights depend on. */
 export function callerOf(principal: Principal): Caller {
   return "role" in principal ? principal.role : principal.kind;

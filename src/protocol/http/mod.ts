@@ -32,6 +32,7 @@ export {
   denialOf,
   hasAccess,
   refusalOfPage,
+  type RouteScope,
 } from "./access.ts";
 export type { Described } from "./document.ts";
 export { documentRoute, jsonSchemaOf } from "./document_route.ts";

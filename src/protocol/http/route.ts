@@ -1,5 +1,5 @@
 import * as z from "zod";
-import type { AccessRule } from "./access.ts";
+import type { AccessRule, RouteScope } from "./access.ts";
 import { formatEtag, parseIfMatch } from "./conditional.ts";
 import { parseRequestMark, type RequestMark } from "./idempotency.ts";
 import { checkBody, checkQuery, MAX_BODY_BYTES, readJson } from "./input.ts";
@@ -39,6 +39,8 @@ export interface RouteFacts {
   readonly operationId: string;
   readonly summary: string;
   readonly access: AccessRule | "local-root";
+  /** Every route of the control port has a scope. A host's own routes have none, because operators cannot call them. */
+  readonly scope?: RouteScope;
   readonly status: 200 | 201 | 204;
   /** Whether the route uses `If-Match`. Any other write refuses that header. */
   readonly conditional?: "if-match";

@@ -25,6 +25,7 @@ const setRecord = clusterRoute({
   operationId: "setRecord",
   summary: "Create a DNS record, or replace its target",
   access: "operator",
+  scope: "cluster",
   status: 201,
   conditional: "if-match",
   problems: ["not-found", "revision-mismatch", "quota-exceeded", "upgrade-needed"],
@@ -49,6 +50,7 @@ const setRecord = clusterRoute({
 const LIST = {
   method: "GET",
   access: "operator",
+  scope: "networks",
   status: 200,
   body: nothing,
   query: recordPageQuery,
@@ -90,6 +92,7 @@ const deleteRecord = clusterRoute({
   operationId: "deleteRecord",
   summary: "Delete a DNS record",
   access: "operator",
+  scope: "cluster",
   status: 204,
   conditional: "if-match",
   problems: ["not-found", "in-use", "revision-mismatch", "upgrade-needed"],

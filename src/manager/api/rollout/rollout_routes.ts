@@ -25,6 +25,7 @@ import { viewOf } from "./upgrade_view.ts";
 const common = {
   path: "/v1/upgrade",
   access: "operator",
+  scope: "cluster",
   status: 200,
   query: noQuery,
   reply: upgradeView,

@@ -12,6 +12,7 @@ const setAutolock = clusterRoute({
   summary:
     "Set or clear the public key used to lock the managers' stored data (see /v1/managers for progress)",
   access: "manager",
+  scope: "cluster",
   status: 204,
   conditional: "if-match",
   problems: ["revision-mismatch"],

@@ -119,6 +119,7 @@ export const listClosingPrefixes: Route<ClusterContext> = clusterRoute({
   summary: "List the prefixes that a node would block if the host joined a network; workers can " +
     "query only themselves",
   access: "operatorOrOwn",
+  scope: "cluster",
   status: 200,
   problems: ["not-found"],
   body: nothing,

@@ -35,6 +35,7 @@ const createOperator = clusterRoute({
   operationId: "createOperator",
   summary: "Add an operator; its login token is returned only in this response",
   access: "manager",
+  scope: "cluster",
   status: 201,
   problems: ["name-taken", "in-use", "token-already-shown"],
   body: operatorRequest,
@@ -66,6 +67,7 @@ const listOperators = clusterRoute({
   operationId: "listOperators",
   summary: "List operators, ordered by ID",
   access: "operator",
+  scope: "cluster",
   status: 200,
   problems: [],
   body: nothing,
@@ -94,6 +96,7 @@ const extendOperator = clusterRoute({
   operationId: "extendOperator",
   summary: "Extend an operator's access, even after it has expired. The existing login stays valid",
   access: "manager",
+  scope: "cluster",
   status: 200,
   problems: ["not-found", "token-expired", "upgrade-needed"],
   body: operatorExtension,
@@ -116,6 +119,7 @@ const deleteOperator = clusterRoute({
   summary:
     "Remove an operator by ID or name, close their connections and revoke the join tokens they created",
   access: "manager",
+  scope: "cluster",
   status: 204,
   conditional: "if-match",
   problems: ["not-found", "revision-mismatch"],
@@ -140,6 +144,7 @@ const login = clusterRoute({
   summary: "Issue an operator certificate. " +
     "The first request requires the login token, and renewals require the same key",
   access: "anyone",
+  scope: "open",
   status: 200,
   problems: [
     "token-unknown",

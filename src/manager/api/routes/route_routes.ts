@@ -35,6 +35,7 @@ const addRoute = clusterRoute({
   operationId: "addRoute",
   summary: "Route a prefix to an endpoint; succeeds if the same route already exists",
   access: "operator",
+  scope: "cluster",
   status: 201,
   conditional: "if-match",
   problems: [
@@ -110,6 +111,7 @@ const listRoutes = clusterRoute({
   operationId: "listRoutes",
   summary: "List a network's routes, ordered by prefix",
   access: "operator",
+  scope: "networks",
   status: 200,
   problems: ["not-found"],
   body: nothing,
@@ -133,6 +135,7 @@ const listAllRoutes = clusterRoute({
   operationId: "listAllRoutes",
   summary: "List the routes of all networks, ordered by prefix",
   access: "operator",
+  scope: "networks",
   status: 200,
   problems: [],
   body: nothing,
@@ -151,6 +154,7 @@ const deleteRoute = clusterRoute({
   summary:
     "Delete a route or one of its routers, or free the prefix of a node that no longer has pods",
   access: "operator",
+  scope: "cluster",
   status: 204,
   conditional: "if-match",
   problems: ["not-found", "in-use", "subnet-in-use-on-host", "revision-mismatch", "upgrade-needed"],

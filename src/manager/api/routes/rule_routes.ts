@@ -32,6 +32,7 @@ const IN_PATH = { in: "path", field: "network" } as const;
 const CHANGE = {
   path: "/v1/networks/{network}/rules",
   access: "operator",
+  scope: "networks",
   status: 200,
   bodyLimitBytes: MAX_RULES_BODY_BYTES,
   conditional: "if-match",
@@ -75,6 +76,7 @@ const listRules = clusterRoute({
   operationId: "listRules",
   summary: "List a network's rules",
   access: "operator",
+  scope: "networks",
   status: 200,
   problems: ["not-found"],
   body: nothing,
@@ -102,6 +104,7 @@ const countRules = clusterRoute({
   summary: "Count the connections that each rule allowed, and those that no rule allows; queries " +
     "the hosts on every request",
   access: "operator",
+  scope: "networks",
   status: 200,
   problems: ["not-found"],
   body: nothing,
@@ -126,6 +129,7 @@ const deleteRule = clusterRoute({
   operationId: "deleteRule",
   summary: "Delete a rule, and close the connections that no other rule allows",
   access: "operator",
+  scope: "networks",
   status: 204,
   conditional: "if-match",
   problems: ["not-found", "revision-mismatch"],

@@ -11,6 +11,7 @@ const getTraffic = clusterRoute({
   summary: "List the busiest host pairs on encrypted networks, and the busiest plain networks; " +
     "hosts measure for 30 s after each request",
   access: "operator",
+  scope: "cluster",
   status: 200,
   problems: [],
   body: nothing,
@@ -28,6 +29,7 @@ const getPaths = clusterRoute({
   summary:
     "List the paths between hosts in different sites, with their relays and round-trip times",
   access: "operator",
+  scope: "cluster",
   status: 200,
   problems: [],
   body: nothing,

@@ -28,6 +28,7 @@ const listWaitingHosts = clusterRoute({
   operationId: "listWaitingHosts",
   summary: "List the hosts awaiting approval and their self-reported details",
   access: "operator",
+  scope: "cluster",
   status: 200,
   problems: [],
   body: nothing,
@@ -45,6 +46,7 @@ const approveHost = clusterRoute({
   summary: "Approve a waiting host's request to join a spoke. " +
     "Identify the host by its fingerprint or its listed `site`",
   access: "operator",
+  scope: "cluster",
   status: 200,
   problems: [
     "not-found",
