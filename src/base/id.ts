@@ -77,6 +77,12 @@ export function containerNames(
   };
 }
 
+/** The hostname among the aliases from {@linkcode containerNames}. Undefined: the container has the default, which is its id. */
+export function containerHostnameIn(aliases: readonly string[]): string | undefined {
+  const [before = "", last = ""] = aliases.slice(-2);
+  return isContainerId(before) && last !== "" && !isContainerId(last) ? last : undefined;
+}
+
 /** Keeps at most `room` of a container's aliases. The container's id is dropped first, and then aliases with dots, which a low format level cannot have. */
 export function fittingAliases(all: readonly string[], room: number): string[] {
   const rank = (alias: string): number => isContainerId(alias) ? 2 : isEndpointName(alias) ? 0 : 1;

@@ -186,12 +186,12 @@ function answerReverse(
 ): NameAnswer | null {
   const network = networks.find((network) => network.contains(ip));
   if (network === undefined) return null;
-  const name = network.nameOf(ip);
+  const name = network.reverseNameOf(ip);
   if (name === null) return UNKNOWN;
   if (!isAsked(TYPE_PTR, wanted)) return EMPTY;
   return {
     code: NOERROR,
-    records: [{ type: TYPE_PTR, data: encodeName([...name.split("."), network.name]) }],
+    records: [{ type: TYPE_PTR, data: encodeName(name.split(".")) }],
   };
 }
 
