@@ -62,6 +62,7 @@ export type {
   FrameSender,
   HeldPort,
   Host,
+  ModuleBlock,
   Namespace,
   NotificationListener,
   ProcessName,

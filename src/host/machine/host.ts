@@ -6,6 +6,7 @@ import type {
   FrameSender,
   HeldPort,
   Host,
+  ModuleBlock,
   Namespace,
   NotificationListener,
   ProcessName,
@@ -38,6 +39,7 @@ import {
 } from "../../lib/sys/mod.ts";
 import type { NamespaceIdentity, PublishedPort, WorkloadTarget } from "../../model/mod.ts";
 import { EspOffload } from "./esp_offload.ts";
+import { findModuleBlocks } from "./module_blocks.ts";
 import { PortRelays } from "./port_relay.ts";
 import { processesWith } from "./processes.ts";
 import { type MachineWorkloads, nullIfAbsent } from "./workloads.ts";
@@ -68,6 +70,11 @@ export class MachineHost implements Host {
   /** Whether the kernel has the offload of ESP now, or may have it. */
   hasEspOffload(): Promise<boolean> {
     return this.#espOffload.isPresent();
+  }
+
+  /** What keeps the kernel from loading these modules. */
+  findModuleBlocks(modules: readonly string[]): readonly ModuleBlock[] {
+    return findModuleBlocks(modules);
   }
 
   /** The namespace whose routes are the underlay. */

@@ -88,6 +88,13 @@ export interface FrameListener {
   onLost(): void;
 }
 
+/** A setting that keeps the kernel from loading a module. */
+export interface ModuleBlock {
+  readonly module: string;
+  /** The path of a file, or "the kernel command line". */
+  readonly source: string;
+}
+
 /** A process, as an error names it. */
 export interface ProcessName {
   /** Its number. */
@@ -110,6 +117,8 @@ export interface Host {
   kernelRelease(): string;
   /** Whether the kernel has `esp4_offload` or `esp6_offload` now, loaded or built in. True when that cannot be ruled out. */
   hasEspOffload(): Promise<boolean>;
+  /** What keeps the kernel from loading these modules. Never throws. */
+  findModuleBlocks(modules: readonly string[]): readonly ModuleBlock[];
 
   /** The namespace whose routes are the underlay. */
   openHostNamespace(): Namespace;

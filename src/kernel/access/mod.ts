@@ -36,6 +36,7 @@ export type {
   HeldPort,
   Host,
   HostPort,
+  ModuleBlock,
   Namespace,
   NotificationListener,
   ProcessName,
