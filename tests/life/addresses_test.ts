@@ -26,7 +26,7 @@ Deno.test("a cluster with one manager follows new addresses", (t) =>
         await setAddresses(three, "192.0.2.33");
         await setAddresses(two, "192.0.2.3");
         await one.sh("ip neighbour flush all");
-        assert(!(await complains(two, /host3 has the overlay address 192.0.2.3/)).ready);
+        assert(!(await complains(two, /host3 has the underlay address 192.0.2.3/)).ready);
         three.startAgent();
         await Promise.all([arrives(two, "192.0.2.3"), arrives(three, "192.0.2.33")]);
       },

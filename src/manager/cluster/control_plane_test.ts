@@ -216,7 +216,7 @@ Deno.test(
   },
 );
 
-Deno.test("an overlay address belongs to one member at a time", sanitized, async () => {
+Deno.test("an underlay address belongs to one member at a time", sanitized, async () => {
   await using cluster = await TestPlane.found();
   const old = await cluster.member("old");
   const { vtepAddress } = old.facts;

@@ -119,7 +119,7 @@ Deno.test("how hosts get their places", (t) =>
       const update = (words: RegExp, ...flags: readonly string[]) =>
         refused(cloud1, words, "node", "update", "home2", ...flags);
       await update(/Did you mean home1\?/, "--site", "hmoe1");
-      await update(/cloud2 has the overlay address 192\.168\.1\.3/, "--site", "cloud2");
+      await update(/cloud2 has the underlay address 192\.168\.1\.3/, "--site", "cloud2");
       await update(/cannot resolve the name/, "--public", "no.example.com");
       await update(/is the address of cloud1/, "--public", `${cloud1.address}:1`);
       assert.deepEqual(await places(world), joined);

@@ -9,7 +9,7 @@ const MAX_FACTS = 3;
 const FIELD_WORDS: ReadonlyMap<string, string> = new Map([
   ["allowedNodes", "allowed hosts"],
   ["unguardedNodes", "unguarded hosts"],
-  ["vtepAddress", "overlay address"],
+  ["vtepAddress", "underlay address"],
   ["epoch", "key"],
   ["epochLimitMs", "limit for old keys"],
   ["rotationIntervalMs", "key rotation interval"],

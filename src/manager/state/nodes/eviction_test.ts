@@ -50,7 +50,7 @@ Deno.test("the state evicts no router, no node of another token, and nobody for 
   const talk = group();
   assertDone(talk, "token other ephemeral=600");
   assertRefused(talk, `${SUCCESSOR} token=other`, /with the same token/);
-  assertRefused(talk, `${SUCCESSOR} vtep=192.0.2.1`, /host1 has the overlay address/);
+  assertRefused(talk, `${SUCCESSOR} vtep=192.0.2.1`, /host1 has the underlay address/);
   assertDone(talk, "route shop 192.168.7.0/24 @host2");
   for (const line of ["evict host2", SUCCESSOR]) assertRefused(talk, line, /has routes or devices/);
 });

@@ -16,7 +16,7 @@ function after(...lines: readonly string[]): StateConversation {
 Deno.test("a VTEP address has one holder and the cluster's family, and can be reached", () => {
   const c = after();
   const refusals = {
-    "192.0.2.3": /The member host3 has the overlay address/,
+    "192.0.2.3": /The member host3 has the underlay address/,
     "2001:db8::2": /over IPv4, and 2001:db8::2 is an IPv6 address/,
     "::ffff:192.0.2.3": /over IPv4/,
     "127.0.0.1": /cannot exchange packets/,

@@ -48,7 +48,7 @@ export function requireUsableVtep(
   const { hostname } = holder.facts;
   reject(
     "node-exists",
-    `The member ${hostname} has the overlay address ${vtepAddress}. If that host has moved, start its agent. ` +
+    `The member ${hostname} has the underlay address ${vtepAddress}. If that host has moved, start its agent. ` +
       `If it is gone: agent node rm ${hostname}`,
     { field, details: { node: holder.id } },
   );

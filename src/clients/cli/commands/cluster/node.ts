@@ -281,7 +281,7 @@ function formatNode(node: NodeView, columns?: number): string {
       : [["Reports every", plainDuration(node.reportIntervalMs)] as const]),
     ["Last error", node.lastError ?? "-"],
     ["Control address", node.controlAddress],
-    ["Overlay address", node.vtepAddress],
+    ["Underlay address", node.vtepAddress],
     ["Site", siteOf(node) + (node.isSpoke ? " (a spoke)" : "")],
     ["Public addresses", node.publicAddresses?.join(", ") || "-"],
     ["Relay", node.relay ? "yes" : "no"],

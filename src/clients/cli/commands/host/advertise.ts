@@ -30,7 +30,7 @@ export const advertise = command("advertise", {
       format,
       now,
       () =>
-        `This host has the control address ${now.controlAddress} and the overlay address ${now.vtepAddress}.\n`,
+        `This host has the control address ${now.controlAddress} and the underlay address ${now.vtepAddress}.\n`,
     );
     if (!now.confirmed) {
       note(ports, "The leader has not confirmed this change yet. Run `agent status` to see why.");

@@ -67,7 +67,7 @@ function formatStatus(view: HostStatus, columns?: number): string {
     ["Gateway", view.gateway],
     ["Leader", formatLeader(view)],
     ["Control address", view.controlAddress],
-    ["Overlay address", view.vtepAddress],
+    ["Underlay address", view.vtepAddress],
     ["Site", siteOf(view)],
     ["Certificate until", view.certificateNotAfter],
     ["Agent version", view.agentVersion],
