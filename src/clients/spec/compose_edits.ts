@@ -1,11 +1,18 @@
 /** What has to change in a Compose file before it can use the cluster's networks. Pure. */
 import { Cidr, IpAddress, quote } from "../../base/mod.ts";
-import { DOCKER_DRIVER, DRIVER_OPTIONS, ipv6AddressOf, nameServerIn } from "../../protocol/mod.ts";
+import {
+  clusterNameOf,
+  DOCKER_DRIVER,
+  DRIVER_OPTIONS,
+  ipv6AddressOf,
+  nameServerIn,
+} from "../../protocol/mod.ts";
 import type { NetworkSpec } from "../../protocol/schema/mod.ts";
 import {
   type ComposeFile,
   type FileNetwork,
   type FilePool,
+  ipamOptionsOf,
   placesOf,
   poolOf,
 } from "./compose_shapes.ts";
@@ -70,6 +77,17 @@ export function networkEdits(
       patch: { path: [...path, "driver_opts"], value, tag: "!override" },
     })),
   ];
+}
+
+/** The IPAM option `network` takes precedence over the subnet, so it must not select a different network. */
+export function ipamOptionEdits(key: string, one: FileNetwork, name: string): ComposeEdit[] {
+  const { network } = ipamOptionsOf(one);
+  if (network === undefined || clusterNameOf(`${network}`) === name) return [];
+  const text = `networks.${key}.ipam.options: remove it. It selects the network ` +
+    `${
+      quote(`${network}`)
+    } instead of ${name}. To join an existing network, declare it as external`;
+  return [removal(["networks", key, "ipam", "options"], text)];
 }
 
 /** An override file cannot change one item of a list, so all these edits have the whole list as their patch. */

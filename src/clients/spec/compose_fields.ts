@@ -4,7 +4,7 @@
  */
 import { isObject, protectiveOptions } from "../../base/mod.ts";
 import { DRIVER_OPTIONS } from "../../protocol/mod.ts";
-import { type ComposeFile, type FileNetwork, placesOf } from "./compose_shapes.ts";
+import { type ComposeFile, type FileNetwork, ipamOptionsOf, placesOf } from "./compose_shapes.ts";
 
 /** The field works as on a bridge, or `compose_edits.ts` and `compose_services.ts` say what to do about its value. */
 const HANDLED = null;
@@ -22,10 +22,7 @@ export const COMPOSE_FIELDS: Readonly<
   network: handled(
     "name driver driver_opts external internal enable_ipv4 enable_ipv6 labels ipam attachable",
   ),
-  ipam: {
-    ...handled("driver config"),
-    options: "has no effect. The network is identified by its subnet.",
-  },
+  ipam: handled("driver config options"),
   pool: handled("subnet ip_range gateway aux_addresses"),
   service: {
     ...handled(
@@ -63,6 +60,9 @@ export function notesOnNetwork(key: string, one: FileNetwork): string[] {
   return [
     ...notesOn(at, one, "network"),
     ...notesOn(`${at}.ipam`, one.ipam, "ipam"),
+    ...Object.keys(ipamOptionsOf(one)).filter((option) => option !== "network").map((option) =>
+      `${at}.ipam.options.${option} has no effect.`
+    ),
     ...(one.ipam?.config ?? []).flatMap((pool, index) =>
       notesOn(`${at}.ipam.config[${index}]`, pool, "pool")
     ),

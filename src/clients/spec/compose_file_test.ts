@@ -152,3 +152,16 @@ Deno.test("a service publishes only the ports that are meant for all hosts", () 
   ]);
   assert.deepEqual(edit.patch.value, kept);
 });
+
+Deno.test("an IPAM option that selects a different network is an edit", () => {
+  const fileWith = (options) =>
+    `networks:\n  n:\n    driver: agent\n    ipam: { driver: agent, options: ${options}, ` +
+    "config: [{ subnet: 10.1.0.0/24 }] }";
+  assert.match(
+    editsOf(fileWith("{ network: mail }")).join(),
+    /^networks.n.ipam.options: remove it. It selects the network "mail" instead of mymail_n/,
+  );
+  const harmless = fileWith("{ network: mymail_n, foo: bar }");
+  assert.deepEqual(editsOf(harmless), []);
+  assert.deepEqual(parse(harmless).compose.ignored, ["networks.n.ipam.options.foo has no effect."]);
+});

@@ -10,6 +10,7 @@ import type { NetworkSpec } from "../../protocol/schema/mod.ts";
 import {
   type ComposeEdit,
   type ComposeSubnets,
+  ipamOptionEdits,
   networkEdits,
   serviceEdits,
 } from "./compose_edits.ts";
@@ -84,7 +85,11 @@ export function composeProject(file: ComposeFile, project: string): ComposeProje
         spec,
         editsFor: (
           subnets,
-        ) => [...networkEdits(key, one, subnets), ...serviceEdits(file, key, subnets)],
+        ) => [
+          ...networkEdits(key, one, subnets),
+          ...ipamOptionEdits(key, one, spec.name),
+          ...serviceEdits(file, key, subnets),
+        ],
       });
       ignored.push(...notesOnNetwork(key, one), ...notesOnServices(file, key));
     }

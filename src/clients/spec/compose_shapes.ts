@@ -1,5 +1,6 @@
 /** The parts of a Compose file that concern networks. Other fields are kept as they are. Pure. */
 import * as z from "zod";
+import { isObject } from "../../base/mod.ts";
 
 const word = z.union([z.string(), z.number(), z.boolean(), z.null()]).transform((value) =>
   `${value ?? ""}`
@@ -83,4 +84,9 @@ export function placesOf(
 /** The first subnet of a family. */
 export function poolOf({ ipam }: FileNetwork, family: 4 | 6): FilePool | undefined {
   return ipam?.config?.find(({ subnet }) => subnet?.includes(":") === (family === 6));
+}
+
+/** The options of a network's IPAM driver. Compose 2 does not pass them to the driver, but Compose 5 does. */
+export function ipamOptionsOf({ ipam }: FileNetwork): Readonly<Record<string, unknown>> {
+  return isObject(ipam?.options) ? ipam.options : {};
 }
