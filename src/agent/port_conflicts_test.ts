@@ -91,3 +91,10 @@ Deno.test("apply warns about a new port that is in use, and an unchanged file as
   await scene.must("apply f", file);
   assert.deepEqual(scene.asked, ["a"]);
 });
+
+Deno.test("a port that is in use is found anywhere in a long range", async () => {
+  await using scene = await sceneWith([node("a")]);
+  const line = "service add shop web --port all --publish 8000-8099:8000-8099 --json";
+  const { warnings } = JSON.parse(await scene.must(line));
+  assert.deepEqual(warnings.map((one) => one.split(" by ")[0]), ["Port 8080/tcp is in use on a"]);
+});

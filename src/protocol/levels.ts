@@ -143,6 +143,8 @@ export const Level = {
   tenants: 14,
   /**
    * Release 0.9.0. Each change of a format until that release belongs to this level.
+   *
+   * - A service can have 256 published ports.
    */
   applications: 15,
 } as const;

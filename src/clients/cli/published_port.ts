@@ -23,25 +23,19 @@ const publishRequests: Value<readonly PublishRequest[]> = {
   read: (text) => {
     const [, address, hostPorts, ports, protocol = "tcp", mode] = SHORT.exec(shortFormOf(text)) ??
       [];
-    const [outer, inner] = [hostPorts, ports].map(portsOf);
-    if (!outer?.length || !inner?.length) {
+    const pairs = pairPorts(text, hostPorts, ports);
+    if (pairs.length === 0) {
       const [, why = "ports must be from 1 to 65535"] =
         hostPorts === undefined && OTHER_FORMS.find(([form]) => form.test(text)) || [];
       throw new SyntaxError(`"${text}" is not ${FORM}, such as 8080:80; ${why}`);
     }
-    if (outer.length !== inner.length) {
-      throw new SyntaxError(
-        `"${text}": the two ranges must have the same length, as in 8000-8010:9000-9010`,
-      );
-    }
     // An older agent refuses 0.0.0.0.
     const hostAddress = publishedAt(address?.replace(/[[\]]/g, ""));
-    return outer.map((hostPort, at) => ({
+    return pairs.map((pair) => ({
       ...(mode?.toLowerCase() === "ingress" && { mode: "ingress" }),
       protocol: protocol.toLowerCase() === "udp" ? "udp" : "tcp",
       ...(hostAddress !== null && { hostAddress }),
-      hostPort,
-      port: inner[at] ?? hostPort,
+      ...pair,
     }));
   },
 };
@@ -56,13 +50,7 @@ export const publish: Parameter<readonly PublishRequest[]> = {
         "serve IPv4 clients; use [::]:8080:80 for IPv6 clients. Accepts ranges such as " +
         "8000-8010:8000-8010.",
     ),
-    (lists) => {
-      const all = lists.flat();
-      if (all.length <= MAX_PUBLISHED_PORTS) return all;
-      throw new SyntaxError(
-        `${all.length} ports were given, but a workload can publish at most ${MAX_PUBLISHED_PORTS}`,
-      );
-    },
+    (lists) => withinPortLimit(lists.flat(), "a workload"),
   ),
   short: "p",
 };
@@ -91,6 +79,35 @@ function shortFormOf(text: string): string {
   const isLong = published !== undefined && target !== undefined &&
     Object.keys(others).length === 0;
   return isLong ? `${published}:${target}/${protocol},mode=${mode}` : text;
+}
+
+/**
+ * Pairs each host port with the port at the same position of the other range. The result is empty if either is not valid.
+ *
+ * @param text the whole option, for the error message
+ * @throws {SyntaxError} if the ranges differ in length
+ */
+export function pairPorts(
+  text: string,
+  hostPorts: string | undefined,
+  ports: string | undefined,
+): Pick<PublishedPort, "hostPort" | "port">[] {
+  const [outer, inner] = [portsOf(hostPorts), portsOf(ports)];
+  if (outer.length === 0 || inner.length === 0) return [];
+  if (outer.length !== inner.length) {
+    throw new SyntaxError(
+      `"${text}": the two ranges must have the same length, as in 8000-8010:9000-9010`,
+    );
+  }
+  return outer.map((hostPort, at) => ({ hostPort, port: inner[at] ?? hostPort }));
+}
+
+/** @throws {SyntaxError} if these are more ports than one publisher may have */
+export function withinPortLimit<Port>(ports: readonly Port[], publisher: string): readonly Port[] {
+  if (ports.length <= MAX_PUBLISHED_PORTS) return ports;
+  throw new SyntaxError(
+    `${ports.length} ports were given, but ${publisher} can publish at most ${MAX_PUBLISHED_PORTS}`,
+  );
 }
 
 /** The ports of `80` or `80-89`; none if that is not a range of ports. */

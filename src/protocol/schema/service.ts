@@ -7,6 +7,7 @@ import {
   CHECK_STATES,
   MAX_CHECKS,
   MAX_HOLDER_LENGTH,
+  MAX_PUBLISHED_PORTS,
   MAX_SERVICE_ITEMS,
   WORKLOAD_TROUBLES,
 } from "../mod.ts";
@@ -71,7 +72,7 @@ const published = z.array(shape({
   ],
   hostPort: [port, "The port that each host opens."],
   port: [port, "One of the service's ports."],
-})).max(MAX_SERVICE_ITEMS);
+})).max(MAX_PUBLISHED_PORTS);
 const prefer = z.enum(["host", "site"]).nullable();
 const addresses = z.array(addressText).max(MAX_SERVICE_ITEMS);
 

@@ -12,7 +12,7 @@ import { BY_NAME } from "../endpoints/indexes.ts";
 /** Maximum number of services of one network. */
 export const MAX_SERVICES = 2048;
 
-/** Maximum number of ports, of published ports and of fixed addresses of one service. */
+/** Maximum number of ports and of fixed addresses of one service, and of the ports in one question to a host. */
 export const MAX_SERVICE_ITEMS = 32;
 
 /** Maximum length of a host's description of the programs that have a port. */
@@ -66,9 +66,25 @@ export function findServicePort(
 
 /** As `--publish` takes it: `8080:80/tcp`, `[::]:8080:80/tcp`. */
 export function formatServiceIngress(one: ServiceIngress): string {
-  return `${one.hostAddress ? `[${one.hostAddress}]:` : ""}${one.hostPort}:${
-    formatServicePort(one)
-  }`;
+  return formatServiceIngresses([one]).join();
+}
+
+/** As `--publish` takes them, with consecutive ports as one range: `8080:80/tcp`, `21100-21110:21100-21110/tcp`. */
+export function formatServiceIngresses(published: readonly ServiceIngress[]): string[] {
+  const runs: { readonly first: ServiceIngress; length: number }[] = [];
+  for (const one of published) {
+    const run = runs.at(-1);
+    const isNext = run !== undefined && one.protocol === run.first.protocol &&
+      one.hostAddress === run.first.hostAddress &&
+      one.hostPort === run.first.hostPort + run.length && one.port === run.first.port + run.length;
+    if (isNext) run.length++;
+    else runs.push({ first: one, length: 1 });
+  }
+  return runs.map(({ first: { hostAddress, hostPort, port, protocol }, length }) => {
+    const range = (start: number): string =>
+      length === 1 ? `${start}` : `${start}-${start + length - 1}`;
+    return `${hostAddress ? `[${hostAddress}]:` : ""}${range(hostPort)}:${range(port)}/${protocol}`;
+  });
 }
 
 /** As `--check` takes it: `tcp:5432`, `http:80/healthz`, `https:443/`. */

@@ -6,6 +6,7 @@ import {
   CHECK_PATH,
   CHECK_STATES,
   MAX_CHECKS,
+  MAX_PUBLISHED_PORTS,
   MAX_SERVICE_ITEMS,
   WORKLOAD_TROUBLES,
 } from "../../../protocol/mod.ts";
@@ -31,7 +32,7 @@ const optional = {
   published: array(
     object({ protocol, hostPort: port, port }, { hostAddress: oneOf("::") }),
     1,
-    MAX_SERVICE_ITEMS,
+    MAX_PUBLISHED_PORTS,
   ),
   check: object({ port }, {
     path,

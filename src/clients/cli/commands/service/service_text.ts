@@ -1,6 +1,6 @@
 import {
   formatServiceCheck,
-  formatServiceIngress,
+  formatServiceIngresses,
   formatServicePort,
 } from "../../../../protocol/mod.ts";
 import type { ReplicaView, ServiceView } from "../../../../protocol/schema/mod.ts";
@@ -64,7 +64,7 @@ function formatOptions(
     ...(check?.host ? [`--check-host ${check.host}`] : []),
     ...(check?.intervalMs ? [`--check-interval ${formatDurationMs(check.intervalMs)}`] : []),
     ...(check?.timeoutMs ? [`--check-timeout ${formatDurationMs(check.timeoutMs)}`] : []),
-    ...published.map((one) => `--publish ${formatServiceIngress(one)}`),
+    ...formatServiceIngresses(published).map((one) => `--publish ${one}`),
     ...(keepsSource ? ["--keep-source"] : []),
     ...(prefer === null ? [] : [`--prefer ${prefer}`]),
     ...(failsClosed ? ["--fail-closed"] : []),

@@ -3,6 +3,7 @@ import type { ServicePort } from "../../../../model/mod.ts";
 import type { ServiceRequest, ServiceView } from "../../../../protocol/schema/mod.ts";
 import type { Value } from "../../command.ts";
 import { integer } from "../../options.ts";
+import { pairPorts, withinPortLimit } from "../../published_port.ts";
 
 const number = integer("PORT", 1, 65535).read;
 
@@ -36,21 +37,24 @@ export const servicePorts: Value<readonly ServicePort[]> = {
   },
 };
 
-export const ingressPort: Value<ServiceView["published"][number]> = {
+const INGRESS_PORTS = /^(\[::\]:)?(\d+(?:-\d+)?):(\d+(?:-\d+)?)(?:\/(tcp|udp))?$/;
+
+export const ingressPorts: Value<Readonly<ServiceView["published"]>> = {
   metavar: "HOSTPORT:PORT[/udp]",
   read: (text) => {
-    const [, ipv6, hostPort, port] = /^(\[::\]:)?(\d+):([^:-]+)$/.exec(text) ?? [];
-    if (hostPort === undefined || port === undefined) {
+    const [, ipv6, hostPorts, ports, protocol] = INGRESS_PORTS.exec(text.toLowerCase()) ?? [];
+    const pairs = withinPortLimit(pairPorts(text, hostPorts, ports), "a service");
+    if (pairs.length === 0) {
       throw new SyntaxError(
-        "expected a host port and a service port, such as 8080:80, 5353:53/udp, or [::]:8080:80 " +
-          "for IPv6 clients",
+        "expected a host port and a service port from 1 to 65535, such as 8080:80, 5353:53/udp, " +
+          "21100-21110:21100-21110, or [::]:8080:80 for IPv6 clients",
       );
     }
-    return {
-      ...readPort(port),
-      hostPort: number(hostPort),
+    return pairs.map((pair) => ({
+      protocol: protocol === "udp" ? "udp" : "tcp",
+      ...pair,
       ...(ipv6 !== undefined && { hostAddress: "::" }),
-    };
+    }));
   },
 };
 

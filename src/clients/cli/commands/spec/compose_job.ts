@@ -4,7 +4,7 @@ import type { ServiceTerms } from "../../../../model/mod.ts";
 import {
   clusterNameOf,
   DOCKER_DRIVER,
-  formatServiceIngress,
+  formatServiceIngresses,
   formatServicePort,
   shellWord,
 } from "../../../../protocol/mod.ts";
@@ -91,9 +91,7 @@ export class ComposeJob {
         if (byHand.length > 0) {
           this.#kept.push(
             `${name} keeps these published ports, which are not in the file: ` +
-              `${
-                byHand.map(formatServiceIngress).join(", ")
-              }. Use agent service add to change them.`,
+              `${formatServiceIngresses(byHand).join(", ")}. Use agent service add to change them.`,
           );
         }
         services.set(name, {
@@ -277,7 +275,7 @@ export class ComposeJob {
         lacking.map(({ key, network, terms: { name, ports, published = [] } }) => {
           const options = [
             ...ports.map((one) => `--port ${formatServicePort(one)}`),
-            ...published.map((one) => `--publish ${formatServiceIngress(one)}`),
+            ...formatServiceIngresses(published).map((one) => `--publish ${one}`),
           ];
           const [lack, step] = published.length > 0
             ? [

@@ -7,7 +7,7 @@ import type { Respell } from "../../../spec/mod.ts";
 import type { Value } from "../../command.ts";
 import { duration, label } from "../../options.ts";
 import { requestsOf, ruleNodes, rulePorts, ruleProtocol } from "../network/rule_terms.ts";
-import { ingressPort, serviceCheck, servicePorts } from "../service/service_values.ts";
+import { ingressPorts, serviceCheck, servicePorts } from "../service/service_values.ts";
 
 /** The field of each option that has a different name. */
 const FIELDS = {
@@ -123,7 +123,7 @@ class Reading {
       this.#list((one, at) => [read(value, one, at)].flat())(listOf(given), at);
     return this.#object(service, at, FIELDS.service, {
       ports: each(servicePorts),
-      published: each(ingressPort),
+      published: each(ingressPorts),
       addresses: listOf,
       check: (check, at) =>
         isObject(check)
