@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import type { NodeView } from "../../src/protocol/schema/mod.ts";
 import type { ClusterHost } from "../lab/cluster/cluster.ts";
-import { prepare, QUICK_START, stepsOf, typeSteps } from "../lab/cluster/quick_start.ts";
+import { prepare, stepsOf, typeSteps, WITHOUT_DOCKER } from "../lab/cluster/quick_start.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 import { Capture } from "../lab/traffic/capture.ts";
 
@@ -37,7 +37,7 @@ export async function runQuickStart(
     carriedBy = "esp",
   } = options;
   // Subnets, MTUs and paths depend on the provider.
-  const page = QUICK_START.replaceAll("192.0.2.1:7443", manager)
+  const page = WITHOUT_DOCKER.replaceAll("192.0.2.1:7443", manager)
     .replace("# agent init", `$& ${initFlags}`)
     .replaceAll(
       /10\.64\.0\.\S+|\b1416\b|(?<=SUBNET) +|.*host1 sends via.*|(?<=host2 in ESP)/g,

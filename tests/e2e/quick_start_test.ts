@@ -1,12 +1,12 @@
 // needs: root esp nft rules by-name
 import assert from "node:assert/strict";
 import { withHosts } from "../lab/cluster/cluster.ts";
-import { prepare, QUICK_START, stepsOf, typeSteps } from "../lab/cluster/quick_start.ts";
+import { prepare, stepsOf, typeSteps, WITHOUT_DOCKER } from "../lab/cluster/quick_start.ts";
 
-Deno.test("the quick start works as it is written", () =>
+Deno.test("the quick start works without Docker, as it is written", () =>
   withHosts(2, async (_lab, hosts) => {
     for (const host of hosts) await prepare(host);
-    const steps = stepsOf(QUICK_START);
+    const steps = stepsOf(WITHOUT_DOCKER);
     assert.equal(steps.at(-1)?.command, "agent uninstall");
     await typeSteps(hosts, steps);
     for (const host of hosts) {

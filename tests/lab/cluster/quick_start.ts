@@ -4,9 +4,18 @@ import { present } from "../../../src/base/mod.ts";
 import { AGENT, type ClusterHost } from "./cluster.ts";
 import { waitFor } from "./wait.ts";
 
-export const QUICK_START: string = Deno.readTextFileSync(
-  new URL("../../../docs/start/quick-start.md", import.meta.url),
-);
+const PAGE = Deno.readTextFileSync(new URL("../../../docs/start/quick-start.md", import.meta.url));
+
+/** The page as a reader with Docker follows it. */
+export const WITH_DOCKER: string = PAGE.replace(/^### Without Docker$[^]*?(?=^## )/m, "");
+
+/** The page as a reader without Docker follows it. The host's ping words its summary differently from BusyBox's. */
+export const WITHOUT_DOCKER: string = PAGE
+  .replace(/^## Connect two containers$[^]*?(?=^### Without Docker$)/m, "")
+  .replaceAll("# docker exec", "# ip netns exec")
+  .replaceAll("# docker rm -f", "# agent netns rm")
+  .replaceAll(/packets (received, \d+% packet loss)/g, "$1, …");
+
 const TOKEN = "AGTKN-1-…";
 /** A person types more slowly than a change reaches the hosts. So commands that only look are repeated. */
 const ONLY_LOOKS = / (ping|ls)\b/;
@@ -41,7 +50,13 @@ export async function prepare(host: ClusterHost): Promise<void> {
     for name in usr etc; do
       mkdir -p /run/disk/$name /run/work/$name
       mount -t overlay -o lowerdir=/$name,upperdir=/run/disk/$name,workdir=/run/work/$name overlay /$name
-    done
+    done`);
+  await prepareHome(host);
+}
+
+/** Like {@linkcode prepare}, for a host that already has its own /usr and /etc. */
+export async function prepareHome(host: ClusterHost): Promise<void> {
+  await host.sh(`set -e
     rm -rf /etc/resolv.conf /etc/netns /usr/local/bin/agent
     echo nameserver ${host.lab.options.nameServer ?? host.address} >/etc/resolv.conf
     mkdir /run/home
