@@ -7,6 +7,34 @@
  * Losing the leader changes nothing on the host: workloads stay attached, and packets keep flowing. The host stores its
  * last projection, so its workloads can restart without a leader.
  *
+ * | folder | what it does |
+ * |---|---|
+ * | `identity` | joins the cluster, and keeps and renews the node's certificate |
+ * | `leader` | finds the leader, receives projections, and sends requests |
+ * | `report` | reports the host's status to the leader |
+ * | `workloads` | attaches workloads, and stores their attachments |
+ * | `keys` | keeps the boot key, and the journal that prevents a key from being installed twice |
+ * | `offline` | computes the desired state, with or without a leader |
+ * | `dataplane` | connects the agent to `src/kernel` |
+ * | `machine` | implements the interfaces to the local machine |
+ * | `api` | serves root's API on a Unix socket |
+ * | `docker` | is Docker's network driver and IPAM driver |
+ * | `kubernetes` | makes the host a node of a pod network |
+ * | `names` | answers workloads' DNS queries |
+ * | `readiness` | determines which local workloads are ready |
+ * | `liveness` | detects dead peers, and moves routes to standby routers |
+ * | `underlay` | tracks the host's own addresses |
+ * | `paths` | finds paths to hosts in other sites |
+ * | `devices` | answers questions about the tunnels of laptops and phones |
+ * | `trace` | takes part in `agent trace` |
+ * | `counters` | totals the kernel's IPsec counters |
+ * | `metrics` | formats metrics for Prometheus |
+ * | `logs` | reads the agent's own log |
+ * | `service` | installs the agent, and keeps it running |
+ * | `upgrade` | tries a new program during a rollout, and falls back |
+ * | `files` | names and writes the files of the state and run directories |
+ * | `c7976cd` | reads what that release has stored |
+ *
  * ```ts
  * import { HostAgent, type HostAgentOptions } from "./mod.ts";
  *

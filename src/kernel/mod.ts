@@ -8,12 +8,35 @@
  * any. A {@linkcode Reconciler} observes, plans and applies, and repairs changes that the kernel notifies it of. One
  * such pass is a round.
  *
+ * | folder | what it does |
+ * |---|---|
+ * | `access` | is the interface to the machine, and the driver for nftables tables |
+ * | `round` | declares the desired state, and the types of a round |
+ * | `build` | computes the desired state |
+ * | `networks` | manages sandboxes and workloads' interfaces |
+ * | `ipsec` | encrypts networks between hosts |
+ * | `bursts` | keeps GSO packets away from SAs that use ESP offload |
+ * | `filters` | protects networks and hosts from forged and stray packets |
+ * | `rules` | enforces the rules within a network |
+ * | `border` | enforces the rules between workloads and the outside |
+ * | `limits` | limits outbound connections |
+ * | `gateway` | provides egress and published ports |
+ * | `services` | balances connections to virtual IPs |
+ * | `host_interfaces` | attaches the host itself, and forwards for LANs and pods |
+ * | `host_namespace` | owns our settings in the host's own namespace |
+ * | `far` | carries traffic to other sites |
+ * | `devices` | manages the WireGuard tunnels of laptops and phones |
+ * | `check` | sends probes and echoes to other hosts |
+ * | `parts` | has the steps of a round that span several of these folders |
+ *
  * Guarantees:
  * - The latest desired state wins. Objects that are already correct are not touched, so restarting the agent disturbs
  *   no packet.
- * - All our objects carry an alias (`agent network <id>`, `agent endpoint <id>`), and no other object is changed or
- *   removed. If a foreign object has a name that we need, the error names it.
- * - There is no MAC learning or flooding. Every MAC address is a static entry, and every remote address is a permanent
+ * - All our objects carry an alias (`agent network <id>`, `agent endpoint <id>`), and no foreign link or namespace
+ *   is changed or removed. If a foreign object has a name that we need, the error names it. `host_namespace` does
+ *   change the host's forwarding settings, and adds exceptions to other programs' firewalls.
+ * - There is no MAC learning. Only multicast and broadcast are flooded, and only on a network that enables them.
+ *   Every MAC address is a static entry, and every remote address is a permanent
  *   neighbour, from which the VXLAN device answers ARP. A network's packets leave its sandbox only for its members'
  *   VTEPs and its local workloads.
  * - The event loop is never blocked for more than about 10 ms.

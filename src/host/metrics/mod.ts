@@ -3,7 +3,7 @@
  *
  * Guarantees:
  * - A counter decreases only by resetting to 0, when the agent restarts or a network is set up again on this host.
- * - The number of series is bounded. No label names a peer, and at most {@linkcode MAX_NETWORKS} networks have series.
+ * - The number of series is bounded. At most {@linkcode MAX_NETWORKS} networks and `MAX_PATH_PEERS` peers have series.
  * - Only the leader exports cluster-wide series, so a sum counts them once.
  *
  * ```ts

@@ -1,7 +1,8 @@
 /**
  * The foundation for networks, filters, IPsec and the gateway: the interface to the machine ({@linkcode Host}), the
  * driver for nftables tables ({@linkcode KeptTables}), namespaces marked as ours ({@linkcode createOwned}), and tests
- * for kernel features ({@linkcode Ability}). Start with `hooks.ts`, which lists every base chain.
+ * for kernel features ({@linkcode Ability}). Start with `hooks.ts`, which lists the base chains of `kernel`.
+ * The name server declares its own, in `holding.ts` and `interception.ts` of `host/names`.
  *
  * A planner for links, addresses, routes or sysctls compares an {@linkcode ObservedNamespace} with the desired state,
  * and returns a list of {@linkcode Step}. {@linkcode KeptNamespace} decides when to plan again, and runs the steps.

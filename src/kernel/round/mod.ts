@@ -4,7 +4,7 @@
  *
  * Guarantees:
  * - This folder neither reads nor changes the kernel.
- * - A feature declares the type of its desired state here, and builds that state in its own folder.
+ * - A feature declares the type of its desired state here. Most features build that state in `kernel/build`.
  *
  * ```ts
  * import type { KernelPart } from "./mod.ts";

@@ -1,6 +1,7 @@
 /**
- * Carries all control traffic between hosts, over `node:https`. It uses TLS 1.3, with certificates from the cluster's
- * CA on both sides. Start with `listening/listener.ts`.
+ * Carries all control traffic to and between managers, over `node:https`. It uses TLS 1.3, with certificates from the
+ * cluster's CA on both sides. Start with `listening/listener.ts`. What hosts tell each other directly, such as keys while
+ * they are offline, travels over UDP instead.
  *
  * The runtime's verification of a peer is never used. On a resumed session it accepts a self-signed certificate, and as
  * a client it accepts a certificate whose issuer merely has the right name. {@linkcode Listener} and {@linkcode Dialer}
