@@ -13,7 +13,24 @@ permissions:
 
 # The scripts are made for Debian. The lab makes namespaces and mounts, and loads modules of the runner's kernel.
 jobs:
-  readme:
+  ci:
+    if: github.event_name != 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container:
+      image: node:22-bookworm
+      options: --privileged --init --shm-size 5g
+      volumes: ["/lib/modules:/lib/modules:ro"]
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # Earlier releases are built from the history.
+          fetch-depth: 0
+          persist-credentials: false
+      - run: git config --global --add safe.directory '*'
+      - run: .ci/run
+
+  compiled:
     if: github.event_name != 'schedule'
     runs-on: ubuntu-24.04
     timeout-minutes: 30
@@ -21,18 +38,12 @@ jobs:
       image: node:22-bookworm
       options: --privileged --init --shm-size 5g
       volumes: ["/lib/modules:/lib/modules:ro"]
-    strategy:
-      fail-fast: false
-      matrix:
-        form: [self-extracting, compiled]
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - run: ./scripts/demo --form ${{ matrix.form }}
-      - run: ./scripts/test --form ${{ matrix.form }}
-      - run: ./scripts/test static
-        if: matrix.form == 'self-extracting'
+      - run: ./scripts/demo --form compiled
+      - run: ./scripts/test --form compiled
 
   all:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
