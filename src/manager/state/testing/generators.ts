@@ -1,7 +1,12 @@
 /** Random histories of commands, for the properties in `apply_test.ts`. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { OWN_LEVEL, UNNAMED_LEVEL, WORKLOAD_TROUBLES } from "../../../protocol/mod.ts";
+import {
+  METADATA_ADDRESSES,
+  OWN_LEVEL,
+  UNNAMED_LEVEL,
+  WORKLOAD_TROUBLES,
+} from "../../../protocol/mod.ts";
 import { hashOf, idOf, StateConversation } from "./conversation.ts";
 import { conflictingLine } from "./conflicts.ts";
 
@@ -10,22 +15,46 @@ const SIGNED = { text: "text", signature: "signature", signer: "key" };
 const pair = (
   { host, network },
 ) => [`endpoint ${network}/x1@host1`, `endpoint ${network}/x2@${host}`];
+const ephemeralHost = (name) => [
+  `token ${name} ephemeral=600`,
+  `join ${name} token=${name} vtep=192.0.2.${name.slice(3) % 100 + 100}`,
+];
 const keyOf = (text) => Uint8Array.fromBase64(hashOf(text), { alphabet: "base64url" }).toBase64();
+const AVOID = ["10.1.0.96/27"];
+const METADATA = { settings: { openMetadata: METADATA_ADDRESSES.slice(-1) } };
+/** Network options that no line of a conversation sets. */
+const TENANT_OPTIONS = {
+  avoid: AVOID,
+  maxConnections: 5000,
+  maxConnectionRate: 200,
+  records: [{ name: "erp.corp.example", to: ["192.0.2.20"] }],
+};
+
+/** The command of a line, with further fields. */
+const extended = (line, fields) => ({ line, fields });
 const epochOf = (state, name) => state.keysOf(idOf(name))?.epochs[0].epoch ?? 0;
 
 /**
  * For each command kind, the commands that make it likely to take effect, and then the command itself. Each item is a line of
- * a conversation, a body of this kind, `[kind, body]`, or `[kind]` to run that kind's generator. An item that is a function is
+ * a conversation, an `extended` line, a body of this kind, `[kind, body]`, or `[kind]` to run that kind's generator. An item that is a function is
  * evaluated after the items before it were applied. In a line, `a|b` is one of the two words.
  */
 export const GENERATORS = {
-  "cluster.create": () => ["init host1"],
+  "cluster.create": (
+    { pick },
+  ) => [pick("init host1", extended(`init host1 level=${OWN_LEVEL}`, METADATA))],
   "cluster.raise": ({ state }) => {
     const level = Math.min(state.level + 1, OWN_LEVEL);
     return [`describe host1 level=${level}`, `raise ${level}`];
   },
-  "cluster.update":
-    () => ["set subnetPrefixLength=28|siteMtuBytes=1300|workAlone=off|cipher=auto|copyDscp=off"],
+  "cluster.update": (
+    { pick },
+  ) => [
+    extended(
+      "set subnetPrefixLength=28|siteMtuBytes=1300|workAlone=off|cipher=auto|copyDscp=off",
+      pick({}, {}, METADATA),
+    ),
+  ],
   "cluster.recover": ({ state, fresh }) => {
     const secrets = [...state.keyedIds].map((_, at) => fresh + at);
     return [`recover ${fresh} keep=host1 secrets=${secrets}`];
@@ -39,29 +68,41 @@ export const GENERATORS = {
   ],
 
   "token.create": ({ fresh, site, host }) => [
-    `token ${fresh} ||site=${site}|spoke=${site}|enrols=yes|replaces=${host}`,
+    `token ${fresh} ||site=${site}|spoke=${site}|enrols=yes|replaces=${host}|ephemeral=600`,
   ],
   "token.extend": ({ pick, fresh }) => [
     ["token.create"],
     { id: idOf(fresh), ...pick({ lifetimeMs: 30 * 86_400_000 }, { uses: 50 }) },
   ],
   "token.delete": ({ fresh }) => [["token.create"], `revoke ${fresh}`],
-  "node.join": ({ fresh, site }) => [
-    ["token.create"],
-    `join host2|host3|host4 token=${fresh} |site=${site}`,
-  ],
+  "node.join": ({ pick, fresh, site }) => {
+    const join = `join host2|host3|host4 token=${fresh} |site=${site}`;
+    return pick(
+      [["token.create"], join],
+      [["token.create"], join],
+      [["token.create"], extended(join, { blockedEsp: { isSiteNamed: pick(true, false) } })],
+      [
+        ...ephemeralHost(fresh),
+        `join ${fresh} id=${fresh}b key=${fresh}b token=${fresh} displaces=${fresh}`,
+      ],
+    );
+  },
   "node.certify": ({ host, fresh }) => [`certify ${host} key=${fresh}`],
   "node.retire-key": ({ host }) => [["node.certify"], { id: idOf(host), serial: "01" }],
   "node.describe": ({ host }) => [`describe ${host} mtu=1400|gateway=none|chacha=wanted|level=4`],
   "node.update": ({ pick, host, site }) => [
-    pick(`role ${host} to=manager|to=worker`, `place ${host} site=${site}|site=default|relay=yes`),
+    pick(`role ${host} to=manager|to=worker`, `place ${host} site=${site}|site=default|relay=yes`, {
+      id: idOf(host),
+      esp: pick("passed", "blocked"),
+    }),
   ],
   "node.publish-key": ({ state, host, fresh }) => [{
     id: idOf(host),
     incarnation: state.incarnation,
     bootKey: { publicKey: hashOf(fresh), bootId: "boot1", reportNumber: state.revision },
   }],
-  "node.remove": ({ host }) => [`remove ${host}`],
+  "node.remove": ({ pick, host, fresh }) =>
+    pick([`remove ${host}`], [...ephemeralHost(fresh), `evict ${fresh}`]),
   "contacts.set": ({ state, host }) => [
     { silent: [{ id: idOf(host), atMs: state.timeMs }], back: [idOf("host2")] },
   ],
@@ -133,12 +174,18 @@ export const GENERATORS = {
   ],
   "operator.delete": ({ fresh }) => [["operator.create"], { id: idOf(fresh) }],
 
-  "network.create":
-    () => ["network a|b|c|d |encrypted=yes ||ipv6=yes|default=deny|pods=10.244.0.0/16"],
+  "network.create": (
+    { pick },
+  ) => [
+    extended(
+      "network a|b|c|d |encrypted=yes ||ipv6=yes|default=deny|pods=10.244.0.0/16",
+      pick({}, {}, TENANT_OPTIONS),
+    ),
+  ],
   "network.update": ({ pick, network, networkId: id, fresh, host }) => [pick(
     `change ${network} mtu=1000|labels=team:a`,
     `change ${network} ipv6=yes|default=deny|multicast=100|egress=deny`,
-    { id, grow: true },
+    { id, grow: true, ...pick({}, TENANT_OPTIONS) },
     { id, maxConnections: pick(0, 5000), maxConnectionRate: pick(0, 200) },
     { id, secret: hashOf(fresh), giveUp: pick([], [idOf(host)]) },
     { id, cancelEncryption: true },
@@ -158,7 +205,21 @@ export const GENERATORS = {
   "network.put": ({ pick, network, fresh }) => [{
     name: pick(network, "c"),
     newId: idOf(fresh),
-    ...pick({}, { encrypted: true, secret: hashOf(fresh) }, { rules: [], routes: [] }),
+    ...pick(
+      {},
+      { encrypted: true, secret: hashOf(fresh) },
+      { rules: [], routes: [] },
+      TENANT_OPTIONS,
+      {
+        routes: [{
+          prefix: "198.51.100.0/24",
+          nodeId: idOf("host1"),
+          via: null,
+          source: "203.0.113.1",
+          standbys: [{ nodeId: idOf("host2"), via: null, source: "203.0.113.2" }],
+        }],
+      },
+    ),
     ...pick({}, {}, { set: "s1" }, { set: "s2" }, { set: "s1", exclusive: pick(true, false) }),
     services: pick([], [{ name: "x1", ports: [{ protocol: "tcp", port: 80 }] }]),
   }],
@@ -179,9 +240,12 @@ export const GENERATORS = {
     () => `transit retire transit ${epochOf(state, "transit") - 1}`,
   ],
 
-  "route.add": ({ network, host }) => [
+  "route.add": ({ pick, network, host }) => [
     ...pair({ network, host }),
-    `route ${network} 192.168.7.0/24 x1@host1|x2@${host}|@${host} ||standby=yes|to=192.168.9.0/24`,
+    extended(
+      `route ${network} 192.168.7.0/24 x1@host1|x2@${host}|@${host} ||standby=yes|to=192.168.9.0/24`,
+      pick({}, {}, { source: "203.0.113.1" }),
+    ),
   ],
   "route.delete": (
     { network, host },
@@ -217,7 +281,7 @@ export const GENERATORS = {
     nodeId: idOf(host),
     publicHost: "vpn.example.com",
     keys: { privateKey: keyOf(`private ${fresh}`), publicKey: keyOf(`public ${fresh}`) },
-    ...pick({}, { newKey: true }, { port: 51821 }, { cover: ["192.168.0.0/16"] }),
+    ...pick({}, { newKey: true }, { port: 51821 }, { cover: ["192.168.0.0/16"] }, { avoid: AVOID }),
   }],
   "devices.disable": ({ networkId }) => [["device.add"], { networkId, force: true }],
   "device.add": ({ pick, network, networkId, endpoint, fresh }) => [
@@ -316,12 +380,19 @@ function* generate(talk, kind, context) {
   const choose = (word) => word.includes("|") ? context.pick(...word.split("|")) : word;
   for (const lazy of GENERATORS[kind](context)) {
     const item = typeof lazy === "function" ? lazy() : lazy;
-    if (typeof item === "string") {
-      yield* commandOfLine(talk, item.split(" ").map(choose).filter(Boolean));
+    const { line, fields = {} } = typeof item === "string" ? { line: item } : item;
+    if (line !== undefined) {
+      for (const command of commandOfLine(talk, line.split(" ").map(choose).filter(Boolean))) {
+        yield { ...command, body: merged(command.body, fields) };
+      }
     } else if (!Array.isArray(item)) yield { kind, body: item };
     else if (item.length === 1) yield* generate(talk, item[0], context);
     else yield { kind: item[0], body: item[1] };
   }
+}
+
+function merged(body, { settings, ...fields }) {
+  return { ...body, ...fields, ...(settings && { settings: { ...body.settings, ...settings } }) };
 }
 
 /** Hosts are at the cluster's level, unless the line names another. */
