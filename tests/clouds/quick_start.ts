@@ -40,7 +40,7 @@ export async function runQuickStart(
   const page = WITHOUT_DOCKER.replaceAll("192.0.2.1:7443", manager)
     .replace("# agent init", `$& ${initFlags}`)
     .replaceAll(
-      /10\.64\.0\.\S+|\b1416\b|(?<=SUBNET) +|.*host1 sends via.*|(?<=host2 in ESP)/g,
+      /10\.64\.0\.\S+|\b1416\b|.*host1 sends via.*|(?<=host2 in ESP)/g,
       "…",
     );
   const steps = stepsOf(page);

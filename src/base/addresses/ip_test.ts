@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { isIPv6 } from "node:net";
 import fc from "fast-check";
 import { Cidr, formatMac, IpAddress, isUnicastMac, parseMac } from "../mod.ts";
 
@@ -92,4 +93,36 @@ Deno.test("a MAC address is parsed and formatted; a group address is not a unica
   assert.ok(isUnicastMac(parseMac("02:00:0a:40:00:02")));
   assert.ok(!isUnicastMac(parseMac("01:00:5e:00:00:01")));
   assert.ok(!isUnicastMac(new Uint8Array(6)));
+});
+
+Deno.test("exactly the texts that node:net takes for IPv6 addresses are parsed as such", () => {
+  const groups = fc.constantFrom(
+    "0",
+    "a",
+    "fFfF",
+    "0001",
+    "1",
+    "2",
+    "3",
+    "4",
+    "",
+    "12345",
+    "g",
+    " ",
+  );
+  const ends = fc.constantFrom([], [], ["192.0.2.1"], ["192.0.2"], ["192.0.2.01"], ["1.2.3.256"]);
+  const isParsed = (text) => {
+    try {
+      return IpAddress.parse(text).family === 6;
+    } catch (error) {
+      assert.match(error.message, /^Cannot parse IP address/);
+      return false;
+    }
+  };
+  const texts = fc.tuple(fc.array(groups, { maxLength: 9 }), ends)
+    .map((parts) => parts.flat().join(":"));
+  const samples = fc.sample(texts, { seed: 1, numRuns: 20_000 });
+  assert(samples.filter(isIPv6).length > 200);
+  assert.deepEqual(samples.filter((text) => isParsed(text) !== isIPv6(text)), []);
+  assert(!isParsed("fe80::1%eth0"));
 });
