@@ -14,6 +14,7 @@ export const WITHOUT_DOCKER: string = PAGE
   .replace(/^## Connect two containers$[^]*?(?=^### Without Docker$)/m, "")
   .replaceAll("# docker exec", "# ip netns exec")
   .replaceAll("# docker rm -f", "# agent netns rm")
+  .replaceAll("name server 127.0.0.11", "name server 10.64.0.1")
   .replaceAll(/packets (received, \d+% packet loss)/g, "$1, …");
 
 const TOKEN = "AGTKN-1-…";
