@@ -13,7 +13,7 @@ import type { LockableFiles } from "../lib/autolock/mod.ts";
 import type { Trust } from "../lib/ca/mod.ts";
 import { PACKET_PROTOCOL } from "../lib/paths/mod.ts";
 import { ProgramStore } from "../lib/releases/mod.ts";
-import { limitSegments, systemClock, systemRandom } from "../lib/sys/mod.ts";
+import { descriptorUse, limitSegments, systemClock, systemRandom } from "../lib/sys/mod.ts";
 import {
   type ByteStream,
   createManagerStreams,
@@ -283,10 +283,9 @@ export class Manager implements OwnLeader {
 
   async #listen(identity: TlsIdentity, { metrics, onPackets }: ManagerOptions): Promise<void> {
     const { record, logger, streams, known, store } = this.#parts;
-    const denials = new RefusalLog(systemClock, logger);
     const app = createClusterApp(this.#plane, {
       logger,
-      denials,
+      denials: new RefusalLog(systemClock, logger),
       agentVersion: AGENT_VERSION,
       metrics,
     });
@@ -297,6 +296,7 @@ export class Manager implements OwnLeader {
       trust: this.#trust.present,
       clock: systemClock,
       logger,
+      maxOpenFiles: descriptorUse().maxOpenFiles,
       isMemberAddress: (address) => this.#plane.state.isMemberAddress(address),
       isManagerAddress: (address) => this.#plane.state.isManagerAddress(address),
       memberCount: () => this.#plane.state.nodes.size,

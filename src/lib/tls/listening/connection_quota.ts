@@ -5,6 +5,9 @@
  * 2. It shakes hands.
  * 3. If it is not a member's, it makes its one request.
  *
+ * A source has turns for only the next few seconds. Its further connections stay in a backlog, which moves each time the source
+ * proves to be a member or an operator. So a program's burst is served, and that of a stranger times out.
+ *
  * The first two stages have a further place for each member of the cluster, because all members may come at once.
  *
  * Places and turns are shared fairly among sources. A source is an IPv4 address or an IPv6 /64, because one host can
@@ -23,6 +26,7 @@ import {
 import { FairPlaces } from "./fair_places.ts";
 import { HandshakeTurns } from "./handshake_turns.ts";
 import type { ListenerLimits } from "./limits.ts";
+import { SourceBacklog } from "./source_backlog.ts";
 
 /** How long a source waits for each handshake beyond a burst. One takes about 2 ms with its request. */
 const HANDSHAKE_MS = 100;
@@ -58,12 +62,15 @@ export class ConnectionQuota {
   /** For each source, oldest first: functions that begin a handshake before its turn. */
   readonly #queued = new Map<string, Set<() => void>>();
 
+  readonly #backlog: SourceBacklog;
+
   constructor(options: ConnectionQuotaOptions) {
     const { limits, clock, memberCount } = options;
     this.#options = options;
     this.#waiting = new FairPlaces(() => limits.waiting + memberCount());
     this.#handshakes = new FairPlaces(() => limits.handshakes + memberCount());
     this.#strangers = new FairPlaces(() => limits.strangers);
+    this.#backlog = new SourceBacklog(clock, limits.handshakeTimeoutMs);
     this.#handshakePace = new Pace(clock, (limits.handshakeBurst - 1) * HANDSHAKE_MS);
     this.#bodyPace = new Pace(clock, (BODY_BURST - 1) * FULL_BODY_MS);
   }
@@ -88,13 +95,17 @@ export class ConnectionQuota {
       socket.once("close", () => this.#turns.remove(shakeHands));
       this.#turns.add(shakeHands);
     };
-    socket.once("readable", () => {
-      cancel();
+    const takeTurn = () => {
       const waitMs = this.#handshakePace.waitMs(source);
-      if (socket.readableLength === 0 || waitMs > handshakeTimeoutMs) return void socket.destroy();
       this.#handshakePace.charge(source, HANDSHAKE_MS);
       if (waitMs === 0) begin();
       else cancel = this.#queue(source, waitMs, begin);
+    };
+    socket.once("readable", () => {
+      cancel();
+      if (socket.readableLength === 0) socket.destroy();
+      else if (this.#handshakePace.waitMs(source) <= handshakeTimeoutMs) takeTurn();
+      else this.#backlog.add(source, socket, takeTurn);
     });
   }
 
@@ -113,6 +124,7 @@ export class ConnectionQuota {
     this.#handshakePace.charge(source, -HANDSHAKE_MS);
     const [next] = this.#queued.get(source) ?? [];
     next?.();
+    this.#backlog.advance(source);
   }
 
   /** Ends every connection that has not finished its handshake. */

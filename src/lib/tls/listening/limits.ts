@@ -16,8 +16,12 @@ export interface ListenerLimits {
   readonly strangerLifetimeMs: number;
   /** Maximum size of the body of a stranger's request. */
   readonly strangerBodyBytes: number;
-  /** Maximum number of connections of one member. Further ones are closed. */
+  /** Maximum number of lasting connections of one member or operator. A node's further ones are closed. */
   readonly connectionsPerMember: number;
+  /** Maximum number of an operator's further connections that are served. Each is closed after one request. */
+  readonly singleUseConnections: number;
+  /** Maximum number of an operator's connections beyond those. Each gets status 429. */
+  readonly busyConnections: number;
   /** Maximum number of unanswered requests on one connection. One more ends the connection. */
   readonly requestsPerConnection: number;
   /** Maximum size of the body of a member's request. */
@@ -31,11 +35,11 @@ export interface ListenerLimits {
 }
 
 /**
- * Strangers hold at most 448 descriptors, and two for each member. Dialers end idle connections before `idleTimeoutMs`, so that the
+ * Strangers hold at most 1,216 descriptors, and two for each member. Dialers end idle connections before `idleTimeoutMs`, so that the
  * server never ends one just when it is used again.
  */
 export const DEFAULT_LIMITS: ListenerLimits = {
-  waiting: 256,
+  waiting: 1024,
   handshakes: 128,
   handshakeBurst: 32,
   handshakeTimeoutMs: 5_000,
@@ -44,9 +48,25 @@ export const DEFAULT_LIMITS: ListenerLimits = {
   strangerLifetimeMs: 5_000,
   strangerBodyBytes: 64 * 1024,
   connectionsPerMember: 64,
+  singleUseConnections: 448,
+  busyConnections: 1024,
   requestsPerConnection: 2,
   memberBodyBytes: 1024 * 1024,
   headersTimeoutMs: 10_000,
   requestTimeoutMs: 30_000,
   idleTimeoutMs: 60_000,
 };
+
+/**
+ * The limits that depend on how many files the process may open. Strangers must not use up a small allowance, and neither must one
+ * operator. From 8,192 on, these are the defaults.
+ */
+export function limitsForOpenFiles(maxOpenFiles: number): Partial<ListenerLimits> {
+  const share = Math.floor(maxOpenFiles / 8);
+  const { waiting, singleUseConnections, busyConnections } = DEFAULT_LIMITS;
+  return {
+    waiting: Math.min(waiting, Math.max(256, share)),
+    singleUseConnections: Math.min(singleUseConnections, share),
+    busyConnections: Math.min(busyConnections, share),
+  };
+}
