@@ -19,17 +19,27 @@ export type OperatorRole = "viewer" | "operator";
 export type Principal =
   | { readonly kind: "anonymous" }
   | { readonly kind: "node"; readonly id: Id; readonly role: "manager" | "worker" }
-  | { readonly kind: "operator"; readonly id: Id; readonly role: OperatorRole }
+  | {
+    readonly kind: "operator";
+    readonly id: Id;
+    readonly role: OperatorRole;
+    /** The state limits it to some networks. If its record disappears during a request, it has no rights at all. */
+    readonly isLimited?: true;
+  }
   | { readonly kind: "recovering"; readonly id: Id };
 
-/** `anonymous`, `worker:<id>`, `manager:<id>`, `viewer:<id>`, `operator:<id>` or `recovering:<id>`. */
+/** Precedes the role in the text form of a limited operator: `limited-operator:<id>`. */
+export const LIMITED_PREFIX = "limited-";
+
+/** `anonymous`, or the role and the ID, such as `worker:<id>`, `limited-viewer:<id>` or `recovering:<id>`. */
 export function formatPrincipal(principal: Principal): string {
   switch (principal.kind) {
     case "anonymous":
       return "anonymous";
     case "node":
-    case "operator":
       return `${principal.role}:${principal.id}`;
+    case "operator":
+      return `${principal.isLimited ? LIMITED_PREFIX : ""}${principal.role}:${principal.id}`;
     default:
       return `${principal.kind}:${principal.id}`;
   }

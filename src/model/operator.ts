@@ -1,5 +1,5 @@
 import type { Id, OperatorRole } from "../base/mod.ts";
-import type { Moment } from "./cluster.ts";
+import type { Labels, Moment } from "./cluster.ts";
 import type { ManagerRecord } from "./protocol.ts";
 
 /** A person or a program that uses the API from a machine that is no member. */
@@ -10,6 +10,8 @@ export interface Operator {
   readonly name: string;
   /** Its rights. They are in the state alone, not in its certificates. */
   readonly role: OperatorRole;
+  /** Confines the operator to some networks, and never changes. Omitted if its role applies to the whole cluster. */
+  readonly limits?: OperatorLimits;
   /** SHA-256 of the secret of its login token, base64url. */
   readonly secretHash: string;
   /** SHA-256 of its public key, base64url. Null until it has logged in; then it never changes. */
@@ -24,8 +26,22 @@ export interface Operator {
   readonly revision: number;
 }
 
+/** The networks that a limited operator owns, and how much they may take from the cluster. */
+export interface OperatorLimits {
+  /** Network names, or prefixes followed by `*`. All other networks are hidden from the operator. */
+  readonly networks: readonly string[];
+  /** The operator can use only nodes that have all of these labels. If empty, it can use all nodes outside spokes. */
+  readonly nodeLabels: Labels;
+  /** Maximum number of its networks. */
+  readonly maxNetworks: number;
+  /** Maximum number of rules on all of its networks. */
+  readonly maxRules: number;
+  /** Maximum number of endpoints and services on all of its networks. */
+  readonly maxEndpoints: number;
+}
+
 /** An operator to be added. The leader draws the secret of its token. */
-export type NewOperator = Pick<Operator, "id" | "name" | "role" | "lifetimeMs">;
+export type NewOperator = Pick<Operator, "id" | "name" | "role" | "limits" | "lifetimeMs">;
 
 /** `POST /v1/login` */
 export interface LoginRequest {

@@ -145,6 +145,8 @@ export const Level = {
    * Release 0.9.0. Each change of a format until that release belongs to this level.
    *
    * - A service can have 256 published ports.
+   * - An operator can be limited to some networks, and then has its own list of events.
+   * - The state remembers the newest event that each list has dropped.
    */
   applications: 15,
 } as const;

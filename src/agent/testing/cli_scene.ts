@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
+import type { Principal } from "../../base/mod.ts";
 import { runLine } from "../../clients/cli/testing/machine.ts";
 import { TestClient } from "../../manager/api/testing/client.ts";
 
 /** The command line against the real API and state. The file `f` has the given text. */
 export class Scene extends TestClient implements AsyncDisposable {
   requests = 0;
+  /** The caller of the commands (default: a manager). */
+  caller?: Principal;
   /** The files that commands have created. */
   readonly written: Record<string, string> = {};
   onWrite = async (): Promise<unknown> => await null;
@@ -16,7 +19,7 @@ export class Scene extends TestClient implements AsyncDisposable {
       if (request.headers.has("if-match")) await this.onWrite();
       const { pathname, search } = new URL(request.url);
       return this.app.fetch(new Request(`http://agent${pathname}${search}`, request), {
-        principal: this.manager,
+        principal: this.caller ?? this.manager,
         address: "",
       });
     },

@@ -1,3 +1,4 @@
+import { isObject } from "../../base/mod.ts";
 import type { ProblemDocument } from "../../protocol/http/mod.ts";
 import { EXIT_CODES, type ExitCode } from "./exit.ts";
 
@@ -16,9 +17,12 @@ export class CommandError extends Error {
 /** The agent, or the leader to which it forwards, has refused the request. */
 export class RefusedError extends CommandError {
   override name = "RefusedError";
-  readonly problem: Pick<ProblemDocument, "code" | "detail" | "field">;
+  readonly problem: Pick<ProblemDocument, "code" | "detail" | "field"> & {
+    /** The route is closed to the caller, because it is limited to some networks. */
+    readonly isLimited?: true;
+  };
 
-  constructor(problem: Pick<ProblemDocument, "code" | "detail" | "field">) {
+  constructor(problem: RefusedError["problem"]) {
     super(exitCodeOf(problem.code), lineOf(problem));
     this.problem = problem;
   }
@@ -70,7 +74,7 @@ function lineOf({ code, detail, field }: RefusedError["problem"]): string {
  */
 export function refusalOf(status: number, text: string): RefusedError {
   const problem = parseObject(text);
-  const { code, detail, field } = problem;
+  const { code, detail, details, field } = problem;
   if (typeof code !== "string" || typeof detail !== "string") {
     return new RefusedError({
       code: "internal",
@@ -82,6 +86,7 @@ export function refusalOf(status: number, text: string): RefusedError {
     code: code as ProblemDocument["code"],
     detail,
     ...(typeof field === "string" ? { field } : {}),
+    ...(isObject(details) && details.isLimited === true && { isLimited: true }),
   });
 }
 

@@ -54,6 +54,6 @@ export function standingOf(principal: Principal, peer: PeerInfo): Standing {
 function operatorOf(state: ClusterState, { id, spkiHash }: PeerIdentity): Principal {
   const operator = state.operators.get(id);
   return operator?.spkiHash === spkiHash && operatorRemainingMs(operator, state.now) > 0
-    ? { kind: "operator", id, role: operator.role }
+    ? { kind: "operator", id, role: operator.role, ...(operator.limits && { isLimited: true }) }
     : { kind: "anonymous" };
 }

@@ -17,6 +17,7 @@ import type { Control } from "./control.ts";
 import { serveDespiteDemotion } from "./demoted.ts";
 import { deviceAccessRoutes } from "./devices/access_routes.ts";
 import { deviceRoutes } from "./devices/device_routes.ts";
+import { assertInScope } from "./limited_operators.ts";
 import { programRoutes } from "./rollout/program_routes.ts";
 import { rolloutRoutes } from "./rollout/rollout_routes.ts";
 import { authorityRoutes } from "./routes/authority_routes.ts";
@@ -109,12 +110,12 @@ export function createClusterApp(control: Control, options: AppOptions): Cluster
     routes: clusterAppRoutes(options.agentVersion, options.metrics),
     // A browser has no certificate of the cluster, and can do nothing without one.
     screen: () => null,
-    admit: async ({ access, method }, { control, principal, headers, peerAddress }) => {
+    admit: async ({ access, method, scope }, { control, principal, headers, peerAddress }) => {
       if (access === "local-root") return;
       if (principal.kind === "node" || principal.kind === "recovering") {
         control.heard(principal.id, headers, peerAddress);
       }
-      if (hasAccess(access, principal, method)) return;
+      if (hasAccess(access, principal, method)) return assertInScope({ control, principal }, scope);
       // A node that is told that it is no member takes its networks down. Only the leader can be sure
       // of that: a manager that is behind, or was deposed, may not know the node yet.
       const { state } = await control.leader().read();

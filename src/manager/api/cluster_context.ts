@@ -8,6 +8,7 @@ import {
 } from "../../base/mod.ts";
 import type {
   Command,
+  Endpoint,
   Network,
   Node,
   NodeHeaders,
@@ -25,9 +26,10 @@ import {
   type RouteScope,
   type RouteSpec,
 } from "../../protocol/http/mod.ts";
-import { Header, knowEachOther, Level, spokeOf } from "../../protocol/mod.ts";
+import { Header, isWithinLimits, knowEachOther, Level, spokeOf } from "../../protocol/mod.ts";
 import { isAllowed } from "../state/mod.ts";
 import type { Control, View } from "./control.ts";
+import { limitsOf } from "./limited_operators.ts";
 
 /** What the cluster's routes need, and the caller. */
 export interface ClusterContext {
@@ -215,6 +217,13 @@ export class Found {
   network(text: string, place: Place): { readonly id: Id; readonly object: Network | undefined } {
     const { state } = this.view;
     const found = isId(text) ? state.networks.get(text) : state.networkByName(text);
+    const limits = limitsOf(this.#call.context);
+    if (limits !== undefined && !isWithinLimits(limits, found?.name ?? text)) {
+      const detail = `There is no such network. This operator is limited to ${
+        limits.networks.join(", ")
+      }`;
+      return { id: this.#lacking(new ApiProblem("not-found", detail, place)), object: undefined };
+    }
     const asking = this.#asking();
     if (asking?.isSpoke !== true) {
       return { id: found?.id ?? this.#absent("network", text, place), object: found };
@@ -241,9 +250,23 @@ export class Found {
     return { id: object?.id ?? this.#absent("node", text, place), object };
   }
 
+  /** The id of the endpoint in the path, and the endpoint if there is one. */
+  endpoint(text: string): { readonly id: Id; readonly object: Endpoint | undefined } {
+    const { endpoints, networks } = this.view.state;
+    const [object, limits] = [endpoints.get(text), limitsOf(this.#call.context)];
+    if (object && isWithinLimits(limits, networks.get(object.networkId)?.name ?? "")) {
+      return { id: text, object };
+    }
+    const place = { in: "path", field: "endpoint" } as const;
+    const problem = limits === undefined
+      ? notFound("endpoint", text, place)
+      : new ApiProblem("not-found", "There is no such endpoint on this operator's networks", place);
+    return { id: this.#lacking(problem), object: undefined };
+  }
+
   /** Looks up an object that has no name, only an id. */
   byId<Item>(
-    what: "endpoint" | "token" | "operator",
+    what: "token" | "operator",
     objects: ReadonlyMap<Id, Item>,
     text: string,
   ): { readonly id: Id; readonly object: Item | undefined } {
@@ -257,9 +280,12 @@ export class Found {
     return principal.kind === "node" ? this.view.state.nodes.get(principal.id) : undefined;
   }
 
-  /** @throws {ApiProblem} 404, unless this request may be a retry */
   #absent(what: string, text: string, place: Place, hint = ""): Id {
-    const problem = notFound(what, text, place, hint);
+    return this.#lacking(notFound(what, text, place, hint));
+  }
+
+  /** @throws {ApiProblem} this problem, unless the request may be a retry */
+  #lacking(problem: ApiProblem): Id {
     if (this.#call.mark.by === null) throw problem;
     this.#missing ??= problem;
     return this.#call.context.control.newId();

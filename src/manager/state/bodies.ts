@@ -6,6 +6,7 @@ import { deviceBodies } from "./devices/checks.ts";
 import { optionChangeChecks, optionChecks } from "./networks/options.ts";
 import { avoid, subnet } from "./networks/subnet.ts";
 import { lastContact } from "./nodes/contacts.ts";
+import { operatorLimits } from "./operator_limits/checks.ts";
 import { namedRecord, newRecord } from "./records/checks.ts";
 import { rolloutBodies } from "./rollout/checks.ts";
 import { kubernetesRanges, newRoute, routePrefix } from "./routes/checks.ts";
@@ -208,7 +209,7 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
     role: operatorRole,
     secretHash: sha256Text,
     lifetimeMs: integer(...DURATIONS_MS.lifetime),
-  }, {}),
+  }, { limits: operatorLimits }),
   "operator.login": object({ id, spkiHash: sha256Text }, {}),
   "operator.extend": object({ id }, { lifetimeMs: integer(...DURATIONS_MS.lifetime) }),
   "operator.delete": identified,

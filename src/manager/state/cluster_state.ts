@@ -3,6 +3,7 @@ import type {
   Authority,
   Autolock,
   ClusterEvent,
+  Command,
   CommandBodies,
   CommandEntry,
   CommandKind,
@@ -16,7 +17,9 @@ import type {
   NetworkService,
   Node,
   Operator,
+  OperatorLimits,
   Outcome,
+  Rejection,
   RequestRecord,
   RootHistory,
   Rule,
@@ -33,6 +36,7 @@ import type { NetworkDevices } from "./devices/device_table.ts";
 import { type EnablePlan, planGateway } from "./devices/gateways.ts";
 import { deviceHostOf, tunnelHostsOf } from "./devices/placement.ts";
 import { resolvedRules } from "./devices/selectors.ts";
+import type { EventSelection } from "./events/event_list.ts";
 import { addressShortageOf, type AddressUsage } from "./networks/address_usage.ts";
 import { mergedSubnets } from "./networks/free_subnets.ts";
 import { type SwitchoverHosts, switchoverHostsOf } from "./networks/switchover.ts";
@@ -59,7 +63,7 @@ import { partsOfSite, type SiteParts } from "./sites/sites.ts";
 import { planPut } from "./spec/put.ts";
 import { type TaggedPart, tagOf } from "./spec/tags.ts";
 import { ipv4Number, Tables } from "./tables.ts";
-import { tryCommand } from "./trial.ts";
+import { refusalByLimits, tryCommand } from "./trial.ts";
 
 const notKept = view<Endpoint, Endpoint>({ show: (one) => isNotKept(one) ? [one] : [] });
 
@@ -305,9 +309,24 @@ export class ClusterState {
     return this.#tables.operators;
   }
 
-  /** The newest 1,000 events, oldest first. */
-  events(): readonly ClusterEvent[] {
-    return this.#tables.events.all();
+  /** The networks of a limited operator, in no particular order. */
+  networksWithin(limits: OperatorLimits): readonly Network[] {
+    return this.#tables.networksByPattern.of(limits);
+  }
+
+  /** Why an operator with these limits may not run a command now; null if it may. */
+  refusalByLimits(limits: OperatorLimits, command: Command): Rejection | null {
+    return refusalByLimits(this.#tables, limits, command);
+  }
+
+  /** The events that the cluster keeps, oldest first. */
+  events(selection: EventSelection = {}): readonly ClusterEvent[] {
+    return this.#tables.events.select(selection);
+  }
+
+  /** The revision of the newest event that was dropped, or 0. With an ID, only that limited operator's events count. */
+  eventsCompleteAfter(operatorId?: Id): number {
+    return this.#tables.events.completeAfter(operatorId);
   }
 
   /** Slots and indexes of removed networks and nodes, while a member may still have SAs of them. */

@@ -89,9 +89,10 @@ export class AnsweredRequests {
       );
     }
     if (this.#quotas[from === null ? "keyed" : "generated"].isExhausted(principal, level)) {
+      const caller = NODE.test(principal) ? "worker" : "operator";
       return refuse(
         "too-many-requests",
-        "This worker has sent too many requests recently. Try again later",
+        `This ${caller} has sent too many requests recently. Try again later`,
       );
     }
     return { kind: "new" };

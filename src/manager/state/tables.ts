@@ -46,6 +46,7 @@ import { RoundRobin } from "./networks/round_robin.ts";
 import { FormerAddresses } from "./nodes/former_addresses.ts";
 import { addressesInSubnets, addressesOf, hostPrefixes } from "./nodes/host_routes.ts";
 import { SiteIndex } from "./nodes/site_index.ts";
+import { PatternIndex } from "./operator_limits/pattern_index.ts";
 import type { HubsPart, ListsOfNetwork } from "./projection/network_parts.ts";
 import type { KnownHolders } from "./projection/project_keys.ts";
 import type { MemberLists, TransitPiece } from "./projection/project_sites.ts";
@@ -167,7 +168,7 @@ export class Tables {
   readonly lastContacts: Map<Id, LastContact> = new Map();
   readonly rollouts: RolloutTable = new RolloutTable();
   readonly operators: Map<Id, Operator> = new Map();
-  readonly events: EventList = new EventList();
+  readonly events: EventList = new EventList(this);
   readonly former: FormerAddresses = new FormerAddresses((one) => this.#freeAddress(one));
   readonly revoked: RevokedPlaces = new RevokedPlaces((one) => this.#freeAddress(one));
   readonly abandoned: AbandonedAddresses = new AbandonedAddresses((one) => this.#freeAddress(one));
@@ -179,6 +180,7 @@ export class Tables {
   /** Control and VTEP addresses of members, and how often each is used. */
   readonly memberAddresses: Map<string, number> = new Map();
   readonly networkByName: Map<string, Network> = new Map();
+  readonly networksByPattern: PatternIndex = new PatternIndex(this.networks);
   readonly tokenBySecret: Map<string, Token> = new Map();
   /** Subnets, pod ranges, device ranges and the routes outside those, each held by its network. */
   readonly subnets: PrefixIndex = new PrefixIndex();
@@ -347,6 +349,7 @@ export class Tables {
     if (this.networks.has(network.id)) this.networkIndex(network.id).projected = null;
     else {
       const prefix = toIpv4Prefix(Cidr.parse(network.subnet));
+      this.networksByPattern.add(network);
       this.#networkIndex.set(network.id, {
         prefixes: [prefix],
         endpoints: new EndpointSet(),
@@ -436,6 +439,7 @@ export class Tables {
     this.projectedSubnets.clear();
     this.networks.delete(network.id);
     this.networkByName.delete(network.name);
+    this.networksByPattern.delete(network);
     this.switchovers.delete(network.id);
     this.mtuReductions.delete(network.id);
     this.#networkIndex.delete(network.id);

@@ -1,6 +1,14 @@
-import type { CommandBodies, CommandKind, Outcome } from "../../model/mod.ts";
+import type {
+  Command,
+  CommandBodies,
+  CommandKind,
+  OperatorLimits,
+  Outcome,
+  Rejection,
+} from "../../model/mod.ts";
 import { checkBody } from "./bodies.ts";
 import { featureAbove, refusalOfFeature } from "./levels.ts";
+import { requireWithinLimits } from "./operator_limits/commands.ts";
 import { type CommandValues, jsonOf } from "./outcome.ts";
 import { Rejected } from "./rejected.ts";
 import type { Tables } from "./tables.ts";
@@ -21,5 +29,20 @@ export function tryCommand<Kind extends CommandKind>(
   } catch (error) {
     if (!(error instanceof Rejected)) throw error;
     return { ok: false, rejection: error.rejection };
+  }
+}
+
+/** Why an operator with these limits may not run a command now; null if it may. Changes nothing. */
+export function refusalByLimits(
+  tables: Tables,
+  limits: OperatorLimits,
+  { kind, body }: Command,
+): Rejection | null {
+  try {
+    requireWithinLimits(tables, limits, { kind, body: checkBody(kind, body) });
+    return null;
+  } catch (error) {
+    if (!(error instanceof Rejected)) throw error;
+    return error.rejection;
   }
 }

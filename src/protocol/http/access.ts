@@ -27,10 +27,10 @@ export const ACCESS = {
     audience: "everyone",
   },
   member: { callers: ["worker", "manager", "operator"], audience: "members and operators" },
-  /** For calls that nodes make to several managers, to find out which one to trust. */
-  known: {
-    callers: ["worker", "manager", "operator", "recovering"],
-    audience: "members and operators, even with a certificate that is no longer accepted",
+  /** For finding the leader. Nodes ask several managers, and a load balancer asks without a certificate. */
+  discovery: {
+    callers: ["anonymous", "worker", "manager", "operator", "recovering"],
+    audience: "everyone, even with a certificate that is no longer accepted",
   },
   operator: { callers: ["manager", "operator"], audience: "managers and operators" },
   /**

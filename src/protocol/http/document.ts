@@ -130,9 +130,10 @@ function operationOf(route: Described, requests: Schemas, answers: Schemas): Jso
     summary: route.summary,
     description: route.access === "local-root"
       ? "Available to root on the host's own socket."
-      : `For ${ACCESS[route.access].audience}.`,
+      : `For ${ACCESS[route.access].audience}.` +
+        (route.scope === "networks" ? " A limited operator sees only its own networks." : ""),
     ...(route.access === "local-root" && { servers: [SOCKET], security: [] }),
-    ...(route.access === "anyone" && { security: [] }),
+    ...(isAnonymous(route) && { security: [] }),
     parameters: parametersOf(route),
     ...(hasBody
       ? {
@@ -220,9 +221,7 @@ function responsesOf(route: Described, schemas: Schemas): JsonObject {
   const codes = new Set([
     ...route.problems,
     ...COMMON_PROBLEMS,
-    ...(route.access === "local-root" || route.access === "anyone"
-      ? []
-      : ["not-authenticated"] as const),
+    ...(route.access === "local-root" || isAnonymous(route) ? [] : ["not-authenticated"] as const),
     ...(route.body === nothing ? [] : BODY_PROBLEMS),
     ...(hasNamedRequests(route) ? WRITE_PROBLEMS : []),
     ...(route.method === "GET" && route.query === noQuery ? [] : ["invalid-parameter"] as const),
@@ -291,4 +290,8 @@ function convert(
     }
     return object;
   });
+}
+
+function isAnonymous({ access }: Described): boolean {
+  return access === "anyone" || access === "discovery";
 }

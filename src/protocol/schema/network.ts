@@ -17,6 +17,7 @@ import {
   labelsPatch,
   name,
   networkName,
+  pageFields,
   timestamp,
   wholeNumber,
 } from "./parts.ts";
@@ -254,6 +255,15 @@ export const networkFields = {
 
 export const networkRequest = named("NetworkRequest", shape(networkFields));
 export type NetworkRequest = z.output<typeof networkRequest>;
+
+export const networksQuery = shape({
+  ...pageFields,
+  label: [
+    z.string().regex(/^[^=].{0,512}$/s, { error: "Specify a label as KEY or KEY=VALUE" })
+      .optional(),
+    "List only networks that have this label: `KEY=VALUE`, or `KEY` for any value.",
+  ],
+});
 
 const allowedNodesPatch = z.union([
   z.literal("any"),

@@ -1,16 +1,66 @@
 import * as z from "zod";
 import type { LoginReply, LoginRequest } from "../../model/mod.ts";
+import {
+  DEFAULT_OPERATOR_QUOTAS,
+  MAX_NETWORK_PATTERNS,
+  MAX_OPERATOR_QUOTA,
+  NETWORK_PATTERN,
+  NETWORK_PATTERN_RULE,
+} from "../mod.ts";
 import { managerRecords } from "./node.ts";
-import { bytesText, common, duration, id, name, timestamp } from "./parts.ts";
+import { bytesText, common, duration, id, labels, listOf, name, timestamp } from "./parts.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
 const role = z.enum(["viewer", "operator"]);
+
+const networks = listOf(
+  z.string().regex(NETWORK_PATTERN, { error: NETWORK_PATTERN_RULE }),
+  1,
+  MAX_NETWORK_PATTERNS,
+);
+const quota = z.int().min(0).max(MAX_OPERATOR_QUOTA);
+const { maxNetworks, maxRules, maxEndpoints } = DEFAULT_OPERATOR_QUOTAS;
+
+const limitsRequest = shape({
+  networks: [networks, "Network names, or prefixes followed by `*`, such as `pr-*`."],
+  nodeLabels: [
+    labels.default({}),
+    "Labels that a node must have for the operator to use it (default: all nodes outside spokes).",
+  ],
+  maxNetworks: [
+    quota.default(maxNetworks),
+    `Maximum number of its networks (default: ${maxNetworks}).`,
+  ],
+  maxRules: [
+    quota.default(maxRules),
+    `Maximum number of rules on all of its networks (default: ${maxRules}).`,
+  ],
+  maxEndpoints: [
+    quota.default(maxEndpoints),
+    `Maximum number of endpoints and services on all of its networks (default: ${maxEndpoints}).`,
+  ],
+});
+
+const limits = named(
+  "OperatorLimits",
+  modelShape("OperatorLimits", {
+    networks,
+    nodeLabels: labels,
+    maxNetworks: quota,
+    maxRules: quota,
+    maxEndpoints: quota,
+  }),
+);
 
 export const operatorRequest = named(
   "OperatorRequest",
   shape({
     name: [name, "Unique among operators."],
     role: [role.optional(), "The operator's access level (default: `viewer`)."],
+    limits: [
+      limitsRequest.optional(),
+      "Confines the operator to some networks (default: the role applies to the whole cluster).",
+    ],
     lifetimeMs: [
       duration("lifetime").optional(),
       "Time until access expires, from 1 second to 10 years (default: 90 days).",
@@ -34,6 +84,7 @@ const fields = {
   id,
   name,
   role,
+  limits: limits.optional(),
   state: [
     z.enum(["invited", "active", "expired"]),
     "`invited` means that the operator has not logged in yet. " +
@@ -91,3 +142,9 @@ export const loginReply: z.ZodType<LoginReply> = modelShape("LoginReply", {
   roots: z.array(bytesText(16384)),
   managers: managerRecords,
 });
+
+export const nodeName = named(
+  "NodeName",
+  shape({ id: common.id, hostname: [z.string(), "The node's hostname."] }),
+);
+export type NodeName = z.output<typeof nodeName>;

@@ -1,5 +1,5 @@
 /** The rows of the lifecycle test: the restrictions that the cluster stores, and the command kinds that store none. */
-import { type Id, walk } from "../../../base/mod.ts";
+import { type Id, isSameJson, walk } from "../../../base/mod.ts";
 import { principalOf } from "../../../manager/access/standing.ts";
 import { refusalOfToken } from "../../../manager/state/mod.ts";
 import type { CommandKind } from "../../../model/mod.ts";
@@ -59,8 +59,12 @@ function isRefused({ state, cluster }: World, { secretHash }): boolean {
   return token === undefined || refusalOfToken(token, now, state.rootHistory) !== null;
 }
 
+function newOperator(world: World) {
+  return { id: world.newId(), role: "operator", spkiHash: someHash() };
+}
+
 async function addOperator(world: World, name: string, lifetimeMs: number) {
-  const identity = { id: world.newId(), role: "operator", spkiHash: someHash() };
+  const identity = newOperator(world);
   const { id, role, spkiHash } = identity;
   await world.write("operator.create", { id, name, role, secretHash: someHash(), lifetimeMs });
   await world.write("operator.login", { id, spkiHash });
@@ -354,6 +358,30 @@ export const RESTRICTIONS: Readonly<Record<string, LifecycleRow>> = {
       };
     },
   },
+  "an operator's limits": {
+    kinds: ["operator.create", "operator.login", "operator.extend"],
+    prepare(world) {
+      const identity = newOperator(world);
+      const { id, role, spkiHash } = identity;
+      const quotas = { maxNetworks: 1, maxRules: 2, maxEndpoints: 3 };
+      const limits = { networks: ["pr-*"], nodeLabels: { pool: "ci" }, ...quotas };
+      const body = { id, name: "ci", role, limits, secretHash: someHash(), lifetimeMs: 3_600_000 };
+      let isAdded = false;
+      return {
+        async impose() {
+          await world.write("operator.create", body);
+          await world.write("operator.login", { id, spkiHash });
+          await world.write("operator.extend", { id, lifetimeMs: 7_200_000 });
+          isAdded = true;
+        },
+        // A restore removes the operator, which gives it no access either.
+        holds: () =>
+          isAdded && (!isKnown(world, identity) ||
+            (principalOf(world.state, { identity }).isLimited === true &&
+              isSameJson(world.state.operators.get(id).limits, limits))),
+      };
+    },
+  },
   "an expired operator": {
     kinds: [],
     async prepare(world) {
@@ -464,9 +492,6 @@ export const EXEMPTIONS: Readonly<Record<string, readonly CommandKind[]>> = {
     "cluster.create",
     "token.create",
     "token.extend",
-    "operator.create",
-    "operator.extend",
-    "operator.login",
     "network.create",
     "site.create",
     "service.set",

@@ -193,7 +193,7 @@ const CASES: readonly Case[] = [
     answers: { "POST /v1/networks": SHOP },
     sends: [{
       line: "POST /v1/networks",
-      body: { name: "shop", labels: {}, allowedNodes: "any", internal: false, encrypted: false },
+      body: { name: "shop", labels: {}, internal: false, encrypted: false },
     }],
     json: SHOP,
     text: /^Network +shop\n.*Subnet +10\.64\.0\.0\/24\n/s,
@@ -227,7 +227,6 @@ const CASES: readonly Case[] = [
         labels: {},
         internal: false,
         encrypted: false,
-        allowedNodes: "any",
         unguardedNodes: [HOST2.id],
       },
     }],

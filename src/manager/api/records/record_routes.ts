@@ -12,6 +12,7 @@ import {
 import { takingBack } from "../../../protocol/schema/write_back.ts";
 import { valueOf } from "../../state/mod.ts";
 import { type ClusterContext, clusterRoute, Found, submit } from "../cluster_context.ts";
+import { visibleNetworks } from "../limited_operators.ts";
 import { pageOf, type PageQuery } from "../page.ts";
 import { withSpokesInFull } from "./record_targets.ts";
 import { warningsOfChange } from "./record_warnings.ts";
@@ -81,8 +82,8 @@ const listAllRecords = clusterRoute({
   summary: "List the DNS records of all networks",
   problems: [],
   handle: async ({ context, query }) => {
-    const { state } = await context.control.leader().read();
-    return { body: pageOfRecords([...state.networks.values()], query) };
+    await context.control.leader().read();
+    return { body: pageOfRecords([...visibleNetworks(context)], query) };
   },
 });
 

@@ -154,7 +154,7 @@ const getReadiness = clusterRoute({
   operationId: "getReadiness",
   summary:
     "Check that this manager is the leader and can read the state; other managers return 421",
-  access: "known",
+  access: "discovery",
   scope: "open",
   status: 200,
   problems: [],

@@ -38,6 +38,7 @@ import {
   submit,
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
+import { limitsOf } from "../limited_operators.ts";
 import { pageOf } from "../page.ts";
 import { askedBy } from "../written_back.ts";
 import { findSilentNodes, rethrowWithRemedy } from "./name_takeover.ts";
@@ -153,10 +154,7 @@ const listEndpoints = clusterRoute({
     const view = await call.context.control.leader().read();
     const found = new Found(view, call);
     const { id } = found.must(found.network(call.param, NETWORK_IN_PATH).object);
-    const listed = call.query.kept === "true"
-      ? view.state.keptPlacesOf(id)
-      : walk(view.state.endpointsOf(id));
-    return { body: pageOf(listed, call.query, viewOfIn(view)) };
+    return { body: pageOf(listedOn(view.state, id, call.query), call.query, viewOfIn(view)) };
   },
 });
 
@@ -174,8 +172,11 @@ const listAllEndpoints = clusterRoute({
   reply: pageSchema(endpointView),
   handle: async ({ context, query }) => {
     const view = await context.control.leader().read();
-    const listed = view.state.endpoints.values()
-      .filter(({ kept }) => (kept !== undefined) === (query.kept === "true"));
+    const [{ state }, limits] = [view, limitsOf(context)];
+    const listed = limits === undefined
+      ? state.endpoints.values()
+        .filter(({ kept }) => (kept !== undefined) === (query.kept === "true"))
+      : state.networksWithin(limits).flatMap(({ id }) => listedOn(state, id, query));
     return { body: pageOf(listed, query, viewOfIn(view)) };
   },
 });
@@ -194,10 +195,9 @@ const getEndpoint = clusterRoute({
   reply: endpointView,
   handle: async (call): Promise<Answer<EndpointView>> => {
     const view = await call.context.control.leader().read();
-    const endpoint = view.state.endpoints.get(call.param);
-    if (endpoint === undefined || endpoint.kept !== undefined) {
-      throw notFound("endpoint", call.param, ENDPOINT_IN_PATH);
-    }
+    const found = new Found(view, call);
+    const endpoint = found.must(found.endpoint(call.param).object);
+    if (endpoint.kept !== undefined) throw notFound("endpoint", call.param, ENDPOINT_IN_PATH);
     return { body: viewOfIn(view)(endpoint), revision: endpoint.revision };
   },
 });
@@ -227,7 +227,7 @@ const renameEndpoint = clusterRoute({
   handle: (call) =>
     patching(call, async (found) => {
       const { view } = found;
-      const { id, object } = found.byId("endpoint", view.state.endpoints, call.param);
+      const { id, object } = found.endpoint(call.param);
       if (object !== undefined) {
         assertOwn(call.context.principal, object.nodeId, "rename an endpoint");
       }
@@ -275,7 +275,7 @@ const deleteEndpoint = clusterRoute({
   handle: async (call) => {
     const view = await call.context.control.leader().read();
     const found = new Found(view, call);
-    const { id, object } = found.byId("endpoint", view.state.endpoints, call.param);
+    const { id, object } = found.endpoint(call.param);
     if (object !== undefined) {
       assertOwn(call.context.principal, object.nodeId, "delete an endpoint");
     }
@@ -322,6 +322,14 @@ export const endpointRoutes: readonly Route<ClusterContext>[] = [
   renameEndpoint,
   deleteEndpoint,
 ];
+
+function listedOn(
+  state: View["state"],
+  networkId: Id,
+  { kept }: { readonly kept?: string | undefined },
+): readonly Endpoint[] {
+  return kept === "true" ? state.keptPlacesOf(networkId) : walk(state.endpointsOf(networkId));
+}
 
 function newEndpoint(
   { call, found, asked, networkId, field }: {

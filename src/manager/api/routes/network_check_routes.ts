@@ -12,6 +12,7 @@ import {
 import { trace, traceRequest } from "../../../protocol/schema/trace.ts";
 import { type ClusterContext, clusterRoute, Found } from "../cluster_context.ts";
 import { deviceFinder } from "../devices/device_routes.ts";
+import { visibleNetworks } from "../limited_operators.ts";
 import { pageOf } from "../page.ts";
 
 const IN_PATH = { in: "path", field: "network" } as const;
@@ -81,7 +82,7 @@ const listChecks = clusterRoute({
   reply: pageSchema(checkDigest),
   handle: async ({ context, query }) => {
     const view = await context.control.leader().read();
-    const checked = [...view.state.networks.keys()].flatMap((id) => {
+    const checked = [...visibleNetworks(context)].flatMap(({ id }) => {
       const check = view.check(id);
       return check === null ? [] : { id, check };
     });

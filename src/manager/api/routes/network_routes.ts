@@ -10,6 +10,7 @@ import {
 import {
   connectionLimitsOf,
   formatSkipWarning,
+  hasLabel,
   isEncryptedNetwork,
   joinableOf,
   Level,
@@ -20,6 +21,7 @@ import {
   joinableNetwork,
   networkPatch,
   networkRequest,
+  networksQuery,
   networkView,
   switchoverPreview,
 } from "../../../protocol/schema/network.ts";
@@ -46,6 +48,7 @@ import {
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
 import { DeviceViews } from "../devices/views.ts";
+import { assertWithinLimits, defaultNodesOf, visibleNetworks } from "../limited_operators.ts";
 import { pageOf } from "../page.ts";
 import { hostsBelow } from "../older_hosts.ts";
 import {
@@ -76,6 +79,7 @@ const createNetwork = clusterRoute({
   status: 201,
   problems: [
     "name-taken",
+    "quota-exceeded",
     "subnet-taken",
     "subnet-in-use-on-host",
     "pool-exhausted",
@@ -99,7 +103,7 @@ const createNetwork = clusterRoute({
       ...(subnet === undefined ? {} : { subnet }),
       labels: labels ?? {},
       ...(mtuBytes === null ? {} : { mtuBytes }),
-      allowedNodes: allowedNodesOf(allowedNodes),
+      allowedNodes: allowedNodesOf(allowedNodes ?? defaultNodesOf(call.context)),
       ...(unguardedNodes === undefined ? {} : { unguardedNodes }),
       internal: internal ?? false,
       ...kubernetesOf(call.body),
@@ -110,6 +114,7 @@ const createNetwork = clusterRoute({
       rotationIntervalMs: call.body.rotationIntervalMs ??
         intervalIn(call.body).rotationIntervalMs ?? undefined,
     });
+    assertWithinLimits(call, { kind: "network.create", body });
     await requireUnused(call, {
       command: { kind: "network.create", body },
       prefixes: closingOf(body, state.settings.addressPool),
@@ -143,11 +148,13 @@ const listNetworks = clusterRoute({
   status: 200,
   problems: [],
   body: nothing,
-  query: pageQuery,
+  query: networksQuery,
   reply: pageSchema(networkView),
   handle: async ({ context, query }) => {
     const view = await context.control.leader().read();
-    return { body: pageOf(view.state.networks.values(), query, (one) => presentViewOf(one, view)) };
+    const listed = Iterator.from(visibleNetworks(context))
+      .filter(({ labels }) => query.label === undefined || hasLabel(labels, query.label));
+    return { body: pageOf(listed, query, (one) => presentViewOf(one, view)) };
   },
 });
 
@@ -283,6 +290,7 @@ const updateNetwork = clusterRoute({
         ...mergeNetworkUpdate(object ?? { labels: {}, allowedNodes: "any" }, update),
         ...found.revisionFor(object),
       };
+      assertWithinLimits(call, { kind: "network.update", body: asked });
       await requireUnused(call, {
         command: { kind: "network.update", body: asked },
         prefixes: closingOfGrowth(view.state, object, patch.addedSubnets),

@@ -6,6 +6,7 @@ import type { OperatorView } from "../../../protocol/schema/mod.ts";
 import {
   loginReply,
   loginRequest,
+  nodeName,
   operatorCreated,
   operatorExtension,
   operatorRequest,
@@ -17,7 +18,7 @@ import {
   pageOf as pageSchema,
   pageQuery,
 } from "../../../protocol/schema/parts.ts";
-import { operatorRemainingMs, valueOf } from "../../state/mod.ts";
+import { isAllowed, operatorRemainingMs, valueOf } from "../../state/mod.ts";
 import {
   type ClusterContext,
   clusterRoute,
@@ -27,6 +28,7 @@ import {
   submit,
 } from "../cluster_context.ts";
 import { lifetimeView } from "../lifetime_view.ts";
+import { defaultNodesOf, limitsOf } from "../limited_operators.ts";
 import { pageOf } from "../page.ts";
 
 const createOperator = clusterRoute({
@@ -37,14 +39,15 @@ const createOperator = clusterRoute({
   access: "manager",
   scope: "cluster",
   status: 201,
-  problems: ["name-taken", "in-use", "token-already-shown"],
+  problems: ["name-taken", "in-use", "token-already-shown", "upgrade-needed"],
   body: operatorRequest,
   query: noQuery,
   reply: operatorCreated,
   handle: async (call) => {
     const { control } = call.context;
     const { name, role = "viewer", lifetimeMs = DEFAULT_LIFETIMES_MS.operator } = call.body;
-    const wanted = { id: control.newId(), name, role, lifetimeMs };
+    const { limits } = call.body;
+    const wanted = { id: control.newId(), name, role, lifetimeMs, ...(limits && { limits }) };
     const { outcome, text } = await control.leader().operators.create(originOf(call), wanted);
     const operator = valueOf("operator.create", doneOf(outcome));
     if (text === null) {
@@ -163,13 +166,34 @@ const login = clusterRoute({
   }),
 });
 
-/** `/v1/operators` and `/v1/login`. */
+const listNodeNames = clusterRoute({
+  method: "GET",
+  path: "/v1/node-names",
+  operationId: "listNodeNames",
+  summary: "List the hostnames of the nodes that the caller can use, ordered by ID",
+  access: "operator",
+  scope: "networks",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: pageQuery,
+  reply: pageSchema(nodeName),
+  handle: async ({ context, query }) => {
+    const { state } = await context.control.leader().read();
+    const granted = limitsOf(context) && defaultNodesOf(context);
+    const nodes = state.nodes.values().filter((node) => !granted || isAllowed(granted, node));
+    return { body: pageOf(nodes, query, ({ id, facts }) => ({ id, hostname: facts.hostname })) };
+  },
+});
+
+/** `/v1/operators`, `/v1/login` and `/v1/node-names`. */
 export const operatorRoutes: readonly Route<ClusterContext>[] = [
   createOperator,
   listOperators,
   extendOperator,
   deleteOperator,
   login,
+  listNodeNames,
 ];
 
 function idIn(found: Found, nameOrId: string): Id {
@@ -179,13 +203,14 @@ function idIn(found: Found, nameOrId: string): Id {
 }
 
 function viewOf(operator: Operator, now: Moment): OperatorView {
-  const { id, name, role, spkiHash, revision } = operator;
+  const { id, name, role, limits, spkiHash, revision } = operator;
   const hasExpired = operatorRemainingMs(operator, now) <= 0;
   const living = spkiHash === null ? "invited" : "active";
   return {
     id,
     name,
     role,
+    ...(limits && { limits }),
     state: hasExpired ? "expired" : living,
     ...(hasExpired && spkiHash === null && { neverLoggedIn: true }),
     ...lifetimeView(operator, now),

@@ -22,6 +22,7 @@ import {
   submit,
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
+import { visibleItems } from "../limited_operators.ts";
 import { pageOf, type PageQuery } from "../page.ts";
 import { newSourcesOf, requireOwnSources } from "../sources/source_addresses.ts";
 import { closedByRoute, knowsRoute, requireUnused } from "./closing.ts";
@@ -143,7 +144,8 @@ const listAllRoutes = clusterRoute({
   reply: routePage,
   handle: async ({ context, query }) => {
     const view = await context.control.leader().read();
-    return { body: pageOfRoutes(view, view.state.routes(), query) };
+    const routes = visibleItems(context, (id) => view.state.routes(id));
+    return { body: pageOfRoutes(view, routes, query) };
   },
 });
 

@@ -23,6 +23,7 @@ import {
   Found,
   submit,
 } from "../cluster_context.ts";
+import { assertWithinLimits } from "../limited_operators.ts";
 import { GivenNames } from "./given_names.ts";
 import { viewOfCounts } from "./refused_connections.ts";
 import { RuleSubjects } from "./rule_subjects.ts";
@@ -36,7 +37,7 @@ const CHANGE = {
   status: 200,
   bodyLimitBytes: MAX_RULES_BODY_BYTES,
   conditional: "if-match",
-  problems: ["not-found", "revision-mismatch", "rules-exhausted"],
+  problems: ["not-found", "revision-mismatch", "rules-exhausted", "quota-exceeded"],
   query: ruleChangeQuery,
   reply: ruleChangeView,
 } as const;
@@ -178,6 +179,7 @@ async function change(
   };
   const fieldOf: FieldNames = (field) =>
     field === "/networkId" ? null : field.replace(/^\/add/, list).replace(/\/trusted.*/, "/nodes");
+  assertWithinLimits(call, { kind: "rules.change", body }, fieldOf);
   const done = call.query.dryRun === "true"
     ? doneOf(view.state.tryRuleChange(body), { found, fieldOf })
     : await submit(call, { kind: "rules.change", body }, { found, fieldOf });

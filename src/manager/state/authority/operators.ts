@@ -110,10 +110,12 @@ export const extendOperator: Decide<"operator.extend"> = (tables, { id, lifetime
 };
 
 export const deleteOperator: Decide<"operator.delete"> = (tables, { id, ifRevision }) => {
-  requireRevision(findOperator(tables, id).revision, ifRevision);
+  const { revision, limits } = findOperator(tables, id);
+  requireRevision(revision, ifRevision);
   return {
     commit: () => {
       tables.operators.delete(id);
+      if (limits !== undefined) tables.networksByPattern.forget(limits);
       for (const token of tables.tokens.values()) {
         if (token.operatorId === id) tables.deleteToken(token);
       }

@@ -1,6 +1,7 @@
 import { encodeUtf8, isId } from "../../../base/mod.ts";
 import type {
   Actor,
+  ClusterEvent,
   CommandBodies,
   CommandEntry,
   CommandKind,
@@ -39,7 +40,7 @@ export function beginEvent<Kind extends CommandKind>(
     const changes = fitting(all);
     // A host that founds or joins a cluster is in the state only now.
     const actor = caller ?? actorOf(tables, principal === "anonymous" ? shown.id : callerId, user);
-    tables.events.add({
+    const event: ClusterEvent = {
       revision: tables.revision,
       atMs: tables.timeMs,
       actor: actor ?? unknownActor(principal, callerId),
@@ -49,7 +50,9 @@ export function beginEvent<Kind extends CommandKind>(
       omittedChanges: all.length - changes.length,
       routine: rule.routine === "always" || shown.isRoutine === true ||
         (rule.routine === "by-leader" && principal === "leader"),
-    });
+    };
+    if (tables.operators.get(callerId)?.limits === undefined) tables.events.add(event);
+    else tables.events.addOfOperator(event);
   };
 }
 

@@ -1,8 +1,11 @@
+import { LIMITED_PREFIX } from "../../../base/mod.ts";
 import type { RequestRecord } from "../../../model/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
 
 /** Maximum size of one worker's records, in characters of JSON: about 7,000 new endpoints. */
 const MAX_WORKER_SIZE = 4_000_000;
+/** The same for a limited operator: enough for all of its idempotency keys, unless its responses are unusually large. */
+const MAX_LIMITED_OPERATOR_SIZE = 16_000_000;
 /** The length that is charged for any rejection's message. */
 const NOMINAL_MESSAGE_LENGTH = 256;
 
@@ -14,7 +17,7 @@ interface Usage {
 }
 
 /**
- * Limits the size of the responses that the state remembers for each worker.
+ * Limits the size of the responses that the state remembers for each worker, and for each limited operator.
  *
  * All managers must reach the limit at the same entry, even if their releases word a rejection differently. So from
  * `Level.unattended` on, every message counts the same. Both totals are kept, so that the level can rise at any entry.
@@ -30,7 +33,8 @@ export class RecordQuota {
   isExhausted(principal: string, level: number): boolean {
     const usage = this.#usage.get(principal);
     if (usage === undefined) return false;
-    return (level >= Level.unattended ? usage.nominal : usage.literal) >= MAX_WORKER_SIZE;
+    const max = principal.startsWith(LIMITED_PREFIX) ? MAX_LIMITED_OPERATOR_SIZE : MAX_WORKER_SIZE;
+    return (level >= Level.unattended ? usage.nominal : usage.literal) >= max;
   }
 
   /** Charges a record to its caller. */
@@ -45,7 +49,7 @@ export class RecordQuota {
 
   #charge(record: RequestRecord, sign: 1 | -1): void {
     const { principal } = record;
-    if (!principal.startsWith("worker:")) return;
+    if (!principal.startsWith("worker:") && !principal.startsWith(LIMITED_PREFIX)) return;
     const before = this.#usage.get(principal) ?? { literal: 0, nominal: 0 };
     const size = usageOf(record);
     const literal = before.literal + sign * size.literal;

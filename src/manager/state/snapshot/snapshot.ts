@@ -12,7 +12,7 @@ import { type ClusterState, type Internals, internalsOf, stateOf } from "../clus
 import { notUnderstood, StateDecodeError } from "../decode_error.ts";
 import { savedDevice, savedGateway } from "../devices/checks.ts";
 import { requireLevel } from "../entry.ts";
-import { event } from "../events/event_list.ts";
+import { event, eventGap } from "../events/event_list.ts";
 import { abandonedAddress } from "../nodes/abandoned_addresses.ts";
 import { revokedPlace } from "../networks/revoked_places.ts";
 import { lastContact } from "../nodes/contacts.ts";
@@ -77,6 +77,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     turns: [...turns.values()],
   }));
   const contacts = [...tables.lastContacts.values()];
+  const events = tables.events.save();
   const snapshot: Head & Omit<Lists, (typeof LATER_LISTS)[number]> = {
     v: tables.level,
     timeMs: tables.timeMs,
@@ -104,7 +105,9 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     formerAddresses: tables.former.all(),
     tokens: [...tables.tokens.values()],
     operators: [...tables.operators.values()],
-    events: tables.events.all(),
+    events: events.common,
+    ...(events.ofOperators.length > 0 && { operatorEvents: events.ofOperators }),
+    ...(events.gaps.length > 0 && { eventGaps: events.gaps }),
     secrets: secretsOf(tables),
     ...(tables.transit !== null && { transit: saveTransit(tables, tables.transit) }),
     waiting: [...tables.keys.waiting],
@@ -211,6 +214,8 @@ const LATER_LISTS = [
   "earlierRuns",
   "withdrawals",
   "keyStatements",
+  "operatorEvents",
+  "eventGaps",
 ] as const;
 
 /** How an item of each list is restored. Lists are ordered by age, oldest first. */
@@ -247,6 +252,8 @@ const LISTS = {
     ({ tables }, one) => tables.operators.set(one.id, newIn(tables.operators, one)),
   ),
   events: list(event, ({ tables }, one) => tables.events.add(one)),
+  operatorEvents: list(event, ({ tables }, one) => tables.events.addOfOperator(one)),
+  eventGaps: list(eventGap, ({ tables }, one) => tables.events.noteGap(one)),
   secrets: list(networkSecrets, ({ tables }, one) => restoreSecrets(tables, one)),
   waiting: list(waitingNumber, ({ tables }, one) => tables.keys.wait(one)),
   generated: list(request, ({ requests }, one) => requests.restore(one, requests.generated)),

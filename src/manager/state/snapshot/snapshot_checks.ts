@@ -16,6 +16,7 @@ import { array, type Check, flag, integer, nullable, object, oneOf, text } from 
 import type { RoundRobinState } from "../networks/round_robin.ts";
 import { optionChecks } from "../networks/options.ts";
 import { subnet } from "../networks/subnet.ts";
+import { operatorLimits } from "../operator_limits/checks.ts";
 import { rejectValue } from "../rejected.ts";
 import { savedRollout } from "../rollout/checks.ts";
 import { kubernetesRanges } from "../routes/checks.ts";
@@ -174,7 +175,7 @@ export const operator: Check<Operator> = object({
   created: moment,
   lifetimeMs: integer(0, ANY),
   revision,
-}, { extended: moment });
+}, { extended: moment, limits: operatorLimits });
 
 /** `apply` has made this answer, so its content is not checked again. */
 const outcome: Check<Outcome> = (value, at) => {

@@ -190,6 +190,17 @@ function* decideRoutes(tables: Tables, networkId: Id, { routes }: NetworkPut): I
   }
 }
 
+/** Whether a specification lists exactly the routes that its network has. */
+export function keepsRoutes(
+  tables: Tables,
+  networkId: Id,
+  routes: NonNullable<NetworkPut["routes"]>,
+): boolean {
+  const stored = tables.routes.ofNetwork(networkId).filter((route) => !isManagedRoute(route));
+  return stored.length === routes.length &&
+    routes.every((route) => isSameRoute(tables.routes.get(route.prefix), { ...route, networkId }));
+}
+
 /** A specification does not say when a standby was added. */
 function isSameRoute(stored: NetworkRoute | undefined, wanted: NetworkRoute | undefined): boolean {
   const standbys = stored?.standbys?.map(({ since: _, ...router }) => router);

@@ -163,6 +163,9 @@ export const GENERATORS = {
     role: pick("viewer", "operator"),
     secretHash: hashOf(fresh),
     lifetimeMs: 3_600_000,
+    ...pick({}, {
+      limits: { networks: ["a*"], nodeLabels: {}, maxNetworks: 2, maxRules: 2, maxEndpoints: 2 },
+    }),
   }],
   "operator.login": ({ pick, fresh }) => [
     ["operator.create"],

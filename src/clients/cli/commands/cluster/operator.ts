@@ -8,12 +8,14 @@ import { note, print } from "../../print.ts";
 import { removeEach } from "../../remove.ts";
 import { formatTable } from "../../table.ts";
 import { noteOperatorDevices } from "../device/device_notes.ts";
+import { describeLimits, limitParameters, limitsFrom } from "./operator_limits.ts";
 
 const add = command("add", {
   brief: "Add an operator and print their login command.",
   examples: [
     "agent operator add alice --role operator",
     "agent operator add prometheus --expires 365d",
+    "agent operator add ci --role operator --networks 'pr-*' --max-networks 200",
   ],
   parameters: {
     ...client,
@@ -29,12 +31,15 @@ const add = command("add", {
       duration,
       `Time until access expires (default: ${formatDurationMs(DEFAULT_LIFETIMES_MS.operator)}).`,
     ),
+    ...limitParameters,
   },
-  run: async (ports, { runDir, format, ...request }) => {
+  run: async (ports, { runDir, format, name, role: asked, lifetimeMs, ...options }) => {
+    const limits = limitsFrom(options);
     const agent = await clusterClient(ports, runDir);
     const address = await agent.managerAddress();
-    const created = await agent.createOperator(request);
-    const { name, role, token, expiresAt } = created;
+    const networks = limits === undefined ? [] : await agent.networks();
+    const created = await agent.createOperator({ name, role: asked, lifetimeMs, limits });
+    const { role, token, expiresAt } = created;
     const loginCommand = `agent login ${address} --token ${token}`;
     print(ports, format, { ...created, loginCommand }, () => `${loginCommand}\n`);
     note(
@@ -42,6 +47,7 @@ const add = command("add", {
       `Run this command on ${name}'s machine within a day; it works only once. ` +
         `The ${role} role expires at ${expiresAt}.`,
     );
+    if (created.limits !== undefined) note(ports, describeLimits(name, created.limits, networks));
     return EXIT_CODES.ok;
   },
 });
@@ -53,12 +59,14 @@ const ls = command("ls", {
   run: async (ports, { runDir, format }) => {
     const agent = await clusterClient(ports, runDir);
     const items = await agent.operators();
-    const rows = items.map(({ name, role, state, expiresAt }) => [name, role, state, expiresAt]);
+    const rows = items.map((
+      { name, role, state, expiresAt, limits },
+    ) => [name, role, state, expiresAt, limits?.networks.join(",") ?? "all"]);
     print(
       ports,
       format,
       { items, next: null },
-      () => formatTable(["NAME", "ROLE", "STATE", "EXPIRES"], rows.sort()),
+      () => formatTable(["NAME", "ROLE", "STATE", "EXPIRES", "NETWORKS"], rows.sort()),
     );
     return EXIT_CODES.ok;
   },

@@ -64,7 +64,7 @@ const ls = command("ls", {
       ? (await agent.keptPlaces()).filter((one) => networks.some(({ id }) => id === one.networkId))
       : await Promise.all(networks.map(({ id }) => agent.endpoints(id)));
     const endpoints = lists.flat();
-    const nodes = format === "json" ? [] : await agent.nodes();
+    const nodes = format === "json" ? [] : await agent.nodeNames();
     const names = namesOf(networks, nodes);
     print(
       ports,

@@ -1,4 +1,4 @@
-import type { EndpointView, NetworkView, NodeView } from "../../../../protocol/schema/mod.ts";
+import type { EndpointView, NetworkView, NodeName } from "../../../../protocol/schema/mod.ts";
 import { formatPort } from "../../published_port.ts";
 
 /** Headings of the columns of {@linkcode endpointRow}. */
@@ -18,7 +18,7 @@ export const ENDPOINT_HEADINGS = [
 export type Names = ReadonlyMap<string, string>;
 
 /** Collects names. */
-export function namesOf(networks: readonly NetworkView[], nodes: readonly NodeView[]): Names {
+export function namesOf(networks: readonly NetworkView[], nodes: readonly NodeName[]): Names {
   return new Map([
     ...networks.map(({ id, name }) => [id, name] as const),
     ...nodes.map(({ id, hostname }) => [id, hostname] as const),

@@ -1,8 +1,9 @@
 import { formatSwitchover } from "../../../../health/mod.ts";
-import { DEFAULT_KUBERNETES_RANGES, labelWarnings } from "../../../../protocol/mod.ts";
+import { DEFAULT_KUBERNETES_RANGES, hasLabel, labelWarnings } from "../../../../protocol/mod.ts";
 import type { AllowedNodesRequest, EndpointView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
+import { noneIfLimited } from "../../api/limited_operator.ts";
 import {
   argument,
   command,
@@ -158,11 +159,19 @@ const create = command("create", {
 
 const ls = command("ls", {
   brief: "List networks.",
-  examples: ["agent network ls", "agent network ls --json"],
-  parameters: client,
-  run: async (ports, { runDir, format }) => {
+  examples: ["agent network ls", "agent network ls --label team=shop --json"],
+  parameters: {
+    ...client,
+    filters: repeatedOption(
+      "--label",
+      text("KEY[=VALUE]"),
+      "List only networks that have this label.",
+    ),
+  },
+  run: async (ports, { runDir, format, filters }) => {
     const agent = await clusterClient(ports, runDir);
-    const networks = await agent.networks();
+    const networks = (await agent.networks())
+      .filter(({ labels }) => filters.every((filter) => hasLabel(labels, filter)));
     print(ports, format, { items: networks, next: null }, () =>
       formatTable(
         ["ID", "NAME", "SUBNET", "VNI", "MTU", "ENCRYPTED", "LABELS"],
@@ -210,8 +219,8 @@ const inspect = command("inspect", {
     const endpoints = await agent.endpoints(network.id);
     const routes = network.routeCount === undefined ? [] : await agent.routes(network.id);
     const records = (network.records ?? []).map((one) => ({ ...one, networkId: network.id }));
-    const nodes = options.format === "json" ? [] : await agent.nodes();
-    const names = namesOf([network], nodes);
+    const nodes = options.format === "json" ? [] : await agent.nodes().catch(noneIfLimited);
+    const names = namesOf([network], nodes ?? await agent.nodeNames());
     const check = options.format === "json" ? null : await newestCheck(agent, network.id);
     print(
       ports,
@@ -219,7 +228,7 @@ const inspect = command("inspect", {
       { ...network, endpoints, ...(routes.length > 0 && { routes }) },
       (columns) =>
         formatNetwork(network, names, columns) +
-        formatWithoutWayOut(network, endpoints, nodes, columns) +
+        formatWithoutWayOut(network, endpoints, nodes ?? [], columns) +
         formatNewestCheck(check, names, columns) + "\n" + formatTable(
           ENDPOINT_HEADINGS,
           endpoints.map((endpoint: EndpointView) => endpointRow(endpoint, names)),
@@ -254,7 +263,8 @@ async function allowed(
   agent: AgentClient,
   names: readonly string[],
   labels: Readonly<Record<string, string>>,
-): Promise<AllowedNodesRequest> {
-  if (names.length === 0 && Object.keys(labels).length === 0) return "any";
+): Promise<AllowedNodesRequest | undefined> {
+  // The default depends on the caller: a limited operator's networks allow only its own hosts.
+  if (names.length === 0 && Object.keys(labels).length === 0) return undefined;
   return { ids: await idsOf(agent, names), labels };
 }

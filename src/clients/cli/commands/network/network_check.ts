@@ -3,6 +3,7 @@ import type { CheckedPath, ProbeVerdict } from "../../../../model/mod.ts";
 import type { NetworkCheckView, NodeView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
+import { noneIfLimited } from "../../api/limited_operator.ts";
 import { pause } from "../../api/poll.ts";
 import { argument, command } from "../../command.ts";
 import { CommandError } from "../../errors.ts";
@@ -52,14 +53,15 @@ async function describe(
   finished: NetworkCheckView,
   columns?: number,
 ): Promise<string> {
-  const nodes = await agent.nodes();
+  const known = await agent.nodes().catch(noneIfLimited);
+  const [nodes, names] = [known ?? [], namesOf([], known ?? await agent.nodeNames())];
   const checked = await agent.network(finished.networkId);
   const { id, name, defaultAction } = checked;
   // The frames of a check need no rule.
   const refusals = defaultAction === "deny"
     ? refusalNotices(checked, await agent.ruleCounts(id))
     : [];
-  return formatCheck(finished, namesOf([], nodes), columns) +
+  return formatCheck(finished, names, columns) +
     formatUnguardedOn(name, nodes, columns) +
     await describeErrors(agent, finished, nodes, columns) + formatNotices(refusals, columns);
 }

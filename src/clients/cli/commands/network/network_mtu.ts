@@ -2,6 +2,7 @@ import { listed } from "../../../../health/mod.ts";
 import { Level } from "../../../../protocol/mod.ts";
 import type { NetworkView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
+import { noneIfLimited } from "../../api/limited_operator.ts";
 
 /** What a lower MTU means while hosts are unreachable; otherwise null. @param network before the change */
 export async function lowerMtuWarning(
@@ -10,11 +11,10 @@ export async function lowerMtuWarning(
   mtuBytes: number,
 ): Promise<string | null> {
   if (mtuBytes >= effectiveMtuBytes) return null;
-  const [{ level = 0 }, nodes, endpoints] = await Promise.all([
-    agent.cluster(),
-    agent.nodes(),
-    agent.endpoints(id),
-  ]);
+  const facts = await Promise.all([agent.cluster(), agent.nodes(), agent.endpoints(id)])
+    .catch(noneIfLimited);
+  if (facts === undefined) return null;
+  const [{ level = 0 }, nodes, endpoints] = facts;
   const ids = new Set(endpoints.map(({ nodeId }) => nodeId));
   const hosts = nodes.filter((node) => ids.has(node.id));
   const away = hosts.filter(({ alive }) => !alive).map(({ hostname }) => hostname).sort();

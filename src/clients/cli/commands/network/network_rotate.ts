@@ -60,7 +60,7 @@ function waitFor(
     const missing = network.encryption === null ? [] : stillMissing(network.encryption, epoch);
     const away = network.encryption?.away ?? [];
     if ([...missing.flatMap(({ ids }) => ids), ...away].some((one) => !names.has(one))) {
-      names = namesOf([], await agent.nodes());
+      names = namesOf([], await agent.nodeNames());
     }
     if (missing.length === 0) {
       if (away.length > 0) say(`away: ${formatNames(away, names)}: ${AWAY_MEANS}`);

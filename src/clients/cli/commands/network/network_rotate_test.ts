@@ -148,7 +148,6 @@ Deno.test(
       internal: false,
       encrypted: true,
       rotationIntervalMs: 3_600_000,
-      allowedNodes: "any",
     }]);
     const plain = await run("network create bank --rotation-interval 1h", {});
     assert.deepEqual([plain.code, plain.seen], [EXIT_CODES.usage, []]);
