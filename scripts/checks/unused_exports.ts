@@ -13,7 +13,6 @@ export const keptUnused: Readonly<Record<string, string>> = {
   setNamespaceId: "tests of notifications from other namespaces need a known id",
   OLDER_HOSTS: "the compiler demands its rows, and a test holds them against projections",
   endpointByName: "tests check the index of names through it",
-  endpointsOnNode: "tests check the index of nodes through it",
 };
 
 const THIS_FILE = "scripts/checks/unused_exports.ts";

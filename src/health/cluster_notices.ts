@@ -88,6 +88,8 @@ function* nodeNotices(node: NodeView, observation: Observation): Iterable<Notice
     // The observer's own status is newer than its last report.
     if (node.id !== host?.nodeId) yield* nodeFaultNotices(node);
     yield* packetNotices(node);
+  } else if (node.removalBlockedBy === "answering") {
+    yield say.ephemeralAnswers(hostname);
   } else if (node.removalBlockedBy !== undefined) {
     yield say.ephemeralKept(hostname, node.removalBlockedBy);
   } else if (node.removeAfterMs !== undefined) {

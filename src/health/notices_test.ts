@@ -89,6 +89,16 @@ const TABLE: Readonly<Record<string, [Partial<Observation>, ...string[]]>> = {
     "bad: The ephemeral host host2 is unreachable, but cannot be removed automatically",
     "warn: The ephemeral host host3 is unreachable",
   ],
+  "ephemeral hosts that may still work": [
+    {
+      nodes: [
+        node(2, { alive: false, removeAfterMs: 600_000, removalBlockedBy: "answering" }),
+        node(3, { alive: false, removeAfterMs: 600_000, removalBlockedBy: "group" }),
+      ],
+    },
+    "bad: The ephemeral host host2 does not report to the leader, but still answers its peers",
+    "bad: The ephemeral host host3 is unreachable, but cannot be removed automatically",
+  ],
   "an error that host and leader both know": [
     { host: host({ lastError: "EPERM" }), nodes: [node(1, { lastError: "EPERM" })] },
     "bad: host1 reports an error",

@@ -143,9 +143,22 @@ export const ephemeralKept = (host: string, blockedBy: string): Notice => ({
   text: blockedBy === "routes"
     ? "It has routes or devices, and packets for a removed route would leave unencrypted. " +
       "Move them to another host, then remove this one."
+    : blockedBy === "group"
+    ? "All hosts of its token are unreachable, and no peer can tell whether they still work. " +
+      "Check that they can reach the managers' control port. Removals resume once a host of " +
+      "that token is heard. If this host is gone for good, remove it."
     : "Removals are paused because the managers may have been cut off. They resume when the other " +
       "hosts are back. If this host is gone for good, remove it.",
   command: `agent node rm ${host}`,
+});
+
+export const ephemeralAnswers = (host: string): Notice => ({
+  subject: "hosts",
+  tone: "bad",
+  title: `The ephemeral host ${host} does not report to the leader, but still answers its peers`,
+  text: "It is not removed while it answers, but it receives no updates. Check that its agent " +
+    "is running, and that it can reach the managers' control port.",
+  command: `ssh ${host} agent status`,
 });
 
 export const silentSpokes = (hosts: number, sites: readonly string[]): Notice => ({

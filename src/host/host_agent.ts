@@ -38,6 +38,7 @@ import { DesiredState } from "./offline/mod.ts";
 import type { MergedProjection, OverlayStatus, PathFacts } from "./ports.ts";
 import { type FaultSource, FaultSources } from "./report/fault_sources.ts";
 import { HostCondition } from "./report/host_condition.ts";
+import { reportLiveness } from "./report/liveness_orders.ts";
 import { reportLog } from "./report/log_orders.ts";
 import { OwnLine } from "./report/own_line.ts";
 import { Reporter } from "./report/reporter.ts";
@@ -423,6 +424,7 @@ export class HostAgent {
           const { answerDeviceOrder } = await import("./devices/device_requests.ts");
           await answerDeviceOrder(header, this.#devicePorts);
         },
+        liveness: (header) => void reportLiveness(header, ports),
         log: (header) => void reportLog(header, ports),
         trace: (header) => void reportSight(header, ports),
       },

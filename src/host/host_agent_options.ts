@@ -9,6 +9,8 @@ import type {
   DrainOrder,
   HostRate,
   LineMeasurement,
+  LivenessOrder,
+  LivenessResult,
   NodeFacts,
   NodeLog,
   PeerLiveness,
@@ -124,6 +126,8 @@ export interface HostAgentOptions {
   readonly verdicts?: () => readonly WorkloadVerdict[];
   /** What the host knows of its peers by packets, as the same object until it changes; absent: nothing. */
   readonly liveness?: () => PeerLiveness;
+  /** Sends echo requests to other hosts of a network; absent: the host cannot. */
+  readonly probeHosts?: (order: LivenessOrder) => Promise<LivenessResult>;
   /** Takes a step of a trace, as the leader has sent it; absent: the host does not answer. */
   readonly trace?: (task: unknown) => Promise<TraceSight>;
   /** By it the host answers the probes that prove its site. */

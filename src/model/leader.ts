@@ -109,7 +109,7 @@ export interface Liveness extends ClockSkew {
   /** Whether the node reports, and its stream is open. */
   readonly alive: boolean;
   /** What keeps the leader from removing this ephemeral node. */
-  readonly removalBlockedBy?: "routes" | "outage";
+  readonly removalBlockedBy?: "routes" | "outage" | "answering" | "group";
   /** By the leader's clock; null when it was not seen since this leader was elected. */
   readonly lastSeenAtMs: number | null;
   /** The faults in its last report, and those that the leader has found with it. */

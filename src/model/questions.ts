@@ -40,6 +40,8 @@ export interface Questions {
   readonly log: { readonly order: LogOrder; readonly report: LogReport };
   /** Whether the host can run a tunnel for devices, and what that tunnel has now. */
   readonly devices: { readonly order: DeviceOrder; readonly report: DeviceReport };
+  /** Whether hosts that the leader no longer hears still answer on a network. */
+  readonly liveness: { readonly order: LivenessOrder; readonly report: LivenessReport };
 }
 
 /** Names a question. */
@@ -73,4 +75,32 @@ export interface LogReport extends NodeLog {
   readonly orderId: Id;
   /** Why the log could not be read. */
   readonly problem?: string | undefined;
+}
+
+/** The leader asks a member to send echo requests to other hosts of a network. */
+export interface LivenessOrder {
+  /** Identifies the request. */
+  readonly orderId: Id;
+  /** The network on which to probe. */
+  readonly networkId: Id;
+  /** The member's endpoint to which the replies go. */
+  readonly endpointId: Id;
+  /** The hosts to probe. */
+  readonly nodeIds: readonly Id[];
+}
+
+/** What a member has found out. A host that it could not probe is in neither list. */
+export interface LivenessResult {
+  /** The hosts that have replied. */
+  readonly answered: readonly Id[];
+  /** The hosts that have replied to none of the requests. */
+  readonly unanswered: readonly Id[];
+}
+
+/** `POST /v1/self/liveness`: the answer to a {@linkcode LivenessOrder}. */
+export interface LivenessReport extends LivenessResult {
+  /** Version of the format. */
+  readonly v: 1;
+  /** From the request. */
+  readonly orderId: Id;
 }

@@ -147,6 +147,7 @@ export const Level = {
    * - A service can have 256 published ports.
    * - An operator can be limited to some networks, and then has its own list of events.
    * - The state remembers the newest event that each list has dropped.
+   * - Hosts answer echoes on a network with an ephemeral host, and the leader can ask a host to probe others.
    */
   applications: 15,
 } as const;

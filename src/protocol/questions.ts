@@ -106,6 +106,13 @@ export const QUESTIONS: { readonly [Kind in QuestionKind]: QuestionWay<Kind> } =
     whileBehind: "send",
     idOf: ({ orderId }) => orderId,
   },
+  liveness: {
+    frame: StreamFrame.liveness,
+    path: "/v1/self/liveness",
+    reportMs: 5_000,
+    whileBehind: { subjectOf: ({ networkId }) => networkId },
+    idOf: ({ orderId }) => orderId,
+  },
   log: {
     frame: StreamFrame.log,
     path: "/v1/self/log",
@@ -123,6 +130,9 @@ export const LOG_LIMITS = {
   lineLength: 2_000,
   bytes: 131_072,
 } as const;
+
+/** Maximum number of hosts in one order to probe hosts. Their replies must fit into a socket's buffer. */
+export const MAX_PROBED_HOSTS = 128;
 
 /** The question that a frame asks; undefined: none. */
 export function questionIn(frame: number): QuestionKind | undefined {

@@ -31,6 +31,8 @@ export const StreamFrame = {
   ports: 13,
   /** Header {@linkcode TransportOrder}; no body. Sent once, and only to nodes of the format level `tenants`. */
   transport: 14,
+  /** Header {@linkcode LivenessOrder}; no body. Sent once, and only to nodes of the format level `applications`. */
+  liveness: 15,
 } as const;
 
 /** Headers between nodes and managers. */

@@ -8,7 +8,14 @@ import {
   untilBeatMs,
 } from "../../base/mod.ts";
 import type { EchoFrame, EchoSide } from "../../kernel/mod.ts";
-import type { KnownFault, LocalEndpoint, PeerLiveness, Projection } from "../../model/mod.ts";
+import type {
+  KnownFault,
+  LivenessOrder,
+  LivenessResult,
+  LocalEndpoint,
+  PeerLiveness,
+  Projection,
+} from "../../model/mod.ts";
 import { hasFailoverGroups, livenessKey } from "../../protocol/mod.ts";
 import { JsonFile, LIVENESS_FILE } from "../files/mod.ts";
 import type { LineWitness, RunFiles } from "../mod.ts";
@@ -21,6 +28,7 @@ import {
 } from "./liveness_file.ts";
 import { type EchoSockets, NetworkEchoes } from "./network_echoes.ts";
 import { decodeNotices, encodeNotices } from "./notice.ts";
+import { probeAsOrdered } from "./ordered_probe.ts";
 import { RouterElection } from "./router_election.ts";
 import { LineWitnesses } from "./witnesses.ts";
 
@@ -124,6 +132,11 @@ export class PeerWatch {
     }
     this.#attempt(() => this.#publish());
     this.#schedule();
+  }
+
+  /** Probes hosts for the leader, whether or not this host watches them. */
+  probe(order: LivenessOrder): Promise<LivenessResult> {
+    return probeAsOrdered(this.#options, order, this.#options.agent().projection());
   }
 
   faults(): readonly KnownFault[] {

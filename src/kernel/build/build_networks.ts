@@ -3,11 +3,11 @@ import { Cidr, type Id, isSameJson, itemOf } from "../../base/mod.ts";
 import type { ProjectedNetwork, Projection } from "../../model/mod.ts";
 import {
   defaultMac,
-  hasFailoverGroups,
   isBlockedInSite,
   nameServerIn,
   projectedOptionsOf,
   type ReachOf,
+  usesEchoes,
 } from "../../protocol/mod.ts";
 import {
   type DesiredNetwork,
@@ -100,7 +100,7 @@ function buildNetwork(
     ...(routed.length > 0 && { routed }),
     ...(realPrefixes.length > 0 && { realPrefixes }),
     ...(copiesDscp && { copiesDscp }),
-    ...(hasFailoverGroups(network) && { answersEchoes: true }),
+    ...(usesEchoes(network) && { answersEchoes: true }),
     ...(rules &&
       {
         rules: {

@@ -48,14 +48,15 @@ export class EchoPort {
     for (const index of indexes) if (!this.#channels.has(index)) this.#openAt(index, namespace);
   }
 
-  /** A frame that cannot leave is lost, as a packet of a workload would be. */
-  send(side: EchoSide, frame: EchoFrame): void {
+  /** A frame that cannot leave is lost, as a packet of a workload would be. @returns whether the device has taken it */
+  send(side: EchoSide, frame: EchoFrame): boolean {
     const { index } = sendingDevice(side, this.#step);
     try {
       this.#channels.get(index)?.send(encodeEcho(frame));
     } catch {
       this.#closeAt(index);
     }
+    return this.#channels.has(index);
   }
 
   /** How long ago the bridge has passed a frame to an endpoint, or got its entry. Echoes and checks go round the bridge. */

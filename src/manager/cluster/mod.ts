@@ -12,7 +12,7 @@
  * |---|---|
  * | `join` | admits new members and signs certificates |
  * | `nodes` | sends projections and receives reports |
- * | `ephemeral` | removes ephemeral nodes that stay unreachable |
+ * | `ephemeral` | removes ephemeral nodes that neither report nor answer their peers |
  * | `devices` | stores the expiries and blocks of devices |
  * | `keys` | starts and retires the key epochs of encrypted networks |
  * | `authority` | rotates the root CA |

@@ -57,6 +57,7 @@ import { revisionOf } from "./projection/project_keys.ts";
 import type { RolloutFacts } from "./rollout/rollout_table.ts";
 import { endpointOfRoute } from "./routes/routes.ts";
 import { tryRuleChange } from "./rules/trial.ts";
+import { hasIngressPorts } from "./services/ingress.ts";
 import { obstacleToOwnSite } from "./sites/blocked_esp.ts";
 import { allSites } from "./sites/site_table.ts";
 import { partsOfSite, type SiteParts } from "./sites/sites.ts";
@@ -469,6 +470,11 @@ export class ClusterState {
   endpointsOnNode(nodeId: Id): readonly Endpoint[] {
     if (!this.#tables.nodes.has(nodeId)) return [];
     return this.#tables.nodeIndex(nodeId).endpoints.ordered().filter(isNotKept);
+  }
+
+  /** Whether any port is published on every host. */
+  get hasIngressPorts(): boolean {
+    return hasIngressPorts(this.#tables);
   }
 
   /** Ids of the networks on which a node has an endpoint. */

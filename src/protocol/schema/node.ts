@@ -23,6 +23,7 @@ import type {
 } from "../../model/mod.ts";
 import {
   GATEWAY_UNREPORTED,
+  MAX_PROBED_HOSTS,
   MAX_PUBLIC_ADDRESSES,
   MAX_REPORTED_PATHS,
   parsePublicAddress,
@@ -247,7 +248,8 @@ export const nodeView = named(
     removalBlockedBy: [
       z.string().optional(),
       "Why this ephemeral node is not removed automatically: `routes` if it has routes or devices, " +
-      "or `outage` while the managers may be cut off.",
+      "`answering` if it still answers its peers, `group` if all hosts of its token are " +
+      "unreachable and no peer can probe it, or `outage` while the managers may be cut off.",
     ],
     unservedPorts: [
       z.array(shape({
@@ -420,6 +422,13 @@ export const transportReport: z.ZodType<TransportReport> = modelShape("Transport
   v: z.literal(1),
   orderId: id,
   result: z.enum(["passed", "blocked", "unknown"]),
+});
+
+export const livenessReport: z.ZodType<LivenessReport> = modelShape("LivenessReport", {
+  v: z.literal(1),
+  orderId: id,
+  answered: z.array(id).max(MAX_PROBED_HOSTS),
+  unanswered: z.array(id).max(MAX_PROBED_HOSTS),
 });
 
 export const certifyRequest: z.ZodType<CertifyRequest> = named(

@@ -59,6 +59,11 @@ export function hasFailoverGroups(network: ProjectedNetwork): boolean {
   return sharedGroupsOf(network).length + routerGroupsOf(network).length > 0;
 }
 
+/** Whether the hosts of a network answer and accept echoes. */
+export function usesEchoes(network: ProjectedNetwork): boolean {
+  return network.hasEphemeralHosts === true || hasFailoverGroups(network);
+}
+
 /** The router that has last taken the route over, or else its first. Undefined: it has no standby. */
 export function activeRouterOf(
   { prefix, routers = [] }: ProjectedRoute,

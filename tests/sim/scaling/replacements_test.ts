@@ -48,6 +48,8 @@ class Simulation {
       presence: this.#presence,
       selfId: PERMANENT[0],
       isConnected: () => false,
+      probe: (suspects) =>
+        Promise.resolve(new Map(suspects.map(({ node }) => [node.id, "unanswered"]))),
       deferRotations: (work) => this.#batch = work(),
     });
   }
@@ -134,6 +136,6 @@ Deno.test("10,000 replacements exhaust nothing, and the state stops growing", as
   assert.deepEqual(counts, { joined: 10_010, displaced: 5000, expired: 5000 });
   assert.deepEqual(sizesOf(talk), halfway);
   assert.deepEqual([...talk.state.waitingNumbers], []);
-  assert.equal(clock.timers, GROUP_SIZE);
+  assert.equal(clock.timers, GROUP_SIZE + 1, "one for each host, and one for the probes");
   assert.equal(talk.state.events()[0].action, "founded", "older events are not pushed out");
 });

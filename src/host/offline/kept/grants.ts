@@ -73,6 +73,7 @@ const NETWORK: Rows<ProjectedNetwork> = {
   signers: "lazy",
   leftOut: "lazy",
   isReverted: "lazy",
+  hasEphemeralHosts: "lazy",
 };
 
 const PROJECTION: Rows<Projection> = {

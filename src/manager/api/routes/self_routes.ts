@@ -10,6 +10,7 @@ import {
   certifyRequest,
   dialReport,
   echoReport,
+  livenessReport,
   nodeReport,
   probeReport,
   reportReply,
@@ -182,6 +183,11 @@ const answers: Readonly<Record<QuestionKind, Route<ClusterContext>>> = {
     summary: "Report the state of a network's device tunnel on the calling node",
     body: deviceReport,
     bodyLimitBytes: MAX_REPORT_BYTES,
+  }),
+  liveness: answerRoute("liveness", {
+    operationId: "reportLiveness",
+    summary: "Report which of the given hosts still answer the calling node on a network",
+    body: livenessReport,
   }),
   log: answerRoute("log", {
     operationId: "reportLog",

@@ -119,6 +119,7 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "POST /v1/self/counts": "worker manager",
   "POST /v1/self/drains": "worker manager",
   "POST /v1/self/devices": "worker manager",
+  "POST /v1/self/liveness": "worker manager",
   "POST /v1/self/log": "worker manager",
   "POST /v1/self/uses": "worker manager",
   "POST /v1/self/ports": "worker manager",

@@ -1,60 +1,6 @@
 import assert from "node:assert/strict";
-import { encodeBase32, encodeBase64url } from "../../../base/mod.ts";
-import { HandClock } from "../../../base/testing/clock.ts";
-import { OWN_LEVEL } from "../../../protocol/mod.ts";
-import { commit, factsOf, newCsr, reportOf, TestPlane, testRandom } from "../testing/plane.ts";
-
-const ABLE = { featureLevel: OWN_LEVEL, encryption: "ok" };
-const WAITS = {
-  code: "unavailable",
-  message: /The ephemeral node a has this host's name or address/,
-};
-
-/** The manager `first`, and hosts that are removed after 5 minutes. Each has its own site, which needs no probe. */
-async function group(...names: string[]) {
-  const clock = new HandClock();
-  const cluster = await TestPlane.found({ clock, facts: factsOf("first", ABLE) });
-  const newToken = () => cluster.token({ uses: 100, lifetimeMs: 1e9, removeAfterMs: 300_000 });
-  const token = await newToken();
-  const node = (name: string) => cluster.plane.state.nodeByName(name);
-  const join = (name: string, changes = {}, { secret } = token) =>
-    cluster.plane.leader().join({
-      v: 1,
-      secret: encodeBase32(secret),
-      csr: newCsr(),
-      facts: factsOf(name, ABLE),
-      probe: encodeBase64url(testRandom.bytes(16)),
-      nowMs: clock.nowMs(),
-      site: name,
-      newSite: true,
-      ...changes,
-    }, "127.0.0.1");
-  /** Time passes while the manager and these hosts report. */
-  const pass = async (seconds: number, ...alive: string[]) => {
-    for (let left = seconds; left > 0; left -= 5) {
-      clock.pass(5000);
-      for (const { id, facts } of ["first", ...alive].map(node)) {
-        await cluster.plane.leader().report(id, reportOf(facts));
-      }
-      // Writes are ordered, so this waits for those that the timers have begun.
-      await commit(cluster.plane, cluster.manager, { kind: "time.tick", body: {} });
-    }
-  };
-  const obstacle = (name: string) =>
-    cluster.plane.leader().peek().liveness(node(name).id).removalBlockedBy;
-  for (const name of names) await join(name);
-  await pass(5, ...names);
-  return {
-    clock,
-    cluster,
-    newToken,
-    node,
-    join,
-    pass,
-    obstacle,
-    [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose](),
-  };
-}
+import { commit, newCsr } from "../testing/plane.ts";
+import { ABLE, group, WAITS } from "../testing/scaling_group.ts";
 
 Deno.test("silent ephemeral nodes are removed together, even if they never reported", async () => {
   await using scene = await group("a", "b", "alive");
@@ -155,7 +101,7 @@ Deno.test("a join displaces only nodes of its token that have been silent for a 
   await assert.rejects(join("a", atB), WAITS);
   await pass(5);
   await assert.rejects(join("a", atB, await newToken()), /joined with a different token/);
-  await assert.rejects(join("a", { site: "c" }, await cluster.token()), { code: "node-exists" });
+  await assert.rejects(join("a", { site: "c" }, await cluster.token()), WAITS);
   await assert.rejects(join("first"), { code: "node-exists" });
   const repeatable = { ...atB, csr: newCsr() };
   const { nodeId } = await join("a", repeatable);
@@ -181,4 +127,27 @@ Deno.test("a node that is connected, slow or looking for the new leader is not d
   await pass(5, "a");
   await pass(115);
   await assert.rejects(join("a"), WAITS);
+});
+
+Deno.test("a permanent host waits for a freed address, and then gets it", async () => {
+  await using scene = await group("a", "b");
+  const { cluster, node, join, pass } = scene;
+  await cluster.member("p", "worker", ABLE);
+  const token = await cluster.token();
+  const atA = { site: "a", facts: { ...node("a").facts, hostname: "db" } };
+  for (let attempt = 0; attempt < 10; attempt++) {
+    await assert.rejects(join("db", atA, token), {
+      ...WAITS,
+      message: /unreachable for 5 minutes/,
+    });
+    await pass(30, "p");
+  }
+  await pass(30, "p");
+  await join("db", atA, token);
+  assert.equal(node("db").removeAfterMs, undefined);
+  assert.equal(
+    scene.obstacle("b"),
+    "group",
+    "the address says nothing about the rest of the group",
+  );
 });

@@ -153,7 +153,7 @@ export class MemberAdmission {
     const displaced = this.#ephemeral.displacedBy(
       token,
       request,
-      expectedSite(request, joiner.peerHost, self),
+      given ?? expectedSite(request, joiner.peerHost, self),
     );
     // The host's predecessor may be the only member of its site, and cannot answer for it.
     const predecessor = displaced.find((node) => siteOf(node) === request.site);

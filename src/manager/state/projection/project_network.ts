@@ -83,6 +83,7 @@ function makeNetwork(
       ? tables.requireCluster().settings.plainVxlanPort
       : encryptedPort(tables, keys),
     internal,
+    ...(nodes.some((node) => node.removeAfterMs !== undefined) && { hasEphemeralHosts: true }),
     encryption: encryption?.value ?? null,
     ...(step !== "done" && { switchover: { step, vni: detourVni } }),
     endpoints: namePieces(endpoints),

@@ -14,6 +14,11 @@ export function servesPublishedPorts(facts: NodeFacts | undefined): boolean {
   return (facts?.featureLevel ?? 0) >= Level.services;
 }
 
+/** Whether an endpoint or a service publishes a port on every host. The service need not have a replica. */
+export function hasIngressPorts(tables: Tables): boolean {
+  return tables.services.published().length + ingressPortsOf(tables).length > 0;
+}
+
 /** All ingress ports that have an endpoint: first those of endpoints, then those of services. */
 export function ingressPortsOf(tables: Tables): readonly ServedPort[] {
   const ofServices = tables.services.published().flatMap((service): ServedPort[] => {
