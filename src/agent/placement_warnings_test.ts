@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { siteWarningsOf } from "../manager/cluster/join/esp_at_join.ts";
 import { decodeSnapshot, encodeSnapshot } from "../manager/state/mod.ts";
+import { UNTRIED } from "../protocol/mod.ts";
 import { Scene } from "./testing/cli_scene.ts";
 
 const fileOf = (network: object) => JSON.stringify({ networks: [{ name: "shop", ...network }] });
@@ -64,4 +65,42 @@ Deno.test("creations report their moves, and dry runs and switchovers only warn"
   const created = await scene.ask("POST", "/v1/networks", { body });
   assert.deepEqual([created.status, created.json.warnings], [201, ["host4 was moved"]]);
   assert.deepEqual(control.movedFor, ["shop", "bank", "vault"]);
+});
+
+Deno.test("a joining host that stays is not told that its own untested IPsec is the obstacle", async () => {
+  await using scene = new Scene();
+  const { control } = scene;
+  await scene.must("network create shop --encrypted");
+  const facts = { featureLevel: control.state.level, encryption: UNTRIED };
+  control.addHost("host4", 4, { facts, blockedEsp: { isSiteNamed: false } });
+  const [warning] = siteWarningsOf(control.state, control.state.nodeByName("host4"));
+  assert.match(warning, /not moved automatically, because/);
+  assert.doesNotMatch(warning, /not available on .*host4\./);
+});
+
+Deno.test("a move into a site without ESP warns before it is written, and later commands remember it", async () => {
+  await using scene = new Scene();
+  const { control } = scene;
+  addPublicHosts(scene);
+  await scene.must("node update host5 --new-site host5");
+  let tests = 0;
+  control.testMove = (node) => {
+    tests++;
+    const warnings = [`ESP is blocked, and the host is in ${node.site}`];
+    return Promise.resolve({ isEspBlocked: true, warnings });
+  };
+  const write = control.write.bind(control);
+  let testsBeforeWrite = 0;
+  control.write = (request) => (testsBeforeWrite = tests, write(request));
+  const stderr = await stderrOf(scene, "node update host5 --site rented");
+  assert.equal(testsBeforeWrite, 2, "the command's own test, and that of the update");
+  assert.equal(stderr, "Warning: ESP is blocked, and the host is in host5\n");
+  assert.equal((await scene.ask("GET", "/v1/nodes/host5")).json.espBlocked, true);
+  const dryRun = await stderrOf(scene, "apply f --dry-run", fileOf({ encrypted: true }));
+  assert.match(dryRun, /cannot connect host5 .*its site was chosen explicitly/);
+
+  const moved = await scene.ask("PATCH", "/v1/nodes/host4", {
+    body: { site: "host4", newSite: true },
+  });
+  assert.deepEqual(moved.json.warnings, ["ESP is blocked, and the host is in rented"]);
 });

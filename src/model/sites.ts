@@ -247,6 +247,14 @@ export interface TransportReport {
   readonly result: TransportResult;
 }
 
+/** What the leader has found out about the move of a member into a site. */
+export interface MoveTest {
+  /** Whether ESP is blocked between the member and that site. */
+  readonly isEspBlocked: boolean;
+  /** The encrypted traffic that the move would stop, or may stop. */
+  readonly warnings: readonly string[];
+}
+
 /** A {@linkcode PeerPath} as a host shows it. */
 export interface NamedPath extends PeerPath {
   /** The peer's name. */

@@ -25,7 +25,14 @@ import {
 import type { TransportProbes } from "../../lib/probe/mod.ts";
 import { Dialer, type DialResponse, TlsDialError } from "../../lib/tls/mod.ts";
 import type { JoinReply, JoinRequest, Labels, MachineClaims, NodeFacts } from "../../model/mod.ts";
-import { DEFAULT_SETTINGS, formatEspMove, hubWarning, Level, siteOf } from "../../protocol/mod.ts";
+import {
+  DEFAULT_SETTINGS,
+  formatEspMove,
+  hubWarning,
+  INGRESS_ACROSS_SITES,
+  Level,
+  siteOf,
+} from "../../protocol/mod.ts";
 import {
   fetchRoots,
   followPin,
@@ -188,6 +195,7 @@ export async function joinCluster(options: JoinClusterOptions): Promise<NodeReco
           options.onStep(
             formatEspMove({ id: reply.nodeId, facts, site: offer.site }, siteOf(reply)),
           );
+          if (offer.hasIngressPorts) options.onStep(INGRESS_ACROSS_SITES);
           return record;
         }
         fault = detailOf(apart);

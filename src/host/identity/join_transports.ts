@@ -10,6 +10,8 @@ export interface SiteOffer {
   readonly site: string;
   /** A relay that answers this host's UDP probes for some seconds. */
   readonly relayAddress: string;
+  /** Whether the cluster publishes a port on every host. */
+  readonly hasIngressPorts: boolean;
 }
 
 /** Answers ESP probes until cancelled. Null if it cannot: the host then joins untested, as an older one does. */
@@ -31,9 +33,9 @@ export function siteOfferIn(problem: unknown): SiteOffer | null {
   if (!isObject(problem) || problem.code !== "trial-needed" || !isObject(problem.details)) {
     return null;
   }
-  const { site, relayAddress } = problem.details;
+  const { site, relayAddress, hasIngressPorts } = problem.details;
   return typeof site === "string" && typeof relayAddress === "string"
-    ? { site, relayAddress }
+    ? { site, relayAddress, hasIngressPorts: hasIngressPorts === true }
     : null;
 }
 

@@ -7,7 +7,7 @@ import { type ProbeSockets, TransportProbes } from "../../lib/probe/mod.ts";
 import { systemRandom } from "../../lib/sys/mod.ts";
 import { commit } from "../../manager/cluster/testing/plane.ts";
 import type { NodeFacts } from "../../model/mod.ts";
-import { CARRIER_PORT, Level, OWN_LEVEL, siteOf } from "../../protocol/mod.ts";
+import { CARRIER_PORT, Level, OWN_LEVEL, siteOf, UNTRIED } from "../../protocol/mod.ts";
 import type { JoinClusterOptions } from "../mod.ts";
 import { JoinableManager, type TestHost } from "../testing/cluster.ts";
 import { publicSiteWarnings } from "./join_place.ts";
@@ -210,14 +210,51 @@ Deno.test("a creation does not move a host of a spoke, even if nobody named its 
   assert.equal(cloud.sites, "first:hub three:default! two:default!");
 });
 
-Deno.test("a join does not split a cluster of one site that has an ingress port", async () => {
+Deno.test("a joining host gets its own site despite an ingress port, and hears that it serves the port", async () => {
   await using cloud = await Cloud.start();
   await cloud.encrypt();
   await publishIngressPort(cloud);
   await cloud.join("two");
-  assert.match(cloud.said, /because the cluster has ingress ports/);
-  assert.match(cloud.said, COMMAND);
-  assert.equal(cloud.sites, "first:default two:default!");
+  assert.match(cloud.said, /This host serves the cluster's ingress ports/);
+  assert.equal(cloud.sites, "first:default two:two");
+});
+
+Deno.test("a member whose agent has not started yet does not keep a joining host from its own site", async () => {
+  await using cloud = await Cloud.start();
+  await cloud.encrypt();
+  await cloud.manager.cluster.member("starting", "worker", { ...ABLE, encryption: UNTRIED });
+  await cloud.join("two");
+  assert.equal(cloud.sites, "first:default starting:default two:two");
+});
+
+Deno.test("a move into a site tests ESP, and names the encrypted traffic that it would stop", async () => {
+  await using cloud = await Cloud.start();
+  const two = await cloud.join("two", { place: { site: "two", newSite: true } });
+  const { cluster, plane } = cloud.manager;
+  const test = (site = "default") => plane.leader().testMove(cloud.state.nodeByName("two"), site);
+  assert.deepEqual(await test(), { isEspBlocked: true, warnings: [] });
+
+  await cluster.endpoint((await cluster.encrypted("shop")).id, two.record.nodeId);
+  const { warnings: [warning] } = await test();
+  assert.match(warning, /blocked between two and first.*stops its encrypted traffic.* on shop\./);
+  assert.match(warning, COMMAND);
+  assert.deepEqual(await test("new"), { isEspBlocked: false, warnings: [] });
+  cloud.dropped.clear();
+  assert.deepEqual(await test(), { isEspBlocked: false, warnings: [] });
+  assert.equal(cloud.sites, "first:default two:two");
+});
+
+Deno.test("a move whose ESP cannot be tested is not taken to be safe", async () => {
+  await using cloud = await Cloud.start();
+  const { cluster, plane } = cloud.manager;
+  const { id } = await cluster.encrypted("shop");
+  const two = await cloud.join("two");
+  await cluster.endpoint(id, two.record.nodeId);
+  await cloud.join("old", { place: { site: "old", newSite: true } }, {
+    featureLevel: Level.unattended,
+  });
+  const { warnings } = await plane.leader().testMove(cloud.state.nodeByName("two"), "old");
+  assert.match(warnings.join(), /could not be tested between two and the site old.* on shop\./);
 });
 
 Deno.test("a join that cannot have a site of its own succeeds with a warning", async () => {

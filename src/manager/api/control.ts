@@ -20,6 +20,7 @@ import type {
   LoginReply,
   LoginRequest,
   MemberReport,
+  MoveTest,
   NetworkCheck,
   NetworkCounts,
   NetworkPut,
@@ -119,6 +120,8 @@ export interface LeaderControl {
    * @param networkId the encrypted network that was just created
    */
   moveHostsWithoutEsp(networkId: Id): Promise<readonly string[]>;
+  /** Tests ESP between a node and the site into which it may move. Rejects if that site cannot reach the node at all. */
+  testMove(node: Node, site: string): Promise<MoveTest>;
   /** Draws a secret, and writes `network.rotate`. It may take some seconds when keys change very often. */
   rotateNetwork(request: RotateRequest): Promise<Outcome>;
   /** Makes a root or checks the one from outside, cross-signs it, and writes `ca.rotate`. */

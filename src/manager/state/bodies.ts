@@ -124,6 +124,7 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
     ...place,
     relay: nullable(flag),
     esp: oneOf("passed", "blocked"),
+    blockedEsp: object({ isSiteNamed: flag }, {}),
     keepRoot: flag,
     ...nodeConditions,
   }),

@@ -8,6 +8,8 @@ import type {
   EchoReport,
   JoinReply,
   JoinRequest,
+  LivenessReport,
+  MoveTest,
   NodeFacts,
   NodeReport,
   PeerFault,
@@ -113,6 +115,15 @@ export const nodePatch = named(
   }),
 );
 export type NodePatch = z.output<typeof nodePatch>;
+
+export const moveRequest = shape({
+  site: [site, "The existing site into which the node would move."],
+});
+
+export const moveTest: z.ZodType<MoveTest> = modelShape("MoveTest", {
+  isEspBlocked: z.boolean(),
+  warnings: z.array(z.string()),
+});
 
 const factFields = {
   hostname: lineOfText(1, 253),
@@ -337,6 +348,10 @@ export const nodeView = named(
     unguarded: [
       unguardedNetworks,
       "Networks that an operator has allowed on the node even though its kernel cannot protect them.",
+    ],
+    warnings: [
+      z.array(z.string()).optional(),
+      "Warnings to show to the user. Only in the response to a change of site.",
     ],
   }),
 );

@@ -34,6 +34,43 @@ export function formatEspMove(node: NamedHost, site: string): string {
     `agent node update ${referenceTo(node)} --site ${siteOf(node)}`;
 }
 
+/** Says which hosts serve the ingress ports once a joining host has a site of its own. */
+export const INGRESS_ACROSS_SITES: string =
+  "This host serves the cluster's ingress ports, like every other host outside spokes. " +
+  `Connections are forwarded to and from other sites in encrypted form, on UDP port ${CARRIER_PORT}.`;
+
+/** The move of a member into a site that has members. */
+export interface SiteMove {
+  /** The member. */
+  readonly node: NamedHost;
+  /** Its new site. */
+  readonly site: string;
+  /** The names of its encrypted networks. */
+  readonly networks: readonly string[];
+  /** The command that gives it a site of its own afterwards. */
+  readonly undo: string;
+}
+
+/** Warns that a move puts a host where encrypted networks do not work. @param peer the member that has tested it */
+export function formatBlockedMove(
+  { node, site, networks, undo }: SiteMove,
+  peer: NamedHost,
+): string {
+  const { hostname } = node.facts;
+  const effect = networks.length > 0
+    ? `This move stops its encrypted traffic with the hosts there, on ${networks.join(", ")}`
+    : "After this move, encrypted networks cannot connect it to the hosts there";
+  return `ESP (IP protocol 50) is blocked between ${hostname} and ${peer.facts.hostname}, in the ` +
+    `site ${site}. ${effect}. Allow ESP between the hosts, or run on a manager: ${undo}`;
+}
+
+/** Warns that nobody knows whether a host's encrypted networks survive its move. */
+export function formatUntestedMove({ node, site, networks, undo }: SiteMove): string {
+  return `ESP (IP protocol 50) could not be tested between ${node.facts.hostname} and the site ` +
+    `${site}. If it is blocked, this move stops encrypted traffic on ${networks.join(", ")}. ` +
+    `In that case, run on a manager: ${undo}`;
+}
+
 /** One warning for each host. @param sites the existing sites */
 export function blockedEspWarnings(
   hosts: readonly BlockedHost[],

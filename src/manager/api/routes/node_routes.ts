@@ -6,12 +6,25 @@ import {
   assertOwn,
   type Route,
 } from "../../../protocol/http/mod.ts";
-import { isRelay, lastErrorOf, QUICK_PACE, routersOf, siteOf } from "../../../protocol/mod.ts";
+import {
+  isRelay,
+  lastErrorOf,
+  Level,
+  QUICK_PACE,
+  routersOf,
+  siteOf,
+} from "../../../protocol/mod.ts";
 import { departureQuery } from "../../../protocol/schema/authority.ts";
 import { managersView } from "../../../protocol/schema/cluster.ts";
 import { logRequest, nodeLog } from "../../../protocol/schema/logs/node_log.ts";
 import type { ManagerView, NodeView } from "../../../protocol/schema/mod.ts";
-import { ipsecViewOf, nodePatch, nodeView } from "../../../protocol/schema/node.ts";
+import {
+  ipsecViewOf,
+  moveRequest,
+  moveTest,
+  nodePatch,
+  nodeView,
+} from "../../../protocol/schema/node.ts";
 import {
   formatTime,
   noQuery,
@@ -99,6 +112,29 @@ const fetchNodeLog = clusterRoute({
   },
 });
 
+const testNodeMove = clusterRoute({
+  // Unlike a GET, this makes hosts send probes.
+  method: "POST",
+  path: "/v1/nodes/{node}/test-move",
+  operationId: "testNodeMove",
+  repeats: "by-content",
+  summary: "Test whether a node's encrypted traffic would survive its move into a site",
+  access: "manager",
+  scope: "cluster",
+  status: 200,
+  problems: ["not-found", "address-unreachable"],
+  body: moveRequest,
+  query: noQuery,
+  reply: moveTest,
+  handle: async (call) => {
+    const leader = call.context.control.leader();
+    const found = new Found(await leader.read(), call);
+    const node = found.must(found.node(call.param, IN_PATH).object);
+    const { site = siteOf(node) } = placeChangeOf(call.body, node, found.view.state);
+    return { body: await leader.testMove(node, site) };
+  },
+});
+
 const updateNode = clusterRoute({
   method: "PATCH",
   path: "/v1/nodes/{node}",
@@ -145,12 +181,17 @@ const updateNode = clusterRoute({
       if (role !== undefined && role !== (object?.role ?? "worker")) {
         assertNoOperator(principal, "change the role of a node");
       }
+      const test = object !== undefined && place.site !== undefined
+        ? await call.context.control.leader().testMove(object, place.site)
+        : undefined;
       const update = {
         id,
         ...(labels !== undefined && { labelsPatch: labels }),
         // An operator has named the present role. Its command must not undo a change of it.
         ...(role !== undefined && principal.kind !== "operator" && { role }),
         ...place,
+        ...(test?.isEspBlocked && view.state.level >= Level.applications &&
+          { blockedEsp: { isSiteNamed: true } }),
         ...keepRootOf(call.query),
       };
       const body = found.mergesInState
@@ -163,7 +204,11 @@ const updateNode = clusterRoute({
         fieldOf: idFromPath,
       });
       const answer = answerOf(valueOf("node.update", value), view);
-      return { ...answer, body: { ...answer.body, alive: alive || answer.body.alive } };
+      const warnings = test?.warnings.length ? { warnings: [...test.warnings] } : {};
+      return {
+        ...answer,
+        body: { ...answer.body, alive: alive || answer.body.alive, ...warnings },
+      };
     }),
 });
 
@@ -229,6 +274,7 @@ export const nodeRoutes: readonly Route<ClusterContext>[] = [
   listNodes,
   getNode,
   fetchNodeLog,
+  testNodeMove,
   updateNode,
   removeNode,
 ];

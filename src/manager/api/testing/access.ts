@@ -78,6 +78,7 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "GET /v1/nodes": READ,
   "GET /v1/nodes/{node}": READ,
   "POST /v1/nodes/{node}/logs": WRITE,
+  "POST /v1/nodes/{node}/test-move": "manager",
   "PATCH /v1/nodes/{node}": WRITE,
   "GET /v1/sites": READ,
   "POST /v1/sites": WRITE,
@@ -258,6 +259,13 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     "POST /v1/self/drains": { v: 1, orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", use: null },
     "POST /v1/self/uses": { v: 1, orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", uses: [] },
     "POST /v1/self/ports": { v: 1, orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe", conflicts: [] },
+    "POST /v1/self/liveness": {
+      v: 1,
+      orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe",
+      answered: [],
+      unanswered: [],
+    },
+    "POST /v1/nodes/{node}/test-move": { site: "default" },
     "POST /v1/nodes/{node}/logs": { tail: 5 },
     "POST /v1/self/devices": { v: 1, orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe" },
     "POST /v1/self/log": {

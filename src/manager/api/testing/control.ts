@@ -276,6 +276,10 @@ export class TestControl implements Control, LeaderControl {
     return this.write({ ...origin, command });
   }
 
+  testMove(): ReturnType<LeaderControl["testMove"]> {
+    return Promise.resolve({ isEspBlocked: false, warnings: [] });
+  }
+
   moveHostsWithoutEsp(networkId: Id): Promise<readonly string[]> {
     this.movedFor.push(this.state.networks.get(networkId)?.name ?? networkId);
     return Promise.resolve(

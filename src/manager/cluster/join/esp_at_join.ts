@@ -53,7 +53,11 @@ export async function testEspAtJoin(
   throw new RejectedError({
     code: "trial-needed",
     message: `ESP (IP protocol 50) is blocked between this host and ${peer.facts.hostname}`,
-    details: { site, relayAddress: relay.facts.vtepAddress },
+    details: {
+      site,
+      relayAddress: relay.facts.vtepAddress,
+      ...(state().hasIngressPorts && { hasIngressPorts: true }),
+    },
   });
 }
 
@@ -62,7 +66,10 @@ export function siteWarningsOf(state: ClusterState, node: Node): string[] {
   const peer = state.publicPeerOf(node);
   const warnings = peer ? [formatPublicCleartext([peer, node], state.sites.keys())] : [];
   if (node.blockedEsp === undefined || !state.hasEncryptedNetworks) return warnings;
-  const obstacle = state.obstacleToOwnSite(node) ?? "the path between sites could not be confirmed";
+  // Without its id, the host gets the answer that it got as a joining one.
+  const { id: _, ...joining } = node;
+  const obstacle = state.obstacleToOwnSite(joining) ??
+    "the path between sites could not be confirmed";
   const outlook = formatNotMoved(obstacle);
   return [...warnings, ...blockedEspWarnings([{ node, outlook }], state.sites.keys())];
 }

@@ -127,11 +127,9 @@ export class EspMoves {
     };
   }
 
-  async #probe(transport: ProbedTransport, from: Node, to: Node): Promise<TransportResult> {
+  #probe(transport: ProbedTransport, from: Node, to: Node): Promise<TransportResult> {
     const { transports, random } = this.#options;
-    const payload = random.bytes(PROBE_BYTES);
-    if (!await transports.answer(to, transport, payload)) return "unknown";
-    return await transports.probe(from, transport, payload, { address: to.facts.vtepAddress });
+    return transports.test(transport, from, to, random.bytes(PROBE_BYTES));
   }
 
   /** Returns what to tell the caller, if anything. */

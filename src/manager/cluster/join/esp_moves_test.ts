@@ -22,8 +22,7 @@ async function create(update, transports = {}) {
       isAvailable: () => true,
       referenceIn: () => FIRST,
       relayFor: () => FIRST,
-      answer: () => true,
-      probe: (_, transport) => transport === "esp" ? "blocked" : "passed",
+      test: (transport) => transport === "esp" ? "blocked" : "passed",
       ...transports,
     },
     update,
@@ -43,7 +42,7 @@ Deno.test("a host is not moved while it is offline, or if its test is inconclusi
   const updates = [];
   const update = (body) => Promise.resolve(updates.push(body.site));
   assert.match(await create(update, { isAvailable: () => false }), /its agent is not responding/);
-  assert.match(await create(update, { answer: () => false }), /the new test has not finished/);
+  assert.match(await create(update, { test: () => "unknown" }), /the new test has not finished/);
   assert.deepEqual(updates, []);
   await create(update);
   assert.deepEqual(updates, ["two"]);

@@ -94,6 +94,17 @@ export class TransportTests {
     return this.#ask(node, order, PROBE_TIMEOUT_MS);
   }
 
+  /** Has one member answer probes with this payload, and another member send them. */
+  async test(
+    transport: ProbedTransport,
+    from: Node,
+    to: Node,
+    payload: Uint8Array,
+  ): Promise<TransportResult> {
+    if (!await this.answer(to, transport, payload)) return "unknown";
+    return await this.probe(from, transport, payload, { address: to.facts.vtepAddress });
+  }
+
   /** Waits until those of these members that are just starting, or looking for a new leader, are connected. */
   untilConnected(nodeIds: readonly Id[], timeoutMs: number): Promise<void> {
     const { isConnected } = this.#options;

@@ -1,10 +1,10 @@
 /** When the leader may move a host to a site of its own because ESP is blocked. Such a move must interrupt nothing. */
 import type { CommandBodies, Node } from "../../../model/mod.ts";
-import { siteOf } from "../../../protocol/mod.ts";
+import { siteOf, UNTRIED } from "../../../protocol/mod.ts";
 import { hostnamesOf } from "../levels.ts";
 import { isRouter } from "../nodes/eviction.ts";
 import { reject } from "../rejected.ts";
-import { ingressPortsOf } from "../services/ingress.ts";
+import { hasIngressPorts } from "../services/ingress.ts";
 import type { Tables } from "../tables.ts";
 import { siteNamed } from "./site_table.ts";
 
@@ -20,14 +20,12 @@ export function obstacleToOwnSite(
   if (id !== undefined && tables.nodeIndex(id).endpoints.size > 0) {
     return "it has endpoints";
   }
-  const unable = [...tables.sites.nearOnly].flatMap((one) => tables.nodes.get(one) ?? []);
+  // The hosts of a scaling group join together, and each tests its IPsec only when its agent starts.
+  const unable = [...tables.sites.nearOnly].flatMap((one) => tables.nodes.get(one) ?? [])
+    .filter(({ facts }) => id !== undefined || facts.encryption !== UNTRIED);
   if (unable.length > 0) return `encryption is not available on ${hostnamesOf(unable)}`;
-  // Every member serves these ports. A joining host affects them only if it makes the cluster span sites.
-  const affectsIngress = id !== undefined || !tables.sites.areSeveral;
-  if (affectsIngress && tables.services.published().length + ingressPortsOf(tables).length > 0) {
-    return "the cluster has ingress ports";
-  }
-  return null;
+  // A member may be forwarding connections to these ports. A joining host has none yet.
+  return id !== undefined && hasIngressPorts(tables) ? "the cluster has ingress ports" : null;
 }
 
 /**
@@ -39,9 +37,10 @@ export function obstacleToOwnSite(
 export function blockedEspAfter(
   tables: Tables,
   node: Node,
-  { site, esp }: CommandBodies["node.update"],
+  { site, esp, blockedEsp }: CommandBodies["node.update"],
 ): Pick<Node, "blockedEsp"> {
   if (esp === "blocked" && site !== undefined) requireHarmlessMove(tables, node, site);
+  if (blockedEsp !== undefined) return { blockedEsp };
   if (node.blockedEsp === undefined || esp === "passed") return {};
   if (site === undefined) return { blockedEsp: node.blockedEsp };
   return site === siteOf(node) ? { blockedEsp: { isSiteNamed: true } } : {};

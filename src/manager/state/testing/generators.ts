@@ -94,7 +94,7 @@ export const GENERATORS = {
     pick(`role ${host} to=manager|to=worker`, `place ${host} site=${site}|site=default|relay=yes`, {
       id: idOf(host),
       esp: pick("passed", "blocked"),
-    }),
+    }, { id: idOf(host), site: "default", blockedEsp: { isSiteNamed: true } }),
   ],
   "node.publish-key": ({ state, host, fresh }) => [{
     id: idOf(host),

@@ -10,6 +10,7 @@ import type { NodeView } from "../../../../protocol/schema/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import { repeatOnConflict } from "../../api/conflicts.ts";
+import { isUnknownToAgent } from "../../api/version_mismatch.ts";
 import {
   argument,
   command,
@@ -107,7 +108,8 @@ const rm = command("rm", {
 const update = command("update", {
   brief: "Change a node's labels, site, public addresses or relay role.",
   description: "Within a site, plain networks are not encrypted, and hosts must reach each other " +
-    "directly. Verify this with `agent network check`. A host in a spoke can move only to " +
+    "directly. A move into a site tests ESP first, and warns if it is blocked. " +
+    "Verify the result with `agent network check`. A host in a spoke can move only to " +
     "another spoke, and the move rotates its keys.",
   examples: [
     "agent node update host2 --label zone=a --rm-label old",
@@ -146,9 +148,14 @@ const update = command("update", {
     };
     const gone = Object.fromEntries(removed.map((key) => [key, null]));
     const agent = await clusterClient(ports, runDir);
+    const warned = site === undefined ? [] : await warningsOfMove(agent, node, site);
+    for (const warning of warned) note(ports, `Warning: ${warning}`);
     const view = await repeatOnConflict(() =>
       agent.updateNode(node, { labels: { ...labels, ...gone }, ...moved })
     );
+    for (const warning of view.warnings ?? []) {
+      if (!warned.includes(warning)) note(ports, `Warning: ${warning}`);
+    }
     print(ports, format, view, (columns) => formatNode(view, columns));
     if (newSite !== undefined && !view.isSpoke) {
       // The move is done, so the command must not fail now.
@@ -203,6 +210,21 @@ export const node = group("node", {
   examples: ["agent node ls"],
   commands: [ls, inspect, logs, rm, update, promote, demote],
 });
+
+/** An older leader tests nothing. If the caller may not move nodes, the update itself says so. */
+async function warningsOfMove(
+  agent: AgentClient,
+  node: string,
+  site: string,
+): Promise<readonly string[]> {
+  try {
+    return (await agent.testNodeMove(node, site)).warnings;
+  } catch (error) {
+    const isForbidden = error instanceof RefusedError && error.problem.code === "not-permitted";
+    if (isForbidden || isUnknownToAgent(error)) return [];
+    throw error;
+  }
+}
 
 /** Null also when this host may not read nodes: a worker may still remove itself. */
 async function readIfAllowed(agent: AgentClient, node: string): Promise<NodeView | null> {
