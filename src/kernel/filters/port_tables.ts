@@ -75,6 +75,18 @@ export class PortTables {
     }
   }
 
+  /** Forgets the packets with a foreign source that a port has dropped so far. */
+  excuse(port: string): void {
+    const rate = this.#drops.get(port)?.rate ?? new RisingCount();
+    let known: bigint | null = null;
+    try {
+      known = countForeign(this.#tables.connection, port);
+    } catch {
+      // The next reading is the first, then.
+    }
+    this.#drops.set(port, { foreign: new RisingCount(known), rate });
+  }
+
   /** Whether {@linkcode count} has lately found such packets. */
   hasDropped(port: string, nowMs: number, reason: DropReason): boolean {
     return this.#drops.get(port)?.[reason].hasRisen(nowMs) ?? false;

@@ -208,10 +208,11 @@ async function applyOne(
         const { name, index } = operation.device;
         enableIpv6(context.host, namespace, name);
         const found = inside.dump(dumpAddresses({ family: 6 }));
-        throwIfRefused(inside.batch([
-          ...ipv6AddressRequests(operation, index),
-          ...staleLinkLocalRequests(found, operation.mac, index),
-        ]));
+        const stale = staleLinkLocalRequests(found, operation.mac, index);
+        throwIfRefused(inside.batch([...ipv6AddressRequests(operation, index), ...stale]));
+        if (stale.length > 0 && operation.excusedPort) {
+          live.portTables.excuse(operation.excusedPort);
+        }
       });
     case "disable-ipv6":
       return void inTarget(
@@ -242,7 +243,9 @@ async function applyOne(
     case "add-address": {
       const requests = interfaceRequests(operation);
       const results = inTarget(context.host, operation.target, (inside) => inside.batch(requests));
-      return throwIfRefused(results ?? []);
+      throwIfRefused(results ?? []);
+      if ("excusedPort" in operation) live.portTables.excuse(operation.excusedPort);
+      return;
     }
     default:
       assert(false, `${operation.kind} is not done here`);

@@ -97,6 +97,8 @@ export type Operation =
   /** The workload's end of a veth. */
   | {
     readonly kind: "set-interface";
+    /** The port whose drops so far are no fault of the workload, because they came from what this corrects. */
+    readonly excusedPort?: string;
     readonly target: WorkloadTarget;
     readonly device: Device;
     readonly changes: DeviceChanges;
@@ -111,6 +113,8 @@ export type Operation =
   /** Switches IPv6 on for the workload's end of a veth, and gives it its addresses. */
   | {
     readonly kind: "add-ipv6";
+    /** The same, if the interface has a wrong link-local address. */
+    readonly excusedPort?: string;
     readonly target: WorkloadTarget;
     readonly device: Device;
     readonly ip6: string;

@@ -89,7 +89,8 @@ export function planEndpoint(
 /**
  * The runtime moves the interface and sets it up, at a time that it does not tell. So the interface is left alone
  * wherever it is, except for a few things. Its MTU, its routes and its IPv6 addresses change with the network. And the runtime may have given
- * it a MAC address that the port's filter drops: that of the container from which this one was copied.
+ * it a MAC address that the port's filter drops: that of the container from which this one was copied. Until that is
+ * corrected, dockerd 28 announces the interface with it, and the kernel sends from a link-local address that it derives from it.
  */
 function planHandover(
   endpoint: DesiredEndpoint,
@@ -112,12 +113,18 @@ function planHandover(
       ...(inside.address !== mac && { address: mac }),
     };
     if (Object.keys(changes).length > 0) {
-      operations.push({ kind: "set-interface", target, device: deviceOf(inside), changes });
+      operations.push({
+        kind: "set-interface",
+        target,
+        device: deviceOf(inside),
+        changes,
+        ...(inside.address !== mac && { excusedPort: port.name }),
+      });
     }
     const mayBeOff = endpoint.mayDeclineIpv6 && !hasIpv6Address(workload, inside);
     if (inside.up && hasAddress(workload.addresses, inside, endpoint) && !mayBeOff) {
       operations.push(
-        ...planIpv6(endpoint, workload, inside),
+        ...planIpv6(endpoint, workload, inside).map((one) => ({ ...one, excusedPort: port.name })),
         ...planRoutes(endpoint, workload, inside),
         ...planFormerIpv6(endpoint, workload, inside),
       );
