@@ -87,4 +87,4 @@ export {
 } from "./identity/state_directory.ts";
 export type { ContainerOrigin } from "./workloads/attachments_options.ts";
 export { type HardwareMarks, JoinKey } from "./identity/join_approval.ts";
-export type { DockerMasquerade } from "./ports.ts";
+export type { DockerKernel } from "./ports.ts";

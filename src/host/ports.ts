@@ -304,10 +304,20 @@ export interface PeerCounts {
   }[];
 }
 
-/** Docker's NAT on one host. */
-export interface DockerMasquerade {
-  isLost(): boolean;
-  /** Calls back when it may have changed. */
+/** What one host's kernel shows of Docker's own networking. Each method may throw. */
+export interface DockerKernel {
+  /** The names of all bridges, ordered. */
+  listBridges(): readonly string[];
+  /** Whether the host may have Docker's NAT for a bridge. */
+  hasMasquerade(bridge: string): boolean;
+  /** Whether IPv4 forwarding is off for a bridge, or would be for a new one. */
+  lacksForwarding(bridge: string): boolean;
+  /** A firewall chain whose policy drops all connections from a bridge to the outside. */
+  findDroppingChain(bridge: string): {
+    readonly table: { readonly family: string; readonly name: string };
+    readonly name: string;
+  } | undefined;
+  /** Calls back when the NAT, the forwarding or the firewall may have changed. */
   watch(onChange: () => void): Cancel;
 }
 

@@ -137,4 +137,10 @@ export {
   type OutsideAnswer,
   type ResolvedAddress,
 } from "./border/mod.ts";
-export { hasDockerMasquerade, watchDockerMasquerade } from "./docker_masquerade.ts";
+export {
+  findDroppingChain,
+  hasDockerMasquerade,
+  lacksForwarding,
+  listBridges,
+  watchDockerEgress,
+} from "./docker_egress.ts";

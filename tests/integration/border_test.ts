@@ -32,7 +32,7 @@ Deno.test("a guarded port of Docker's bridge passes frames only while the border
   const [bridge, { index }] = ["docker_gwbridge", "port"].map((name) => links.get(getLink(name)));
   const senders = [["port", MAC, IpAddress.parse("172.18.0.2")]];
   tables.transact(createNftTable(planPortsTable({ guarded: ["port"], senders, seen: null })));
-  const guard = () => new FlushGuard(links).keep(bridge, [{ index, mac: MAC }]);
+  const guard = () => new FlushGuard(links, () => bridge.name).keep(bridge, [{ index, mac: MAC }]);
 
   // The older discipline would take the filter of the egress for one of the ingress.
   sh(`tc -n ${HOST} qdisc add dev port ingress`);
@@ -49,6 +49,6 @@ Deno.test("a guarded port of Docker's bridge passes frames only while the border
   await talks.expect({ pass: both });
   sh(`ip netns exec ${HOST} nft flush ruleset`);
   await talks.expect({ stop: both });
-  assert.deepEqual(await new FlushGuard(links).keep(bridge, []), []);
+  assert.deepEqual(await new FlushGuard(links, () => bridge.name).keep(bridge, []), []);
   await talks.expect({ pass: both });
 });

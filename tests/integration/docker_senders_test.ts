@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { Slicer } from "../../src/base/mod.ts";
 import { MachineHost } from "../../src/host/machine/mod.ts";
 import { DockerSendersPart } from "../../src/kernel/border/mod.ts";
+import { BRIDGE_NETFILTER } from "../../src/kernel/host_namespace/mod.ts";
 import { Problems, Round } from "../../src/kernel/round/mod.ts";
 import { openNamespace, systemClock, Watcher } from "../../src/lib/sys/mod.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
@@ -161,6 +162,9 @@ Deno.test("a container sends on Docker's bridge only with the addresses that Doc
     }
   };
   const machine = new MachineHost(watcher, { open });
+  // The test decides whether the kernel seems to have br_netfilter.
+  let settings = [[BRIDGE_NETFILTER, "0"]];
+  machine.readSysctls = () => new Map(settings);
   const scene = new Scene(host, machine, namespace);
   using _part = { [Symbol.dispose]: () => scene.part.close() };
   const step = async (name: string, work: () => Promise<void>) =>
@@ -344,6 +348,31 @@ Deno.test("a container sends on Docker's bridge only with the addresses that Doc
     assert.deepEqual(await scene.passing(VPN, claims(VPN, SHOP)), everyClaim);
     await scene.lists(/veth-vpn/);
     assert.deepEqual(await scene.passing(VPN, claims(VPN, SHOP)), []);
+  });
+
+  await step("without br_netfilter, the table keeps the ports apart", async () => {
+    const crossing = (from: Addresses, to: Addresses) =>
+      arrivals(
+        { host, netns: to.name, device: "eth1" },
+        {
+          direct: frame(
+            scene.partyOf(from),
+            "eth1",
+            ether(from.mac, to.mac) + ipv4(from.ip, to.ip),
+          ),
+        },
+        frame(host, BRIDGE, ether(GATEWAY.mac, to.mac) + ipv4(GATEWAY.ip, to.ip)),
+      );
+    settings = [];
+    await scene.restart();
+    assert(scene.part.isolatesPorts);
+    await scene.lists(/chain between_ports/);
+    for (const [from, to] of [[VPN, SHOP], [SWARM, SHOP], [SHOP, SWARM]]) {
+      assert.deepEqual(await crossing(from, to), []);
+    }
+    settings = [[BRIDGE_NETFILTER, "0"]];
+    await scene.until("the module to be noticed", () => !scene.part.isolatesPorts);
+    assert.deepEqual(await crossing(VPN, SHOP), ["direct"]);
   });
 
   await step("a kernel that refuses the table is a fault, and nobody is verified", async () => {

@@ -10,4 +10,4 @@ export { EncryptionProbe, inTime } from "./encryption_probe.ts";
 export { LastingSubnets } from "./lasting_subnets.ts";
 export { ReconciledOverlay } from "./overlay_adapter.ts";
 export { takeDown } from "./take_down.ts";
-export { dockerMasqueradeOf } from "./docker_masquerade.ts";
+export { dockerKernelOf } from "./docker_kernel.ts";

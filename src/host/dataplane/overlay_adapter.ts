@@ -61,6 +61,9 @@ export class ReconciledOverlay implements Overlay {
   readonly #origins = new WeakMap<Desired, Origin>();
   readonly #lacksIpv6: boolean;
   #askDocker: AskDocker = () => Promise.resolve(new Map());
+  #dockerBridge: Pick<Desired, "dockerBridge"> = {};
+  /** The last desired state, without the name of Docker's bridge. */
+  #latest: { readonly desired: Desired; readonly origin: Origin } | null = null;
   #status = NOTHING;
   /** The result that the status was made from. */
   #taken: ReconcileResult | null = null;
@@ -126,10 +129,15 @@ export class ReconciledOverlay implements Overlay {
     const desired = buildDesired(possible, local, managers);
     const anew = (): Desired => buildDesired(JSON.parse(JSON.stringify(possible)), local, managers);
     this.#subnets?.update(desired.subnets);
-    this.#origins.set(desired, { projection, anew, bootKey: this.#keys.pair, faults });
-    this.#reconciler.setDesired(desired);
-    // A desired state that changes nothing in the kernel must be reported as applied, too.
-    this.#reconciler.settled().then((result) => this.#take(result));
+    this.#latest = { desired, origin: { projection, anew, bootKey: this.#keys.pair, faults } };
+    this.#submit();
+  }
+
+  /** Sets the name of Docker's gateway bridge. Resolves when the kernel's filters have it, as far as possible. */
+  async setDockerBridge(dockerBridge: string): Promise<void> {
+    this.#dockerBridge = { dockerBridge };
+    this.#submit();
+    await this.#reconciler.settled();
   }
 
   /** Resolves when the latest desired state has been applied as far as possible. */
@@ -140,7 +148,9 @@ export class ReconciledOverlay implements Overlay {
 
   /** The operations that are due now, one line each. */
   plan(): Promise<readonly string[]> {
-    return this.#reconciler.plan((desired) => this.#origins.get(desired)?.anew() ?? desired);
+    return this.#reconciler.plan((desired) => (
+      { ...this.#origins.get(desired)?.anew() ?? desired, ...this.#dockerBridge }
+    ));
   }
 
   /** What the rules of a network have counted here. */
@@ -209,6 +219,15 @@ export class ReconciledOverlay implements Overlay {
     this.#names?.close();
     this.#subnets?.close();
     return this.#reconciler.close();
+  }
+
+  #submit(): void {
+    if (this.#latest === null) return;
+    const desired = { ...this.#latest.desired, ...this.#dockerBridge };
+    this.#origins.set(desired, this.#latest.origin);
+    this.#reconciler.setDesired(desired);
+    // A desired state that changes nothing in the kernel must be reported as applied, too.
+    this.#reconciler.settled().then((result) => this.#take(result));
   }
 
   #take(result: ReconcileResult): void {

@@ -131,6 +131,7 @@ export const HOOKS = {
   docker: {
     fromPort: filter("prerouting", BEFORE_DEFRAG - 1), // bridge
     pastBridge: filter("prerouting", BEFORE_DEFRAG - 1), // inet
+    betweenPorts: filter("forward", RAW - 1, "between_ports"), // bridge
     toPort: filter("postrouting", RAW), // bridge
   },
   /** It also has the host's `vxlanInput`, `guardIn` and `guardOut`. These come after them, so `agent_guard` counts the cleartext of each network. */

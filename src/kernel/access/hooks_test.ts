@@ -20,6 +20,7 @@ const GOLDEN = {
 /** The tests of chains that the recorded host does not have. */
 const TESTED_BY = {
   "border.toHost": "src/kernel/border/docker_tables_test.ts",
+  "docker.betweenPorts": "tests/integration/docker_senders_test.ts",
   "host.anchor": "src/kernel/host_namespace/nat_anchor_test.ts",
   "host.fixedSource": "tests/integration/host_interfaces/fixed_source_test.ts",
   "host.onlyBridged": "tests/integration/gateway_ipv6_test.ts",

@@ -22,7 +22,6 @@ import {
 import type { BridgeAddresses } from "../../model/mod.ts";
 import { linkLocalOf } from "../../protocol/mod.ts";
 import { hasNews, type Host, type Namespace } from "../access/mod.ts";
-import { DOCKER_WAY_OUT } from "../filters/mod.ts";
 import type { BridgeSenders, CheckedPort } from "./senders_table.ts";
 
 /** Asks dockerd about the containers whose namespaces are at these paths. The answer leaves out those that it does not list yet. */
@@ -61,6 +60,7 @@ export class AttachedPorts {
   #socket: { readonly connection: Connection; readonly cancelWatch: Cancel } | null = null;
   #ports = new Map<string, AttachedPort>();
   #paths: ReadonlySet<string> = new Set();
+  #bridgeName = "";
   #bridgeIndex: number | null = null;
   /** All ports of the bridge, by ifindex. Null: they have to be read. */
   #links: ReadonlyMap<number, Link> | null = null;
@@ -103,10 +103,13 @@ export class AttachedPorts {
   /**
    * Reads what has changed, and asks dockerd about new ports. A checked port stays so when its container loses its endpoints.
    *
+   * @param bridge the name of Docker's gateway bridge
    * @param paths the namespaces of the attached containers
    * @throws {NetlinkError}
    */
-  read(paths: ReadonlySet<string>): void {
+  read(bridge: string, paths: ReadonlySet<string>): void {
+    if (bridge !== this.#bridgeName) this.readAgain();
+    this.#bridgeName = bridge;
     if (paths.size === 0 && this.#ports.size === 0) return this.#closeSocket();
     const { connection } = this.#socket ??= this.#openSocket();
     if (this.#links === null || paths.symmetricDifference(this.#paths).size > 0) {
@@ -144,7 +147,7 @@ export class AttachedPorts {
   }
 
   #readLinks(connection: Connection): readonly Link[] {
-    const master = findLinkAt(connection, DOCKER_WAY_OUT)?.index ?? null;
+    const master = findLinkAt(connection, this.#bridgeName)?.index ?? null;
     if (master !== this.#bridgeIndex) this.#routing = null;
     this.#bridgeIndex = master;
     return master === null ? [] : connection.dump(dumpLinks({ master }));
@@ -256,7 +259,7 @@ export class AttachedPorts {
   #changesPorts(one: Notification): boolean {
     if (one.kind !== "link") return false;
     const { index, name, master, linkNamespaceId } = one.link;
-    if (name === DOCKER_WAY_OUT) return one.change === "removed" || index !== this.#bridgeIndex;
+    if (name === this.#bridgeName) return one.change === "removed" || index !== this.#bridgeIndex;
     const known = this.#links?.get(index);
     const isPort = one.change === "set" && master !== null && master === this.#bridgeIndex;
     if (!isPort) return known !== undefined;

@@ -16,8 +16,8 @@ import {
   setLink,
 } from "../../lib/netlink/mod.ts";
 import type { WorkloadTarget } from "../../model/mod.ts";
+import { DOCKER_GATEWAY } from "../../protocol/mod.ts";
 import { HOOKS, type Host, type Namespace } from "../access/mod.ts";
-import { DOCKER_WAY_OUT } from "../filters/mod.ts";
 import { formatTarget, inTarget } from "../networks/mod.ts";
 import type { GuardedWorkload } from "../round/mod.ts";
 import { isDenying } from "./desired.ts";
@@ -63,7 +63,7 @@ export function describeCutOffPorts(host: Host): string | null {
   if (ports.length === 0) return null;
   const names = ports.map(({ name }) => name).join(", ");
   return "Docker containers that had border rules remain disconnected: their ports on " +
-    `${DOCKER_WAY_OUT} and other Docker bridges are down (${names}). Remove these containers ` +
+    `Docker's bridges are down (${names}). Remove these containers ` +
     "with `docker rm -f`, which also removes the ports";
 }
 
@@ -80,6 +80,7 @@ export class DockerBridge {
   readonly #beside: OtherBridges;
   /** The ports that must not be up without the tables. */
   #guarded: readonly (Link & GuardedPort)[] = [];
+  #name = DOCKER_GATEWAY;
   #bridge: Link | null = null;
   readonly #flushGuard: FlushGuard;
   readonly #takenDown = new Set<number>();
@@ -95,9 +96,15 @@ export class DockerBridge {
     this.#host = host;
     this.#assigned = assigned;
     this.#connection = new Connection(host.openTransport(namespace));
-    this.#flushGuard = new FlushGuard(this.#connection);
+    this.#flushGuard = new FlushGuard(this.#connection, () => this.#name);
     const listener = { onDatagram: onNews, onOverrun: onNews };
     this.#cancelWatch = host.watch(namespace, [RTNLGRP_LINK, RTNLGRP_IPV4_IFADDR], listener);
+  }
+
+  /** Sets the name of Docker's gateway bridge. */
+  follow(name: string): void {
+    if (name !== this.#name) this.#flushGuard.readAgain();
+    this.#name = name;
   }
 
   /** What the host has to judge now. */
@@ -107,11 +114,12 @@ export class DockerBridge {
     before: Pick<LiveBorder, "elementsOf">,
   ): BorderScene {
     // Before the containers: Docker names a namespace before it moves an interface there.
-    const { bridge, links } = readBridge(this.#connection);
+    const { bridge, links } = readBridge(this.#connection, this.#name);
     this.#bridge = bridge;
     const found = workloads.map((one) => ({ one, ports: this.#portsOf(one.target, links) }));
     const others = this.#beside.look(
       this.#connection,
+      this.#name,
       workloads,
       (target, among) => this.#portsOf(target, among),
     );
@@ -142,7 +150,7 @@ export class DockerBridge {
       }
     )));
     const holding = [
-      ...denying.some(({ ports }) => ports.length === 0) ? [DOCKER_WAY_OUT] : [],
+      ...denying.some(({ ports }) => ports.length === 0) ? [this.#name] : [],
       ...others.holding,
     ];
 
@@ -203,7 +211,7 @@ export class DockerBridge {
     return failures.slice(0, 1).map((one) =>
       `Docker containers would be unguarded after \`nft flush ruleset\` (${one}). Load ` +
       'the modules sch_ingress and cls_bpf, and remove any "ingress" qdisc from ' +
-      `${DOCKER_WAY_OUT} and its ports`
+      `${this.#name} and its ports`
     );
   }
 
@@ -229,11 +237,14 @@ export class DockerBridge {
   cutPortsOff(before: Pick<LiveBorder, "elementsOf">): void {
     this.look([], { open: [], internal: [] }, before);
     this.#takenDown.clear();
-    const beside = new Set(before.elementsOf(PORTS_TABLE, BESIDE).flat());
-    const others = beside.size === 0
-      ? []
-      : this.#connection.dump(dumpLinks()).filter(({ name }) => beside.has(name));
-    for (const { index } of [...this.#guarded, ...others]) {
+    // The process that leaves may not know the bridge's name, so the ports of all bridges count.
+    const listed = new Set(
+      [GUARDED, BESIDE].flatMap((set) => before.elementsOf(PORTS_TABLE, set).flat()),
+    );
+    const ports = this.#connection.dump(dumpLinks()).filter((link) =>
+      link.bridgePort !== null && (listed.has(link.name) || this.#flushGuard.covers(link))
+    );
+    for (const { index } of ports) {
       try {
         this.#connection.request(setLink(index, { up: false, alias: CUT_OFF }));
       } catch (error) {
@@ -259,7 +270,7 @@ export class DockerBridge {
       ...internal,
       ...[...this.#closed].flatMap(([key, one]) => present.has(key) ? [] : [one]),
     ];
-    const links = others.length === 0 ? [] : readBridge(this.#connection).links;
+    const links = others.length === 0 ? [] : readBridge(this.#connection, this.#name).links;
     const portless = others.filter((one) => this.#portsOf(one, links).length === 0);
     return [...open, ...portless].flatMap((target) => {
       const key = formatTarget(target);
@@ -339,11 +350,12 @@ export class DockerBridge {
   }
 }
 
-/** `docker_gwbridge` and its ports. */
+/** A bridge and its ports. */
 function readBridge(
   connection: Connection,
+  name: string,
 ): { readonly bridge: Link | null; readonly links: readonly Link[] } {
-  const bridge = findLinkAt(connection, DOCKER_WAY_OUT);
+  const bridge = findLinkAt(connection, name);
   return {
     bridge,
     links: bridge === null ? [] : connection.dump(dumpLinks({ master: bridge.index })),

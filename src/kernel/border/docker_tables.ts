@@ -20,7 +20,6 @@ import {
   packetField,
 } from "../../lib/netlink/mod.ts";
 import { HOOKS } from "../access/mod.ts";
-import { DOCKER_WAY_OUT } from "../filters/mod.ts";
 import { from, to } from "../host_namespace/mod.ts";
 import { BORDER_TABLE } from "./table.ts";
 
@@ -45,8 +44,8 @@ export interface DockerPorts {
   readonly senders: readonly NftKey[];
   /** Those whose container is known. Null: none is held. */
   readonly seen: readonly string[] | null;
-  /** The bridges that hold new ports meanwhile. Absent: `docker_gwbridge`. */
-  readonly holding?: readonly string[];
+  /** The bridges that hold new ports meanwhile. */
+  readonly holding: readonly string[];
   /** The filtered ports on other bridges. */
   readonly beside?: readonly string[];
 }
@@ -129,7 +128,7 @@ export function planPortsTable({ guarded, senders, seen, beside = [] }: DockerPo
 }
 
 /** The chains of the family `inet` that hold new ports. */
-export function planHold({ seen, holding = [DOCKER_WAY_OUT] }: DockerPorts): readonly NftChain[] {
+export function planHold({ seen, holding }: DockerPorts): readonly NftChain[] {
   const held = seen === null ? [] : holding;
   return [{
     ...HOOKS.border.holdFrom,

@@ -29,7 +29,6 @@ import {
   NetlinkError,
   setFrameFilter,
 } from "../../lib/netlink/mod.ts";
-import { DOCKER_WAY_OUT } from "../filters/mod.ts";
 import { STAMP } from "./docker_tables.ts";
 
 /** By this priority the agent knows its own filters. */
@@ -55,11 +54,14 @@ const ETHER_TYPE: FrameStep = { load: { offset: 12, bytes: 2 } };
 /** Keeps the filters. No two calls may overlap. */
 export class FlushGuard {
   readonly #connection: Connection;
+  readonly #gatewayBridge: () => string;
   /** What the kernel has; null: it has to be read. */
   #known: Map<string, Filter> | null = null;
 
-  constructor(connection: Connection) {
+  /** @param gatewayBridge returns the present name of Docker's gateway bridge */
+  constructor(connection: Connection, gatewayBridge: () => string) {
     this.#connection = connection;
+    this.#gatewayBridge = gatewayBridge;
   }
 
   /** Whether the kernel has any filter, such as from an earlier agent. */
@@ -110,7 +112,9 @@ export class FlushGuard {
   }
 
   get #installed(): Map<string, Filter> {
-    return this.#known ??= new Map(readFilters(this.#connection).map((one) => [keyOf(one), one]));
+    return this.#known ??= new Map(
+      readFilters(this.#connection, this.#gatewayBridge()).map((one) => [keyOf(one), one]),
+    );
   }
 }
 
@@ -160,7 +164,7 @@ function filtersOf(
   ];
 }
 
-function readFilters(connection: Connection): readonly Filter[] {
+function readFilters(connection: Connection, gatewayBridge: string): readonly Filter[] {
   const read = ({ index }: Link): readonly Filter[] =>
     (["ingress", "egress"] as const).flatMap((at) =>
       connection.dump(dumpTcFilters(index, at)).flatMap(({ priority, program }) =>
@@ -169,7 +173,7 @@ function readFilters(connection: Connection): readonly Filter[] {
     );
   return connection.dump(dumpLinks({ kind: "bridge" })).flatMap((bridge) => {
     const own = read(bridge);
-    if (own.length === 0 && bridge.name !== DOCKER_WAY_OUT) return [];
+    if (own.length === 0 && bridge.name !== gatewayBridge) return [];
     return [...own, ...connection.dump(dumpLinks({ master: bridge.index })).flatMap(read)];
   });
 }

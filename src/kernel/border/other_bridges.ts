@@ -3,7 +3,6 @@ import type { Clock, Id } from "../../base/mod.ts";
 import { type Connection, dumpLinks, type Link } from "../../lib/netlink/mod.ts";
 import type { WorkloadTarget } from "../../model/mod.ts";
 import { lanBridges, POD_BRIDGE } from "../access/mod.ts";
-import { DOCKER_WAY_OUT } from "../filters/mod.ts";
 import type { GuardedWorkload } from "../round/mod.ts";
 import { isDenying } from "./desired.ts";
 
@@ -33,6 +32,7 @@ export class OtherBridges {
 
   look(
     connection: Connection,
+    gatewayBridge: string,
     all: readonly GuardedWorkload[],
     portsOf: (target: WorkloadTarget, among: readonly Link[]) => readonly Link[],
   ): OtherPorts {
@@ -42,7 +42,7 @@ export class OtherBridges {
     ];
     this.#sinceMs = new Map(workloads.map(({ id }) => [id, this.#sinceMs.get(id) ?? nowMs]));
     const links = workloads.length === 0 ? [] : connection.dump(dumpLinks());
-    const foreign = [DOCKER_WAY_OUT, POD_BRIDGE, ...lanBridges(links)];
+    const foreign = [gatewayBridge, POD_BRIDGE, ...lanBridges(links)];
     const bridges = links.filter(({ name, info }) =>
       info?.kind === "bridge" && !foreign.includes(name)
     );

@@ -2,6 +2,7 @@
 import { Cidr, IpAddress, isSameJson, messageOf, shortageOf } from "../../base/mod.ts";
 import { BORDER_DIRECTIONS, GATEWAY_PREFIX6 } from "../../protocol/mod.ts";
 import { HOOKS, type Namespace } from "../access/mod.ts";
+import { dockerBridgeOf } from "../filters/mod.ts";
 import { type DesiredGateway, GATEWAY, LINK_LOCAL, LINK_LOCAL6 } from "../gateway/mod.ts";
 import { formatTarget } from "../networks/mod.ts";
 import type { Desired, GuardedWorkload } from "../round/mod.ts";
@@ -230,6 +231,7 @@ export class DockerPlace extends BorderPlace {
 
   protected override prepare(desired: Desired, live: LiveBorder): void {
     const bridge = this.#bridgeOf(live);
+    if (!isLeaving(desired)) bridge.follow(dockerBridgeOf(desired));
     this.otherFailures = bridge.setResolvers(this.workloadsOf(desired), containersOf(desired));
     if (isLeaving(desired)) bridge.cutPortsOff(live);
   }
@@ -237,6 +239,7 @@ export class DockerPlace extends BorderPlace {
   protected look(desired: Desired, live: LiveBorder): BorderScene | null {
     if (isLeaving(desired)) return null;
     const bridge = this.#bridgeOf(live);
+    bridge.follow(dockerBridgeOf(desired));
     const scene = bridge.look(this.workloadsOf(desired), containersOf(desired), live);
     return desired.border === undefined && !bridge.guardsPorts ? null : scene;
   }

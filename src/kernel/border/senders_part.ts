@@ -3,7 +3,8 @@ import type { NftTable } from "../../lib/netlink/mod.ts";
 import type { KnownFault } from "../../model/mod.ts";
 import { faultIf } from "../../protocol/mod.ts";
 import { KeptTables } from "../access/mod.ts";
-import type { VerifiedContainer } from "../filters/mod.ts";
+import { dockerBridgeOf, type VerifiedContainer } from "../filters/mod.ts";
+import { BRIDGE_NETFILTER } from "../host_namespace/mod.ts";
 import type { Desired, DesiredEndpoint, KernelPart, Round } from "../round/mod.ts";
 import { readElements } from "../rules/mod.ts";
 import { AttachedPorts, type AttachedPortsOptions } from "./attached_ports.ts";
@@ -56,6 +57,8 @@ export class DockerSendersPart implements KernelPart {
   #isApplied = true;
   /** Whether the kernel may have the table, such as from an earlier agent. */
   #mayExist = true;
+  /** Whether the host's own rules cannot see the frames between the bridge's ports. */
+  #mustIsolate = false;
   #verified: readonly VerifiedContainer[] = [];
   #overdue: readonly KnownFault[] = [];
   #readFailure: string | null = null;
@@ -80,6 +83,11 @@ export class DockerSendersPart implements KernelPart {
     return this.#failure === null ? this.#verified : [];
   }
 
+  /** Whether the table keeps the bridge's ports apart, in place of `br_netfilter`. */
+  get isolatesPorts(): boolean {
+    return this.#mustIsolate && this.#failure === null && this.#readFailure === null;
+  }
+
   /** What Docker gave the container at a port; null: that is not known. */
   addressesAt(port: string): CheckedPort | null {
     return this.#ports.checked(port);
@@ -93,7 +101,8 @@ export class DockerSendersPart implements KernelPart {
 
   poll(): readonly string[] {
     this.#polledMs = this.#options.clock.monotonicMs();
-    this.#hasNews ||= this.#readFailure !== null || this.#polledMs >= this.#dueMs;
+    this.#hasNews ||= this.#readFailure !== null || this.#polledMs >= this.#dueMs ||
+      (this.#mustIsolate && !this.#lacksBridgeNetfilter());
     return [];
   }
 
@@ -164,7 +173,10 @@ export class DockerSendersPart implements KernelPart {
     this.#hasNews = false;
     this.#isApplied = false;
     try {
-      this.#ports.read(new Set(this.#containers.keys().filter((path) => path !== null)));
+      const paths = new Set(this.#containers.keys().filter((path) => path !== null));
+      this.#ports.read(dockerBridgeOf(desired), paths);
+      this.#mustIsolate = this.#containers.size + this.#ports.all.length > 0 &&
+        this.#lacksBridgeNetfilter();
       this.#readFailure = null;
     } catch (error) {
       if (shortageOf(error) !== null) throw error;
@@ -202,6 +214,7 @@ export class DockerSendersPart implements KernelPart {
       ...this.#ports.routing,
       checked: ports.flatMap(({ checked }) => checked ?? []),
       unverified: unverified.map(({ name }) => name),
+      isolatesPorts: this.#mustIsolate,
     });
     this.#verified = ports.flatMap(({ path, checked }) => {
       const networkIds = endpointsAt(path).map(({ networkId }) => networkId);
@@ -220,6 +233,12 @@ export class DockerSendersPart implements KernelPart {
       ...startsEndMs,
       ...unverified.map(({ sinceMs }) => sinceMs + UNVERIFIED_MS).filter((atMs) => atMs > nowMs),
     );
+  }
+
+  /** Docker loads that module only for a network with `enable_icc=false`, which a network created by hand may lack. */
+  #lacksBridgeNetfilter(): boolean {
+    const { host, namespace } = this.#options;
+    return !host.readSysctls(namespace, [BRIDGE_NETFILTER]).has(BRIDGE_NETFILTER);
   }
 
   #readInstalled(): readonly CheckedPort[] {

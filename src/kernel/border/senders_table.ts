@@ -71,6 +71,11 @@ export interface BridgeSenders {
   /** The bridge's own addresses. */
   readonly gateways: readonly IpAddress[];
   readonly routes: readonly BridgeRoute[];
+  /**
+   * Whether to drop all frames between such a port and any other. Only for a kernel without `br_netfilter`: that module
+   * bridges a connection to a neighbour's published port, which is otherwise routed.
+   */
+  readonly isolatesPorts?: boolean;
 }
 
 const { arpSaddrEther, arpSaddrIp, etherDaddr, etherSaddr, etherType } = packetField;
@@ -135,6 +140,7 @@ export function planSendersTables(senders: BridgeSenders): readonly NftTable[] {
         ...HOOKS.docker.toPort,
         rules: [[{ fields: [oifname], in: CHECKED }, { jump: TO_CHECKED }]],
       },
+      ...senders.isolatesPorts ? [ISOLATION_CHAIN] : [],
       ...planChecks(senders),
       CLAIMS_CHAIN,
       ...ipv6Chains([], IPV6_READING),
@@ -269,6 +275,13 @@ function planChecks({ checked, routes }: BridgeSenders): readonly NftChain[] {
     })),
   ];
 }
+
+const ISOLATION_CHAIN: NftChain = {
+  ...HOOKS.docker.betweenPorts,
+  rules: [iifname, oifname].flatMap((port) =>
+    [CHECKED, UNVERIFIED].map((name): NftRule => [{ fields: [port], in: name }, "drop"])
+  ),
+};
 
 /** Drops what claims a known address. `meta protocol` looks behind one VLAN tag, and a second one could hide anything. */
 const CLAIMS_CHAIN: NftChain = {

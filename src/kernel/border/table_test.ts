@@ -35,6 +35,7 @@ Deno.test("a host's ruleset with every kind of rule at the border can be saved a
     guarded: ["veth0"],
     senders: [["veth0", "02:00:00:00:00:01", address]],
     seen: ["veth0"],
+    holding: ["docker_gwbridge"],
   };
   const scene = {
     hooks: [HOOKS.border.forward],

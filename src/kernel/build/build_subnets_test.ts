@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { Cidr } from "../../base/mod.ts";
 import { prefixSet } from "../../lib/netlink/mod.ts";
 import { buildDesired } from "./build_desired.ts";
-import { containerShare, DOCKER_WAY_OUT } from "../filters/mod.ts";
+import { containerShare } from "../filters/mod.ts";
 
 const [REAL, MAPPED] = ["192.168.1.0/24", "10.200.7.0/24"];
 
@@ -64,7 +64,7 @@ Deno.test("a real prefix of this site is closed to the network's containers, and
   const { sets = [], rules: { forward = [] } } = containerShare(desired, []) ?? assert.fail();
   assert.deepEqual(sets.find(({ name }) => name === "real"), prefixSet("real", [Cidr.parse(REAL)]));
   const [from, , , verdict] = forward.find((rule) => Object(rule[1]).in === "real") ?? [];
-  assert.deepEqual([Object(from).is, verdict], [DOCKER_WAY_OUT, { reject: "admin-prohibited" }]);
+  assert.deepEqual([Object(from).is, verdict], ["docker_gwbridge", { reject: "admin-prohibited" }]);
 });
 
 Deno.test("in a different site, containers keep the same addresses", () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Cidr, IpAddress } from "../../base/mod.ts";
-import { containerShare, DOCKER_WAY_OUT } from "./container_filter.ts";
+import { containerShare } from "./container_filter.ts";
 
 const PARTNERS = { acme: "203.0.113.0/28", zeta: "203.0.113.16/28" };
 /** Both networks map a LAN with these addresses. */
@@ -32,7 +32,10 @@ const VERIFIED = [
 ];
 
 /** The prefixes to which the chain `forward` lets a container open a connection to the outside. */
-function reached(source: string, { bridge = DOCKER_WAY_OUT, verified = VERIFIED } = {}): string[] {
+function reached(
+  source: string,
+  { bridge = "docker_gwbridge", verified = VERIFIED } = {},
+): string[] {
   const { sets, chains, rules } = containerShare(desired, forwarded, verified);
   const has = (name: string, address: IpAddress): boolean => {
     const { elements, isInterval } = sets.find((set) => set.name === name);

@@ -17,7 +17,7 @@
 export {
   containerShare,
   containerShare6,
-  DOCKER_WAY_OUT,
+  dockerBridgeOf,
   type VerifiedContainer,
 } from "./container_filter.ts";
 export { GuardSupport, supportedSender } from "./guard_support.ts";

@@ -28,7 +28,7 @@ import { countersOf, type HostFeature, type HostShare, type WatchedConnections }
 import type { ObservedHost } from "./ways_out.ts";
 
 /** Begins the names of all tables that the agent has in the host's namespace. */
-const OWN_TABLES = "agent_";
+export const OWN_TABLES = "agent_";
 
 /** The chain in which Docker expects the host's own rules, such as the bans of fail2ban. */
 const USER_CHAIN = "DOCKER-USER";

@@ -25,6 +25,7 @@
  */
 export { admitLink } from "./denials.ts";
 export { BRIDGE_NETFILTER } from "./bridges.ts";
+export { OWN_TABLES } from "./firewalls.ts";
 export { HostNamespace, type HostPlan } from "./host_namespace.ts";
 export { forwardingOf, IP_FORWARD } from "./plan_forwarding.ts";
 export { FORMER_TABLES, HOST_TABLES, LAN_BRIDGES, planTable } from "./plan_table.ts";
@@ -41,4 +42,4 @@ export {
   TO_VXLAN,
   vxlanPortSet,
 } from "./statements.ts";
-export { usableLinks } from "./ways_out.ts";
+export { observeWaysOut, usableLinks } from "./ways_out.ts";

@@ -1,9 +1,10 @@
 import { type Clock, isSameJson } from "../../base/mod.ts";
 import type { ConnectionLimitName, KnownFault } from "../../model/mod.ts";
 import { CONNECTION_LIMITS } from "../../protocol/mod.ts";
+import { dockerBridgeOf } from "../filters/mod.ts";
 import { type Desired, type KernelPart, RisingCount, type Round } from "../round/mod.ts";
 import { LimitedPlace, type LimitedPlaceOptions } from "./limited_place.ts";
-import { type DockerSources, type EgressSource, sourcesAt } from "./sources.ts";
+import { type DockerSources, type Egress, sourcesAt } from "./sources.ts";
 import { limitsOf, type NetworkLimit, refusedSet } from "./table.ts";
 
 /** How often the counters are read, while a network of this host has a limit. */
@@ -81,7 +82,7 @@ export class LimitsPart implements KernelPart {
     const lines: string[] = [];
     this.#isBusy = true;
     for (const place of this.#places) {
-      lines.push(...await place.plan(limits, this.#sourcesAt(place, desired, limits)));
+      lines.push(...await place.plan(limits, this.#egressAt(place, desired, limits)));
     }
     return lines;
   }
@@ -96,7 +97,7 @@ export class LimitsPart implements KernelPart {
     this.#isBusy = true;
     try {
       for (const place of this.#places) {
-        const outcome = await place.apply(limits, this.#sourcesAt(place, desired, limits));
+        const outcome = await place.apply(limits, this.#egressAt(place, desired, limits));
         const repairs = outcome === "repaired" ? ["set the connection limits"] : [];
         if (outcome !== "right") round.note(place.place, 1, repairs);
       }
@@ -134,12 +135,15 @@ export class LimitsPart implements KernelPart {
     for (const place of this.#places) place.deleteTable();
   }
 
-  #sourcesAt(
+  #egressAt(
     { place }: LimitedPlace,
     desired: Desired,
     limits: readonly NetworkLimit[],
-  ): readonly EgressSource[] {
-    return limits.length === 0 ? [] : sourcesAt(place, desired, this.#docker);
+  ): Egress {
+    return {
+      sources: limits.length === 0 ? [] : sourcesAt(place, desired, this.#docker),
+      dockerBridge: dockerBridgeOf(desired),
+    };
   }
 
   #read(): void {

@@ -17,6 +17,13 @@ export interface EgressSource {
   readonly networkIds: readonly Id[];
 }
 
+/** The egress that one place sees. */
+export interface Egress {
+  readonly sources: readonly EgressSource[];
+  /** The bridge from which it reaches the host's namespace. */
+  readonly dockerBridge: string;
+}
+
 /** Knows the addresses of Docker's containers. */
 export interface DockerSources {
   readonly verified: readonly VerifiedContainer[];

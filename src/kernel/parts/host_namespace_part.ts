@@ -19,7 +19,10 @@ interface Sources {
   /** It looks first. */
   readonly subnets: Pick<SubnetPart, "guard">;
   /** It looks first, too. */
-  readonly senders: { readonly verified: readonly VerifiedContainer[] };
+  readonly senders: {
+    readonly verified: readonly VerifiedContainer[];
+    readonly isolatesPorts: boolean;
+  };
 }
 
 /** The turn of the {@linkcode HostNamespace} in a round. It comes before all links that its table guards. */
@@ -78,9 +81,10 @@ export class HostNamespacePart implements KernelPart {
   }
 
   faults(): readonly KnownFault[] {
+    const unfiltered = this.#sources.senders.isolatesPorts ? [] : this.#owner.unfilteredBridges;
     return [
       ...this.#owner.alarms.flatMap((alarm) => faultIf("firewall-drops", alarm)),
-      ...this.#owner.unfilteredBridges.map((subject): KnownFault => ({
+      ...unfiltered.map((subject): KnownFault => ({
         code: "bridge-unfiltered",
         subject,
         arguments: {},

@@ -39,6 +39,8 @@ export interface Desired extends DesiredIpsec {
   readonly gateway: DesiredGateway;
   /** Absent: all its networks allow all egress and ingress. */
   readonly border?: DesiredBorder;
+  /** The name of the bridge of Docker's network `docker_gwbridge`. Absent: it has the network's name. */
+  readonly dockerBridge?: string;
   /** Those of the endpoints that are the host's own. Absent: none. */
   readonly hostInterfaces?: readonly DesiredInterface[];
   /** No packet with one of their addresses leaves the host. */

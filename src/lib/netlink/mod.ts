@@ -63,6 +63,7 @@ export {
   RTN_LOCAL,
   RTN_UNREACHABLE,
   RTNLGRP_IPV4_IFADDR,
+  RTNLGRP_IPV4_NETCONF,
   RTNLGRP_IPV4_ROUTE,
   RTNLGRP_IPV4_RULE,
   RTNLGRP_IPV6_IFADDR,
@@ -164,6 +165,7 @@ export {
   packetField,
 } from "./nft/field.ts";
 export { ETH_P, IPPROTO } from "./nft/protocols.ts";
+export { dumpAdmissions, type InterfaceMatch, type RuleAdmission } from "./nft/admission.ts";
 export { dumpOutlines, type RuleOutline } from "./nft/chain_dump.ts";
 export type { NftMeter } from "./nft/limit.ts";
 export {

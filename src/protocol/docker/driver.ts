@@ -4,6 +4,12 @@ import { quote } from "../../base/mod.ts";
 /** The name of the network driver and of the IPAM driver. */
 export const DOCKER_DRIVER = "agent";
 
+/**
+ * The name of Docker's network for egress and published ports. Its bridge has the same name only if Docker itself has
+ * created the network.
+ */
+export const DOCKER_GATEWAY = "docker_gwbridge";
+
 /** The drivers that stand for a cluster network in a Compose file or on the command line. */
 export const OVERLAY_DRIVERS: readonly string[] = ["overlay", DOCKER_DRIVER];
 

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { flushExceptDockerNat } from "../../containers/docker_firewall.ts";
 import { Talks } from "../../lab/traffic/talks.ts";
 import type { Pair } from "./promises.ts";
 import { type Guest, partyOf, type Scene, UDP } from "./scene.ts";
@@ -30,9 +31,7 @@ export async function outlastsFlush(
   const capture = await scene.capture();
   await host.killAgent();
   // As after a restart of dockerd, its NAT is back. Its filters stay away, so they hide no leak.
-  await host.sh(
-    "set -e; iptables-save >/run/docker.rules; nft flush ruleset; iptables-restore -T nat /run/docker.rules",
-  );
+  const restore = await flushExceptDockerNat(host);
   try {
     for (const mac of ["02:00:00:00:00:00", own.mac]) {
       await sendAs(mac);
@@ -49,7 +48,7 @@ export async function outlastsFlush(
     assert.deepEqual(await scene.arrived(capture, "host 203.0.113.11"), []);
   } finally {
     await sendAs(own.mac);
-    await host.sh("iptables-restore /run/docker.rules");
+    await restore();
     await host.restartAgent();
   }
   await scene.settled();

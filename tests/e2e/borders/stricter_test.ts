@@ -1,6 +1,7 @@
 // needs: root vxlan nft bridge-nf
 /** What keeps a client out or a workload in, beside the rules for single addresses. */
 import assert from "node:assert/strict";
+import { addUserChain } from "../../containers/docker_firewall.ts";
 import { prints } from "../../containers/docker_scene.ts";
 import { startDocker, stopDocker, withRuntimeHosts } from "../../containers/runtimes.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
@@ -142,6 +143,7 @@ Deno.test("stricter settings stand", (t) =>
     await t.step(
       "a ban in DOCKER-USER holds at a service's port, also after a restart of dockerd",
       async () => {
+        await addUserChain(host);
         await host.sh(
           "iptables -P FORWARD DROP; iptables -I DOCKER-USER -s 203.0.113.66 -p tcp -j REJECT",
         );

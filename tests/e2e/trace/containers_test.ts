@@ -1,4 +1,5 @@
 // needs: root vxlan nft bridge-nf by-name
+import { addUserChain } from "../../containers/docker_firewall.ts";
 import { serve } from "../../containers/docker_scene.ts";
 import { addPod, loadBridgeNetfilter } from "../../containers/pods.ts";
 import { startDocker, withRuntimeCluster } from "../../containers/runtimes.ts";
@@ -12,6 +13,7 @@ Deno.test("a trace starts and ends in Docker's containers and in pods", (t) =>
   withRuntimeCluster(2, async ({ hosts: [one, two] }) => {
     await one.createNetwork("shop");
     await startDocker(one);
+    await addUserChain(one);
     await one.must("docker", "enable");
     await serve(one, "web", "--network shop --security-opt seccomp=unconfined");
     const db = await two.addWorkload("db", ["shop"], { name: "db" });

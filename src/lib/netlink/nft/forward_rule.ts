@@ -212,7 +212,13 @@ function encodeExpressions({ from, to, replies }: ForwardRule): Uint8Array {
 const REPLIES = conntrackState.established | conntrackState.related;
 
 /** Layout of `struct xt_conntrack_mtinfo3` in xt_conntrack.h, padded to 8 bytes. Its state bits equal those of nftables. */
-const XT_CONNTRACK = { revision: 3, bytes: 168, flagsAt: 146, stateAt: 150, stateFlag: 1 } as const;
+export const XT_CONNTRACK = {
+  revision: 3,
+  bytes: 168,
+  flagsAt: 146,
+  stateAt: 150,
+  stateFlag: 1,
+} as const;
 
 /** `-m conntrack --ctstate RELATED,ESTABLISHED` */
 function writeRepliesMatch(writer: AttributeWriter): void {

@@ -39,6 +39,8 @@ export const RTNLGRP_IPV6_IFADDR = 9;
 export const RTNLGRP_IPV6_ROUTE = 11;
 /** Group of notifications: rules that choose routing tables for IPv6. */
 export const RTNLGRP_IPV6_RULE = 19;
+/** Changes of IPv4 settings, such as forwarding. */
+export const RTNLGRP_IPV4_NETCONF = 24;
 
 export const IFF_UP = 0x1;
 export const IFF_LOOPBACK = 0x8;
