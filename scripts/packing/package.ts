@@ -5,7 +5,9 @@
  */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { formatBillOfMaterials } from "./bill_of_materials.ts";
 import { buildInfo } from "./bundle.ts";
+import { bundledPackages, pinnedRuntimes } from "./bundled.ts";
 import { inWorkDirectory, mustRun, root, run, sha256 } from "./commands.ts";
 import { licencesText } from "./licences.ts";
 import { makeDeb, makeRpm } from "./system_packages.ts";
@@ -13,7 +15,7 @@ import { makeDeb, makeRpm } from "./system_packages.ts";
 const usage =
   `Usage: scripts/package [--target x86_64|aarch64|all] [--form self-extracting|auto] [--output DIR]
 
-Makes in DIR, for each architecture, the single file, a .deb and an .rpm. Adds LICENSES.txt and SHA256SUMS.
+Makes in DIR, for each architecture, the single file, a .deb and an .rpm. Adds LICENSES.txt, a bill of materials and SHA256SUMS.
 The default is all, self-extracting and dist/packages. One commit always gives the same bytes.
 With --form auto, the program is that of "deno compile" where scripts/build can make it. Its runtime has no pinned hash.`;
 
@@ -53,9 +55,15 @@ async function main(): Promise<void> {
     if (built.code !== 0) throw new Error(built.stderr.trim());
     if (form === "auto") console.error(built.stderr.trim());
     Deno.mkdirSync(output, { recursive: true });
-    const licences = await licencesText();
+    const packages = await bundledPackages();
+    const licences = await licencesText([...packages.values()]);
     Deno.writeTextFileSync(`${output}/LICENSES.txt`, licences);
-    const names = ["LICENSES.txt"];
+    const bill = `agent-${version}.cdx.json`;
+    Deno.writeTextFileSync(
+      `${output}/${bill}`,
+      formatBillOfMaterials({ version, commit }, packages, pinnedRuntimes()),
+    );
+    const names = ["LICENSES.txt", bill];
     for (const architecture of target === "all" ? ["x86_64", "aarch64"] : [target]) {
       const program = `${work}/agent${architecture === Deno.build.arch ? "" : `-${architecture}`}`;
       const single = `agent-${version}-linux-${architecture}`;

@@ -96,6 +96,9 @@ function hasLicences(made: string): void {
   for (const name of ["Deno", "preact", "zod", "tslib"]) assert(titles.includes(name), name);
   assert(!titles.includes("fast-check"), "a package of the tests is not bundled");
   assert.match(text, /Copyright .* the Deno authors/);
+  const bill = JSON.parse(Deno.readTextFileSync(`${made}/agent-${AGENT_VERSION}.cdx.json`));
+  const libraries = bill.components.filter(({ type }) => type === "library");
+  assert.deepEqual(libraries.map(({ name }) => name).sort(), titles.slice(1).sort());
 }
 
 /** Runs a test on a host whose writes to /usr, /etc and /opt do not reach the machine. */
