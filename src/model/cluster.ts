@@ -211,7 +211,9 @@ export interface Node extends NodePlace {
   readonly tokenId: Id | null;
   /** Set on an ephemeral node. It is copied from the token, which may be deleted first. A promotion clears it. */
   readonly removeAfterMs?: number;
-  /** Set if ESP did not pass between it and its site when it joined. A move, or a later probe that passes, clears it. */
+  /** Set once an ephemeral node has reported that its kernel cannot answer echoes, so that later leaders know. */
+  readonly lacksEchoes?: boolean;
+  /** Set if ESP did not pass between it and its site when it came there. Another move, or a probe that passes, clears it. */
   readonly blockedEsp?: {
     /** True if a person or a token has chosen its site. The leader then never moves it. */
     readonly isSiteNamed: boolean;

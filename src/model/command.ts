@@ -205,6 +205,8 @@ export interface CommandBodies
     readonly relay?: boolean | null;
     /** The result of the leader's new probe. With `blocked`, the move to `site` is refused unless it is harmless. */
     readonly esp?: "passed" | "blocked";
+    /** True if the node has reported that its kernel cannot answer echoes. */
+    readonly lacksEchoes?: boolean;
     /** Present if someone moves the node into `site` although the leader has found ESP blocked there. */
     readonly blockedEsp?: { readonly isSiteNamed: boolean };
     /** A demotion makes a root rotation due, unless this is true. */

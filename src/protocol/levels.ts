@@ -148,6 +148,7 @@ export const Level = {
    * - An operator can be limited to some networks, and then has its own list of events.
    * - The state remembers the newest event that each list has dropped.
    * - Hosts answer echoes on a network with an ephemeral host, and the leader can ask a host to probe others.
+   * - An ephemeral node stores that its kernel cannot answer echoes.
    * - A move into a site tests ESP, and the node stores the result.
    */
   applications: 15,

@@ -123,6 +123,7 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
     role,
     ...place,
     relay: nullable(flag),
+    lacksEchoes: flag,
     esp: oneOf("passed", "blocked"),
     blockedEsp: object({ isSiteNamed: flag }, {}),
     keepRoot: flag,

@@ -1,6 +1,7 @@
 /** Which peers a host watches, and which router it uses. Pure. */
 import { type Id, itemOf, type Table, type TableGroup, view } from "../../base/mod.ts";
 import type {
+  Fault,
   PeerLiveness,
   ProjectedEndpoint,
   ProjectedNetwork,
@@ -62,6 +63,11 @@ export function hasFailoverGroups(network: ProjectedNetwork): boolean {
 /** Whether the hosts of a network answer and accept echoes. */
 export function usesEchoes(network: ProjectedNetwork): boolean {
   return network.hasEphemeralHosts === true || hasFailoverGroups(network);
+}
+
+/** Whether a host with these faults cannot answer echoes on one of its networks. */
+export function hasNoEchoFault(faults: readonly Fault[]): boolean {
+  return faults.some(({ code }) => code === "no-echo");
 }
 
 /** The router that has last taken the route over, or else its first. Undefined: it has no standby. */

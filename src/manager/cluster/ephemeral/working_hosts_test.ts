@@ -24,7 +24,11 @@ async function serving(names: string[], { peer = ABLE, own = ABLE, isShared = tr
   await scene.connect("p");
   const pass = (seconds: number, ...alive: string[]) => scene.pass(seconds, "p", ...alive);
   await pass(5, ...names);
-  return { ...scene, attach, launch, pass };
+  const elect = async () => {
+    await cluster.restart();
+    await scene.connect("p");
+  };
+  return { ...scene, attach, launch, pass, elect };
 }
 
 Deno.test("a host that answers a peer is kept and reported, and a terminated one is removed", async () => {
@@ -83,10 +87,18 @@ Deno.test("a new leader probes too, and hosts that report cause no probe", async
   await using scene = await serving(["a", "alive"]);
   await scene.pass(120, "a", "alive");
   assert.deepEqual(scene.asked, []);
-  await scene.cluster.restart();
-  await scene.connect("p");
+  await scene.elect();
   await scene.pass(400, "alive");
   assert.equal(scene.obstacle("a"), "answering");
+});
+
+Deno.test("a new leader removes a terminated group that it has never heard", async () => {
+  await using scene = await serving(["a", "b"]);
+  scene.working.clear();
+  await scene.pass(30);
+  await scene.elect();
+  await scene.pass(335);
+  assert.equal(scene.cluster.removed.length, 2);
 });
 
 const noEcho = {
@@ -107,10 +119,17 @@ const INCONCLUSIVE = {
     await scene.attach("p");
     return scene;
   },
-  "the leader has never heard the group": async () => {
+  "only an earlier leader heard that the module is missing": async () => {
     const scene = await serving(["a", "b"]);
-    await scene.cluster.restart();
-    await scene.connect("p");
+    for (const name of ["a", "b"]) await scene.report(name, noEcho);
+    await scene.elect();
+    return scene;
+  },
+  "the peer's endpoint is newer than an earlier leader's last contact": async () => {
+    const scene = await serving(["a", "b"], { isShared: false });
+    await scene.pass(30);
+    await scene.attach("p");
+    await scene.elect();
     return scene;
   },
 };

@@ -14,7 +14,7 @@ import type {
   NodeReport,
   UnchangedReport,
 } from "../../../model/mod.ts";
-import { Level } from "../../../protocol/mod.ts";
+import { hasNoEchoFault, Level } from "../../../protocol/mod.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import { RejectedError } from "../rejected_error.ts";
 import type { SiteProofs } from "./site_proofs.ts";
@@ -49,6 +49,8 @@ export class NodeReports {
   /** The nodes whose new VTEP address is not proved, each with the reason if there is one yet. */
   readonly #unproved = new Map<Id, string | null>();
   readonly #refused = new Map<Id, RefusedFacts>();
+  /** Nodes whose lack of echoes the state has refused to store. Asking with each report would fill the log. */
+  readonly #withoutEchoes = new Set<Id>();
   /** The last whole report of each node. */
   readonly #whole = new Map<Id, NodeReport>();
   /** For reported facts, the facts in the state that were found equal. So an unchanged report costs no comparison. */
@@ -72,6 +74,7 @@ export class NodeReports {
     if (this.#equalFacts.get(report.facts) !== node.facts) {
       await this.#describeProved(node, report.facts, principal);
     }
+    await this.#noteMissingEchoes(node, report);
     const { endpoints, devices } = this.#log.state;
     // A node deletes no endpoint but its own, whatever it reports. A gateway's endpoint is the leader's.
     const isOwn = (id: Id): boolean => {
@@ -128,7 +131,21 @@ export class NodeReports {
   forget(nodeId: Id): void {
     this.#whole.delete(nodeId);
     this.#unproved.delete(nodeId);
+    this.#withoutEchoes.delete(nodeId);
     this.#settle(nodeId);
+  }
+
+  /** A later leader may never hear the node, and must not take its unanswered probes for proof that it is gone. */
+  async #noteMissingEchoes(node: Node, { hostFaults = [] }: NodeReport): Promise<void> {
+    const { id, removeAfterMs, lacksEchoes } = node;
+    if (removeAfterMs === undefined || lacksEchoes || this.#withoutEchoes.has(id)) return;
+    if (this.#log.state.level < Level.applications || !hasNoEchoFault(hostFaults)) return;
+    try {
+      await this.#log.commit("leader", { kind: "node.update", body: { id, lacksEchoes: true } });
+    } catch (error) {
+      if (!(error instanceof RejectedError)) throw error;
+      this.#withoutEchoes.add(id);
+    }
   }
 
   /** The state has the node's facts. */

@@ -266,7 +266,10 @@ export const updateNode: Decide<"node.update"> = (tables, asked) => {
     blockedEsp,
     ...kept
   } = node;
-  const finding = blockedEspAfter(tables, node, body);
+  const finding = {
+    ...blockedEspAfter(tables, node, body),
+    ...(body.lacksEchoes && !node.lacksEchoes && { lacksEchoes: true }),
+  };
   const chosen = placeOf({ site, publicAddresses, relay, ...body });
   const isMoved = chosen.site !== site;
   if (isMoved && isSpoke) requireOtherSpoke(tables, node, siteOf(chosen));

@@ -86,6 +86,7 @@ export const node: Check<Node> = object({
   ownHostname: text(1, 253),
   blockedEsp: object({ isSiteNamed: flag }, {}),
   removeAfterMs: time,
+  lacksEchoes: flag,
   machine: machineClaims,
 });
 

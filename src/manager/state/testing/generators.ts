@@ -91,10 +91,16 @@ export const GENERATORS = {
   "node.retire-key": ({ host }) => [["node.certify"], { id: idOf(host), serial: "01" }],
   "node.describe": ({ host }) => [`describe ${host} mtu=1400|gateway=none|chacha=wanted|level=4`],
   "node.update": ({ pick, host, site }) => [
-    pick(`role ${host} to=manager|to=worker`, `place ${host} site=${site}|site=default|relay=yes`, {
-      id: idOf(host),
-      esp: pick("passed", "blocked"),
-    }, { id: idOf(host), site: "default", blockedEsp: { isSiteNamed: true } }),
+    pick(
+      `role ${host} to=manager|to=worker`,
+      `place ${host} site=${site}|site=default|relay=yes`,
+      {
+        id: idOf(host),
+        esp: pick("passed", "blocked"),
+      },
+      { id: idOf(host), site: "default", blockedEsp: { isSiteNamed: true } },
+      { id: idOf(host), lacksEchoes: true },
+    ),
   ],
   "node.publish-key": ({ state, host, fresh }) => [{
     id: idOf(host),
