@@ -182,6 +182,14 @@ export interface FaultArguments {
   "connection-table-user": "workload" | "share" | "capacity";
   /** A limit of the network that is the subject has lately refused connections. */
   "connection-limit-reached": "option" | "limit";
+  /** Open connections had used up that network's count. The workload had `count` of them, more to `destination` than elsewhere. */
+  "connection-limit-held": "workload" | "count" | "destination";
+  /** The same for connection attempts without an answer. */
+  "connection-limit-unanswered": "workload" | "count" | "destination";
+  /** The same for connections that only the workload had closed. */
+  "connection-limit-half-closed": "workload" | "count" | "destination";
+  /** The same for UDP flows. */
+  "connection-limit-datagrams": "workload" | "count" | "destination";
   /** The kernel has rejected the rules for a limit of that network. */
   "connection-limit-unenforced": "option" | "reason";
   /** The table for the rules of the network that is the subject is nearly full. */

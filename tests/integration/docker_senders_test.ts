@@ -283,6 +283,7 @@ Deno.test("a container sends on Docker's bridge only with the addresses that Doc
     await scene.lists(/veth-late/);
     assert.deepEqual(await scene.passing(LATE, claims(LATE, SHOP)), []);
     assert.deepEqual(scene.part.faults(), []);
+    assert.equal(scene.part.addressesInUse, null);
     scene.skewMs += 60_000;
     await scene.until("the fault", () => scene.part.faults().length > 0);
     assert.deepEqual(scene.part.faults().map(({ code, subject }) => [code, subject]), [
@@ -302,6 +303,7 @@ Deno.test("a container sends on Docker's bridge only with the addresses that Doc
       "of-shop",
     ]);
     assert.deepEqual(await scene.passing(VPN, claims(VPN, FREE)), []);
+    assert(scene.part.addressesInUse.map(String).includes(VPN.ip));
     assert.deepEqual(await scene.part.plan(), []);
   });
 

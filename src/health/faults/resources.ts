@@ -187,10 +187,46 @@ export const RESOURCE_FAULTS = {
       tone: "warn",
       title: `Network ${subject} has reached its ${option} of ${limit} on ${host}`,
       text: "In the last 5 minutes, the host refused outbound connections from this network. " +
-        "Look for a workload that leaks connections, or raise the limit.",
+        "If its workloads need that many, raise the limit.",
       command: `agent network update ${subject} ${option} ${
         Math.min(2 * Number(limit), MAX_CONNECTION_LIMIT)
       }`,
+    }),
+  },
+  "connection-limit-held": {
+    notice: ({ host, subject, workload, count, destination }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `Open connections used up the limit of network ${subject} on ${host}`,
+      text: `Its largest user, ${workload}, had ${count} open, mainly to ${destination}. If ` +
+        `${workload} does not need that many, it is leaking connections. Restart it to free them.`,
+    }),
+  },
+  "connection-limit-unanswered": {
+    notice: ({ host, subject, workload, count, destination }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `Unanswered connection attempts used up the limit of network ${subject} on ${host}`,
+      text: `${workload} made ${count} of them, mainly to ${destination}. Each counts for 10 ` +
+        `seconds. Check that server, or make ${workload} retry less often.`,
+    }),
+  },
+  "connection-limit-half-closed": {
+    notice: ({ host, subject, workload, count, destination }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `Half-closed connections used up the limit of network ${subject} on ${host}`,
+      text: `${workload} had closed ${count} connections that the server had not, mainly to ` +
+        `${destination}. The host has stopped counting them. Check whether that server hangs.`,
+    }),
+  },
+  "connection-limit-datagrams": {
+    notice: ({ host, subject, workload, count, destination }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `UDP flows used up the limit of network ${subject} on ${host}`,
+      text: `${workload} had ${count} of them, mainly to ${destination}. Each counts for 30 to ` +
+        `120 seconds after its last packet. Make ${workload} reuse its sockets, or raise the limit.`,
     }),
   },
   "connection-limit-unenforced": {

@@ -88,6 +88,13 @@ export class DockerSendersPart implements KernelPart {
     return this.#mustIsolate && this.#failure === null && this.#readFailure === null;
   }
 
+  /** The addresses at the ports of all containers that are attached, or were. Null: some are not known. */
+  get addressesInUse(): readonly IpAddress[] | null {
+    const ports = this.#ports.all;
+    if (this.#readFailure !== null || ports.some(({ checked }) => checked === null)) return null;
+    return ports.flatMap(({ checked }) => checked?.addresses ?? []);
+  }
+
   /** What Docker gave the container at a port; null: that is not known. */
   addressesAt(port: string): CheckedPort | null {
     return this.#ports.checked(port);

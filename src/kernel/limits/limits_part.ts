@@ -1,10 +1,10 @@
-import { type Clock, isSameJson } from "../../base/mod.ts";
+import { type Clock, isSameJson, shortageOf } from "../../base/mod.ts";
 import type { ConnectionLimitName, KnownFault } from "../../model/mod.ts";
 import { CONNECTION_LIMITS } from "../../protocol/mod.ts";
 import { dockerBridgeOf } from "../filters/mod.ts";
 import { type Desired, type KernelPart, RisingCount, type Round } from "../round/mod.ts";
 import { LimitedPlace, type LimitedPlaceOptions } from "./limited_place.ts";
-import { type DockerSources, type Egress, sourcesAt } from "./sources.ts";
+import { addressesInUse, type DockerSources, type Egress, sourcesAt } from "./sources.ts";
 import { limitsOf, type NetworkLimit, refusedSet } from "./table.ts";
 
 /** How often the counters are read, while a network of this host has a limit. */
@@ -39,11 +39,12 @@ export class LimitsPart implements KernelPart {
   /** By the name of the counter. */
   #readings: ReadonlyMap<string, Reading> = new Map();
   #readAtMs = -Infinity;
-  #reached: readonly KnownFault[] = [];
+  /** The limits that have lately refused connections. */
+  #reached: readonly NetworkLimit[] = [];
   #isBusy = false;
 
   constructor(
-    options: LimitedPlaceOptions & { readonly clock: Clock; readonly docker: DockerSources },
+    options: LimitedPlaceOptions & { readonly docker: DockerSources },
   ) {
     const onNews = (): void => {
       this.#applied = null;
@@ -71,9 +72,10 @@ export class LimitsPart implements KernelPart {
   poll(): readonly string[] {
     const isDue = this.#clock.monotonicMs() - this.#readAtMs >= READING_MS;
     if (this.#limits.length === 0 || this.#isBusy || !isDue) return [];
-    const before = this.#reached;
+    const before = this.#reached.map(faultOfReached);
     this.#read();
-    this.hasWork ||= !isSameJson(before, this.#reached);
+    this.hasWork ||= !isSameJson(before, this.#reached.map(faultOfReached)) ||
+      this.#places.some(({ review }) => review.isDue);
     return [];
   }
 
@@ -88,27 +90,13 @@ export class LimitsPart implements KernelPart {
   }
 
   async apply(round: Round): Promise<void> {
-    const [{ desired }, { verified }] = [round, this.#docker];
     this.hasWork = false;
-    const isSame = this.#applied?.desired === desired && this.#applied.verified === verified;
-    if (isSame && (this.#limits.length === 0 || !this.#places.some((one) => one.hasMoved))) return;
-    const limits = this.#limits = limitsOf(desired.networks);
-    this.#applied = { desired, verified };
-    this.#isBusy = true;
-    try {
-      for (const place of this.#places) {
-        const outcome = await place.apply(limits, this.#egressAt(place, desired, limits));
-        const repairs = outcome === "repaired" ? ["set the connection limits"] : [];
-        if (outcome !== "right") round.note(place.place, 1, repairs);
-      }
-    } catch (error) {
-      this.#applied = null;
-      throw error;
+    await this.#setTables(round);
+    for (const place of this.#places.filter(({ review }) => review.isDue)) {
+      this.#isBusy = true;
+      const { sources } = this.#egressAt(place, round.desired, this.#limits);
+      await place.review.run(this.#limits, sources).catch(ignoreUnlessShortage);
     }
-    // A new counter needs a first reading, before it can be seen to rise.
-    const isKnown = limits.length === this.#readings.size &&
-      limits.every((limit) => this.#readings.has(refusedSet(limit).name));
-    if (!isKnown) this.#read();
   }
 
   faults(): readonly KnownFault[] {
@@ -119,7 +107,10 @@ export class LimitsPart implements KernelPart {
       code: "connection-limit-unenforced",
       subject: network.name,
       arguments: { option: CONNECTION_LIMITS[name].option, reason },
-    })).concat(this.#reached);
+    })).concat(this.#reached.flatMap((limit) => [
+      faultOfReached(limit),
+      ...this.#places.flatMap(({ review }) => review.causeOf(limit) ?? []),
+    ]));
   }
 
   endRound(): void {
@@ -133,6 +124,35 @@ export class LimitsPart implements KernelPart {
   /** Removes all limits from the kernel, after {@linkcode close}. @throws {NetlinkError} */
   deleteTables(): void {
     for (const place of this.#places) place.deleteTable();
+  }
+
+  async #setTables(round: Round): Promise<void> {
+    const [{ desired }, { verified }] = [round, this.#docker];
+    const isSame = this.#applied?.desired === desired && this.#applied.verified === verified;
+    if (isSame && (this.#limits.length === 0 || !this.#places.some((one) => one.hasMoved))) return;
+    const limits = this.#limits = limitsOf(desired.networks);
+    this.#applied = { desired, verified };
+    this.#isBusy = true;
+    try {
+      for (const place of this.#places) {
+        const egress = this.#egressAt(place, desired, limits);
+        const findInUse = (): ReadonlySet<string> | null =>
+          addressesInUse(place.place, desired, this.#docker);
+        await place.deleteOrphanedFlows(limits, egress.sources, findInUse).catch(
+          ignoreUnlessShortage,
+        );
+        const outcome = await place.apply(limits, egress);
+        const repairs = outcome === "repaired" ? ["set the connection limits"] : [];
+        if (outcome !== "right") round.note(place.place, 1, repairs);
+      }
+    } catch (error) {
+      this.#applied = null;
+      throw error;
+    }
+    // A new counter needs a first reading, before it can be seen to rise.
+    const isKnown = limits.length === this.#readings.size &&
+      limits.every((limit) => this.#readings.has(refusedSet(limit).name));
+    if (!isKnown) this.#read();
   }
 
   #egressAt(
@@ -155,6 +175,7 @@ export class LimitsPart implements KernelPart {
       // A different program has changed the table, which begins a round.
       return;
     }
+    for (const [at, { review }] of this.#places.entries()) review.note(counts[at] ?? new Map());
     this.#readings = new Map(this.#limits.map((limit) => {
       const { name } = refusedSet(limit);
       const attempts = counts.reduce((sum, ofPlace) => sum + (ofPlace.get(limit) ?? 0n), 0n);
@@ -163,10 +184,19 @@ export class LimitsPart implements KernelPart {
       return [name, { limit, attempts, rising }];
     }));
     this.#reached = [...this.#readings.values()].filter(({ rising }) => rising.hasRisen(nowMs))
-      .map(({ limit: { network, name, value } }) => ({
-        code: "connection-limit-reached",
-        subject: network.name,
-        arguments: { option: CONNECTION_LIMITS[name].option, limit: `${value}` },
-      }));
+      .map(({ limit }) => limit);
   }
+}
+
+function faultOfReached({ network, name, value }: NetworkLimit): KnownFault {
+  return {
+    code: "connection-limit-reached",
+    subject: network.name,
+    arguments: { option: CONNECTION_LIMITS[name].option, limit: `${value}` },
+  };
+}
+
+/** A count that is too high is no reason to stop a round. The next audit or refusal tries again, and a fault shows the refusals. */
+function ignoreUnlessShortage(error: unknown): void {
+  if (shortageOf(error) !== null) throw error;
 }

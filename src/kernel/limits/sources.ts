@@ -27,6 +27,8 @@ export interface Egress {
 /** Knows the addresses of Docker's containers. */
 export interface DockerSources {
   readonly verified: readonly VerifiedContainer[];
+  /** The addresses of all containers that are attached, or were and still have their port. Null: some are not known. */
+  readonly addressesInUse: readonly IpAddress[] | null;
 }
 
 /** Null: the host has no gateway. */
@@ -48,4 +50,31 @@ export function sourcesAt(
       .map((address) => IpAddress.parse(address)),
     networkIds: own.map(({ networkId }) => networkId),
   }));
+}
+
+/**
+ * The addresses that workloads can still send from. Null: that is not known now. A Docker container can lose its endpoints, or its
+ * verification, and keep its connections.
+ */
+export function addressesInUse(
+  place: EgressPlace,
+  desired: Pick<Desired, "endpoints">,
+  docker: DockerSources,
+): ReadonlySet<string> | null {
+  const addresses = place === "host"
+    ? docker.addressesInUse
+    : sourcesAt(place, desired, docker).flatMap(({ addresses }) => addresses);
+  return addresses && new Set(addresses.map(String));
+}
+
+/** The addresses whose connections count against one of these limits. */
+export function countedAddresses(
+  limits: readonly { readonly network: { readonly id: Id } }[],
+  sources: readonly EgressSource[],
+): ReadonlySet<string> {
+  const ids = new Set(limits.map(({ network }) => network.id));
+  return new Set(
+    sources.filter(({ networkIds }) => networkIds.some((id) => ids.has(id)))
+      .flatMap(({ addresses }) => addresses.map(String)),
+  );
 }

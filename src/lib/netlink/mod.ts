@@ -223,7 +223,15 @@ export {
   dumpFlows,
   type Flow,
   type FlowFilter,
+  type FlowId,
 } from "./conntrack/flow.ts";
+export {
+  dumpFlowStates,
+  type FlowPhase,
+  type FlowState,
+  markFlowClosed,
+  setFlowTimeout,
+} from "./conntrack/flow_state.ts";
 export type { NftTimeoutPolicy } from "./conntrack/timeout_policy.ts";
 export type { Aead, AeadInfo } from "./xfrm/aead.ts";
 export {

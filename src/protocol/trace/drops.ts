@@ -67,7 +67,7 @@ function ownDrop(
       cause: "egress",
       step: bad("limit", `refused on ${hostname}: too many ${limit.unit}`),
       summary: `A network of ${plan.from.label} has reached its ${limit.option} on ${hostname}. ` +
-        "Look for a workload that leaks connections, or raise the limit.",
+        "Find out what uses the limit, or raise it.",
       remedy: onManager("agent doctor"),
     };
   }

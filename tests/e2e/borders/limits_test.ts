@@ -38,7 +38,13 @@ Deno.test("connection limits", (t) =>
       return async () => (await host.sh(`: >${file}; echo >${file}.in`), next());
     };
     await waitFor("egress", async () => await open(CRAWLER, 1) === "1 made, 0 reset, 0 lost");
-    let stillOpen;
+    const run = async (network) => {
+      const id = await host.sh(
+        `docker run -d --stop-signal KILL --network ${network} busybox sleep 600`,
+      );
+      return `nsenter -n -t ${(await host.sh(`docker inspect -f '{{.State.Pid}}' ${id}`)).trim()}`;
+    };
+    let stillOpen, box;
 
     await t.step("both families share a count, and the excess is reset or dropped", async () => {
       assert.equal(await tables(), 0);
@@ -55,6 +61,7 @@ Deno.test("connection limits", (t) =>
 
     await t.step("doctor, trace and a metric show the limit", async () => {
       await scene.prints("doctor", /acme has reached its --max-connections of 30 on host1/);
+      await scene.prints("doctor", /crawler, had 30 open[^]*leaking/);
       assert.match(
         await host.must("metrics"),
         /^agent_limited_connections_total\{network="acme",limit="connections"\} 1[01]$/m,
@@ -87,15 +94,8 @@ Deno.test("connection limits", (t) =>
       await scene.change("network update acme --max-connections 10 --max-connection-rate 0");
       await startDocker(host);
       await host.must("docker", "enable");
-      const run = async (network) => {
-        const id = await host.sh(
-          `docker run -d --stop-signal KILL --network ${network} busybox sleep 600`,
-        );
-        return `nsenter -n -t ${
-          (await host.sh(`docker inspect -f '{{.State.Pid}}' ${id}`)).trim()
-        }`;
-      };
-      const [box, other] = [await run("acme"), await run("blog")];
+      box = await run("acme");
+      const other = await run("blog");
       await waitFor("the host's table", async () => await tables() === 2);
       await hold(box, 15, "10 made, 5 reset, 0 lost");
       // Names and traffic within the network are not limited.
@@ -108,6 +108,19 @@ Deno.test("connection limits", (t) =>
       await host.sh("nft delete table inet agent_limits");
       await waitFor("the repair", async () => await tables() === 2);
       assert.equal(await open(box, 15), "10 made, 5 reset, 0 lost");
+    });
+
+    await t.step("a container that is disconnected frees the count", async () => {
+      const leaker = (await host.sh("docker ps -qf network=acme")).trim();
+      const neighbour = await run("acme");
+      await waitFor(
+        "the count",
+        async () => await open(neighbour, 1) === "1 made, 0 reset, 0 lost",
+      );
+      await hold(box, 10, "10 made, 0 reset, 0 lost");
+      assert.equal(await open(neighbour, 1), "0 made, 1 reset, 0 lost");
+      await host.sh(`docker network disconnect acme ${leaker}`);
+      await waitFor("room", async () => await open(neighbour, 5) === "5 made, 0 reset, 0 lost");
     });
 
     await t.step("without limits, no table is left", async () => {

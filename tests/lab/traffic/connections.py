@@ -2,6 +2,9 @@
 
 serve PORT                   echoes on TCP and UDP, in both families
 hold tcp|udp HOST PORT N     prints how many of N were answered, reset and lost; then, for each line of input, how many still echo
+keep HOST PORT N             opens N connections, and sends nothing until its input ends
+half-close HOST PORT N       opens N connections and ends its side of each; then prints how many were answered
+abandon HOST PORT N          makes N attempts, and closes each at once
 leak HOST PORT N SECONDS     tries N connections a second, and closes none
 lookups SERVER N SECONDS     sends N queries a second for names below "slow", and reads no answer
 churn HOST PORT HELD N       keeps HELD open, and prints how many of N short connections a second were made, and how many were refused
@@ -66,6 +69,29 @@ def hold(protocol, host, port, count):
         print(f"{sum(map(echoes, kept))} open", flush=True)
 
 
+def keep(host, port, count):
+    kept = [connect(socket.SOCK_STREAM, host, port) for _ in range(int(count))]
+    print(f"{len(kept)} made", flush=True)
+    sys.stdin.read()
+
+
+def half_close(host, port, count):
+    kept = [connect(socket.SOCK_STREAM, host, port) for _ in range(int(count))]
+    for one in kept:
+        one.shutdown(socket.SHUT_WR)
+        one.settimeout(60)
+    print(f"{len(kept)} made", flush=True)
+    print(f"{sum(len(one.recv(1)) for one in kept)} answered", flush=True)
+    sys.stdin.read()
+
+
+def abandon(host, port, count):
+    for _ in range(int(count)):
+        with socket.socket() as one:
+            one.settimeout(0.02)
+            one.connect_ex((host, int(port)))
+
+
 def churn(host, port, held, count):
     kept = [connect(socket.SOCK_STREAM, host, port) for _ in range(int(held))]
     began, refused = time.monotonic(), 0
@@ -102,4 +128,4 @@ def lookups(server, count, seconds):
 if verb == "serve":
     serve(int(args[0]))
 else:
-    {"hold": hold, "churn": churn, "leak": leak, "lookups": lookups}[verb](*args)
+    {"hold": hold, "keep": keep, "half-close": half_close, "abandon": abandon, "churn": churn, "leak": leak, "lookups": lookups}[verb](*args)

@@ -32,6 +32,9 @@ export interface Flow {
   readonly mark: number;
 }
 
+/** The protocol, addresses and ports of a flow's first packet, which identify it. */
+export type FlowId = Omit<Flow, "answeredBy" | "answeredByPort" | "answeredTo" | "mark">;
+
 /** Limits a dump of flows. */
 export interface FlowFilter {
   /** Only IPv4 or only IPv6. */
@@ -88,9 +91,18 @@ export function dumpAllFlows(): Dump<Flow> {
 }
 
 /** Makes the kernel forget a flow: its next packet meets the rules as a new one. `ENOENT` when there is none. */
-export function deleteFlow(
-  flow: Omit<Flow, "answeredBy" | "answeredByPort" | "answeredTo" | "mark">,
-): Request {
+export function deleteFlow(flow: FlowId): Request {
+  const { source, destination, destinationPort } = flow;
+  return {
+    describe: () => `delete flow from ${source} to port ${destinationPort} of ${destination}`,
+    type: c.IPCTNL_MSG_CT_DELETE,
+    flags: NLM_F_REQUEST | NLM_F_ACK,
+    payload: writeFlowId(flow).finish(),
+  };
+}
+
+/** Begins a request about one flow. */
+export function writeFlowId(flow: FlowId): AttributeWriter {
   const { protocol, source, sourcePort, destination, destinationPort } = flow;
   const isIpv4 = source.family === 4;
   const writer = new AttributeWriter(encodeNfgenmsg(isIpv4 ? "ip" : "ip6"));
@@ -103,19 +115,14 @@ export function deleteFlow(
         writer.u8(c.CTA_PROTO_NUM, protocol)
           .u16be(c.CTA_PROTO_SRC_PORT, sourcePort)
           .u16be(c.CTA_PROTO_DST_PORT, destinationPort)));
-  return {
-    describe: () => `delete flow from ${source} to port ${destinationPort} of ${destination}`,
-    type: c.IPCTNL_MSG_CT_DELETE,
-    flags: NLM_F_REQUEST | NLM_F_ACK,
-    payload: writer.finish(),
-  };
+  return writer;
 }
 
 /** Null for a protocol without ports. @throws {DecodeError} */
 function decodeFlow({ payload }: Message): Flow | null {
   const reader = new AttributeReader(payload, NFGENMSG_BYTES);
-  let first: Tuple | null = null;
-  let answer: Tuple | null = null;
+  let first: FlowId | null = null;
+  let answer: FlowId | null = null;
   let mark = 0;
   while (reader.next()) {
     if (reader.type === c.CTA_TUPLE_ORIG) first = readTuple(reader.nest());
@@ -158,11 +165,9 @@ function hasStatus({ payload }: Message, anyOf: number): boolean {
   return false;
 }
 
-/** Addresses and ports of the packets in one direction. */
-type Tuple = Omit<Flow, "answeredBy" | "answeredByPort" | "answeredTo" | "mark">;
-
-function readTuple(tuple: AttributeReader): Tuple | null {
-  const flow: Partial<Filling<Tuple>> = {};
+/** Reads the addresses and ports of the packets in one direction. Null for a protocol without ports. */
+export function readTuple(tuple: AttributeReader): FlowId | null {
+  const flow: Partial<Filling<FlowId>> = {};
   while (tuple.next()) {
     const part = tuple.nest();
     if (tuple.type === c.CTA_TUPLE_IP) {
