@@ -53,6 +53,25 @@ Deno.test("records are added, shown, replaced and removed in any spelling, with 
   ]);
 });
 
+Deno.test("a record that loses its target is reported by the removal, the list and doctor", async () => {
+  await using scene = await acme();
+  await scene.must("service add acme web --port 80");
+  for (const words of ["www.test --to web", "*.b.test --to proxy", "old.test --to a.b.test"]) {
+    await scene.must(`record add acme ${words}`);
+  }
+  const notices = async () =>
+    [...recordNotices({ networks: (await scene.ask("GET", "/v1/networks")).json.items })]
+      .map(({ title }) => title);
+  assert.deepEqual(await notices(), []);
+  assert.doesNotMatch(await scene.must("record ls"), /PROBLEM/);
+
+  const warningOf = async (line) => (await scene.run(line)).stderr;
+  assert.match(await warningOf("service rm acme web"), /^Warning: the record www.test .* web\.\n$/);
+  assert.match(await warningOf("record rm acme *.B.test"), /^Warning: the record old.test .*\n$/);
+  assert.match(await scene.must("record ls"), /www\.test +acme +web +web does not exist\n/);
+  assert.deepEqual(await notices(), ["The target of old.test and www.test on acme does not exist"]);
+});
+
 Deno.test("a missing target with its network's name is not mistaken for an external name", async () => {
   await using scene = await acme();
   assert.match((await scene.run("record add acme www --to www.acme")).stderr, /is called www\.\n$/);
@@ -141,7 +160,7 @@ Deno.test("a change of records can be conditional on their ETag", async () => {
 
 Deno.test("a file replaces the records, keeps them if it omits the field, and its export changes nothing", async () => {
   await using scene = await acme();
-  assert.doesNotMatch(await scene.must("export"), /records/);
+  assert.equal("records" in (await scene.ask("GET", "/v1/networks/acme/spec")).json, false);
   await scene.must("record add acme old.test --to proxy");
   const file = (records) => `networks:\n  - name: acme\n    records: ${records}\n`;
   const wanted = file('[{ name: "*.Shop.example.", to: proxy }, { name: erp, to: ["fd00::1"] }]');

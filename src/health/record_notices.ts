@@ -2,9 +2,19 @@
 import type { Notice, Observation } from "./notice.ts";
 import { listed } from "./wording.ts";
 
-/** One notice for each network that has records, and hosts that are too old to serve them. */
+/** For each network: one notice for its records without a target, and one for its hosts that are too old to serve records. */
 export function* recordNotices({ networks = [] }: Observation): Iterable<Notice> {
-  for (const { name, recordsIgnoredBy } of networks) {
+  for (const { name, unresolvedRecords, recordsIgnoredBy } of networks) {
+    if (unresolvedRecords !== undefined) {
+      yield {
+        subject: "workloads",
+        tone: "warn",
+        title: `The target of ${listed(unresolvedRecords)} on ${name} does not exist`,
+        text: "A DNS record without a target has no address, and its name is not forwarded. " +
+          "Start the target, point the record at another one, or remove the record.",
+        command: `agent record ls ${name}`,
+      };
+    }
     if (recordsIgnoredBy === undefined) continue;
     const hosts = listed(recordsIgnoredBy);
     yield {

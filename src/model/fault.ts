@@ -114,6 +114,10 @@ export interface FaultArguments {
   "multicast-rate": "network" | "rate";
   /** The workload that is the subject gets `name` of `network`, and not the different one of the network `hidden`. */
   "name-clash": "name" | "network" | "hidden";
+  /** The same for a name that is a DNS record on at least one of the two networks. */
+  "record-clash": "name" | "network" | "hidden";
+  /** A wildcard of the network that is the subject covers a domain that the host's containers search before they try a name as it is. */
+  "wildcard-captures": "record" | "domain" | "ndots";
   /** For the workload that is the subject, `name` resolves on `network` to workloads of `hidden`, and also to `stranger`. */
   "name-mixed": "name" | "network" | "hidden" | "stranger";
   /** The subject is a service on `network`, and a plain alias of the same replicas on `other`. The workload `client` is only on that. */

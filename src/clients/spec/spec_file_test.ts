@@ -57,7 +57,7 @@ for (
     [`${SHOP}    spare: 1\n    spare: 2`, 4, /given twice/],
     [`${SHOP}\tspare: 1`, 3, /not valid YAML/],
     [`${SHOP}    labels: {a: !env B}`, 3, /tag/],
-    [`${SHOP}    labels: *none`, 3, /anchor that has not been defined/],
+    [`${SHOP}    labels: *none`, 3, /anchor that has not been defined.* in quotes/],
     [`${SHOP}    labels: {a: M\ufffdnchen}`, 3, /not UTF-8/],
     [`${SHOP}---\n${SHOP}`, 5, /shop is also in line 2/],
     [`set: a\n${SHOP}---\nnetworks: []`, 5, /the same "set"/],

@@ -71,6 +71,30 @@ export const WORKLOAD_FAULTS = {
         "disconnect the workload from one network.",
     }),
   },
+  "record-clash": {
+    notice: ({ host, subject, name, network, hidden }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `The record ${name} has different targets on ${network} and ${hidden}`,
+      text: `The workload ${subject} on ${host} is on both networks, and gets the answer from ` +
+        `${network}. Use the same target on both, remove one of the two names, or disconnect ` +
+        "the workload from one network.",
+      command: "agent record ls",
+    }),
+  },
+  "wildcard-captures": {
+    notice: ({ host, subject, record, domain, ndots }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `The wildcard ${record} on ${subject} captures other names on ${host}`,
+      text: `The host's resolv.conf has ndots:${ndots} and searches ${domain}. Containers that ` +
+        `copy these settings try ${
+          ndots === "1" ? "workload names" : "workload names and outside names"
+        } in that domain first, and reach the wildcard's target. Remove the ndots option and ` +
+        "restart the containers, or replace the wildcard with exact records.",
+      command: `agent record ls ${subject}`,
+    }),
+  },
   "name-mixed": {
     notice: ({ host, subject, name, network, hidden, stranger }) => ({
       subject: "workloads",

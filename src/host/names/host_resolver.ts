@@ -3,7 +3,7 @@ import { RESOLV_CONF, type Watcher } from "../../lib/sys/mod.ts";
 import { DNS_PORT } from "../../protocol/mod.ts";
 import { askByTcp, askByUdp, askByUdp6 } from "./ask_server.ts";
 import type { HostResolver } from "./server/name_server.ts";
-import { parseResolvConf, type ResolverSettings } from "./server/resolver_settings.ts";
+import { ndotsOf, parseResolvConf, type ResolverSettings } from "./server/resolver_settings.ts";
 
 /** The run directory of systemd-resolved. */
 export const RESOLVED_DIRECTORY = "/run/systemd/resolve";
@@ -48,6 +48,7 @@ export function hostResolver(watcher: Watcher): HostResolver {
   return {
     servers: () => readResolverSettings().servers,
     searchDomains: () => readResolverSettings().search,
+    ndots: () => ndotsOf(readResolverSettings()),
     uplinkServers: readUplinkServers,
     ask: (question) => {
       const { server, transport } = question;

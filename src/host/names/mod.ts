@@ -15,7 +15,8 @@
  *
  * Guarantees:
  * - A workload learns only the names on its own networks.
- * - An exact record overrides a workload's name on its network. A wildcard applies only if nothing else matches.
+ * - An exact record overrides a workload's name on its network. A wildcard applies only if nothing else matches, and
+ *   not to an outside name that the client's search list has expanded.
  * - The host itself resolves only names that end in one of its networks, and its queries are never forwarded back to
  *   its resolver.
  * - A malformed message gets no response.

@@ -21,6 +21,7 @@ export function nameFaults(
         ? { code: "name-clash", subject: workload, arguments: clash }
         : { code: "name-mixed", subject: workload, arguments: { ...clash, stranger } }
     ),
+    ...server.recordFaults().slice(0, MAX_CLASHES),
     ...server.bypasses().slice(0, MAX_CLASHES),
     ...groupClashes(projection).slice(0, MAX_CLASHES),
   ];

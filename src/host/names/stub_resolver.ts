@@ -11,7 +11,12 @@ import {
   TYPE_AAAA,
 } from "./server/constants.ts";
 import { encodeName, hasRecords, responseCodeOf } from "./server/message.ts";
-import { parseResolvConf, type ResolverSettings, withoutZone } from "./server/resolver_settings.ts";
+import {
+  ndotsOf,
+  parseResolvConf,
+  type ResolverSettings,
+  withoutZone,
+} from "./server/resolver_settings.ts";
 
 /** The texts of a workload's files below `/etc`. A file that is absent is empty. */
 export interface ResolverFiles {
@@ -75,7 +80,7 @@ function addressesInHosts(text: string, name: string): readonly string[] {
 /** resolv.conf(5): a name with fewer than `ndots` dots is first tried in the search domains. */
 function candidatesOf(name: string, { search, options }: ResolverSettings): readonly string[] {
   if (name.endsWith(".")) return [name.slice(0, -1)];
-  const ndots = Number(options.findLast((one) => one.startsWith("ndots:"))?.split(":")[1] ?? 1);
+  const ndots = ndotsOf({ options }) ?? 1;
   const searched = search.slice(0, MAX_DOMAINS).map((domain) => `${name}.${domain}`)
     .filter((one) => one.length <= 253 && /^([\w-]{1,63}\.)+$/.test(`${one}.`));
   return name.split(".").length > ndots ? [name, ...searched] : [...searched, name];

@@ -16,12 +16,15 @@ const indexes = new WeakMap<readonly DnsRecord[], RecordIndex>();
 /** The records of one network. A lookup costs the same however many there are. */
 export class RecordIndex {
   static readonly #EMPTY = new RecordIndex("", []);
+  /** Ordered by name. */
+  readonly all: readonly DnsRecord[];
   readonly #suffix: string;
   readonly #exact = new Map<string, DnsRecord>();
   /** By the domain after `*.`. */
   readonly #wildcards = new Map<string, DnsRecord>();
 
   private constructor(networkName: string, records: readonly DnsRecord[]) {
+    this.all = records;
     this.#suffix = `.${networkName}`;
     for (const record of records) {
       if (isWildcard(record.name)) this.#wildcards.set(record.name.slice(2), record);
@@ -35,6 +38,11 @@ export class RecordIndex {
     const index = indexes.get(records) ?? new RecordIndex(name, records);
     indexes.set(records, index);
     return index;
+  }
+
+  /** Whether any of the records is a wildcard. */
+  get hasWildcards(): boolean {
+    return this.#wildcards.size > 0;
   }
 
   /** The record with exactly this name. */

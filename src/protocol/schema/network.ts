@@ -409,6 +409,10 @@ export const networkView = named(
       z.array(z.string()).optional(),
       "Names of the network's hosts that are too old to enforce its connection limits. Omitted if empty.",
     ],
+    unresolvedRecords: [
+      z.array(z.string()).optional(),
+      "Names of the DNS records whose target does not exist. Omitted if empty, and while the network has no endpoints.",
+    ],
     recordsIgnoredBy: [
       z.array(z.string()).optional(),
       "Names of the network's hosts that are too old to serve its DNS records. Omitted if empty.",

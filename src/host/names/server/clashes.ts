@@ -136,7 +136,8 @@ function serviceNameOf({ name }: Holder): string | undefined {
   return name?.replace(/[-_]\d+$/, "");
 }
 
-function isSameWorkload(one: Holder, other: Holder): boolean {
+/** Whether two endpoints on different networks belong to one workload. */
+export function isSameWorkload(one: Holder, other: Holder): boolean {
   if (one.nodeId !== other.nodeId) return false;
   return one.name === other.name ||
     one.aliases.some((alias) => isContainerId(alias) && other.aliases.includes(alias));

@@ -40,6 +40,7 @@ function start(records) {
     servers: () => ["192.0.2.53"],
     uplinkServers: () => ["192.0.2.53"],
     searchDomains: () => ["corp.example"],
+    ndots: () => null,
     ask: ({ query }) => {
       wasForwarded = true;
       return Promise.resolve(query.with(2, 0x81).with(3, 0x80));
@@ -47,11 +48,13 @@ function start(records) {
   };
   const random = { bytes: (length) => new Uint8Array(length), below: () => 0 };
   const server = new NameServer({ clock, random, resolver });
-  const update = ({ endpoints = ENDPOINTS, absent = [], zeta = {}, ...more } = {}) => {
+  const update = (
+    { endpoints = ENDPOINTS, absent = [], zeta = {}, local = LOCAL, ...more } = {},
+  ) => {
     const ordered = endpoints.toSorted((one, other) => one.id < other.id ? -1 : 1);
     const acme = { ...networkOf(1, "acme", ordered), records: recordsOf(records), ...more };
     const networks = [acme, { ...ZETA, records: recordsOf(zeta) }];
-    server.update({ ...projectionOf(...networks), absent }, LOCAL);
+    server.update({ ...projectionOf(...networks), absent }, local);
   };
   update();
   const describe = async (ask) => {
@@ -232,4 +235,100 @@ Deno.test("a spoke's workload is a target only by its full name", async () => {
     update({ endpoints: [...ENDPOINTS, till] });
     await expect(CLIENT, answers);
   }
+});
+
+Deno.test("a search list never leads from an outside name to a wildcard", async () => {
+  const { expect, update, clock } = start({
+    "*.corp.example": "proxy",
+    "x.test.corp.example": "db",
+  });
+  for (const from of [CLIENT, DEVICES]) {
+    await expect(from, {
+      "api.vendor.test AAAA": OUTSIDE,
+      "api.vendor.test.corp.example": NO_NAME,
+      // The client has a search domain that the host lacks.
+      "api.vendor.test.eu.corp.example": NO_NAME,
+      "www": OUTSIDE,
+      "www.corp.example": PROXY,
+      "a.b.corp.example": PROXY,
+      "x.test": OUTSIDE,
+      "x.test.corp.example": "NOERROR A 10.64.1.6",
+    });
+  }
+  await expect(BOTH, { "api.vendor.test.corp.example": PROXY });
+  // The outside name server is silent, and the cluster changes meanwhile.
+  clock.pass(30_000);
+  update();
+  await expect(CLIENT, { "api.vendor.test.corp.example": NO_NAME });
+  clock.pass(5_000);
+  await expect(CLIENT, { "api.vendor.test.corp.example": PROXY });
+});
+
+Deno.test("nor if the name is refused, or a high ndots tries the search list first", async () => {
+  const { expect, update } = start({ "*.corp.example": "proxy" });
+  await expect(CLIENT, {
+    "github.test.agent.internal": NO_NAME,
+    "github.test.corp.example": NO_NAME,
+    "github.test": OUTSIDE,
+    "www.corp.example.agent.internal": NO_NAME,
+    "www.corp.example.corp.example": NO_NAME,
+    "www.corp.example": PROXY,
+  });
+  update({ internal: true });
+  await expect(CLIENT, { "refused.test": "REFUSED", "refused.test.corp.example": NO_NAME });
+});
+
+Deno.test("an outside name hides a name under a wildcard only in front of a search domain", () =>
+  start({ "*.dev.corp.example": "proxy", "*.shop.test.au": "proxy" }).expect(CLIENT, {
+    "go.dev": OUTSIDE,
+    "go.dev.corp.example": NO_NAME,
+    "www.shop.test": OUTSIDE,
+    "www.shop.test.au": PROXY,
+  }));
+
+Deno.test("a container's outside names are not captured, whatever its neighbours look up", async () => {
+  const { server, resolver, describe, ask } = start({ "*.corp.example": "proxy" });
+  const { answer } = server.inFrontOf("/run/netns/client", { neighbours: () => [] }, resolver);
+  const askInside = (name) => describe(() => answer(makeQuery(name), "udp"));
+  assert.equal(await askInside("api.vendor.test"), OUTSIDE);
+  for (let n = 0; n < 5_000; n++) await ask(BOTH, `n${n}.test.agent.internal`);
+  assert.equal(await askInside("api.vendor.test.corp.example"), NO_NAME);
+});
+
+const faultsOf = (server) =>
+  server.recordFaults().map((one) => `${one.code} ${Object.values(one.arguments).join(" ")}`);
+
+Deno.test("a wildcard over a search domain is a fault where containers get the host's ndots", () => {
+  const { server, resolver, update } = start({ "*.example": "proxy", "*.test": "proxy" });
+  update({ local: [{ ...LOCAL[0], isContainer: true }] });
+  assert.deepEqual(faultsOf(server), []);
+  resolver.ndots = () => 3;
+  assert.deepEqual(faultsOf(server), ["wildcard-captures *.example corp.example 3"]);
+  update();
+  assert.deepEqual(faultsOf(server), []);
+});
+
+Deno.test("records clash if a workload's networks give one name different targets", () => {
+  const { server, update } = start({
+    "*.differs.test": "proxy",
+    "*.twin.test": "twin",
+    "address.test": "192.0.2.1",
+    "same.test": "192.0.2.1",
+    "cache": "proxy",
+  });
+  const zeta = {
+    "*.differs.test": "cache",
+    "*.twin.test": "cache.zeta",
+    "address.test": "192.0.2.2",
+    "same.test": "192.0.2.1",
+  };
+  // The workload `cache` is on both networks.
+  const endpoints = [...ENDPOINTS, endpointOf(1, 7, "cache", ["twin"])];
+  update({ zeta, endpoints });
+  assert.deepEqual(
+    faultsOf(server),
+    ["*.differs.test", "address.test", "cache"].map((name) => `record-clash ${name} acme zeta`),
+  );
+  update({ zeta, endpoints, local: [LOCAL[0]] });
+  assert.deepEqual(faultsOf(server), []);
 });

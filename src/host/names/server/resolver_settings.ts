@@ -40,6 +40,12 @@ export function parseResolvConf(text: string, hostName: string): ResolverSetting
   };
 }
 
+/** The option `ndots`; null if it is not set. The last one counts. */
+export function ndotsOf({ options }: Pick<ResolverSettings, "options">): number | null {
+  const option = options.findLast((one) => one.startsWith("ndots:"));
+  return option === undefined ? null : Number(option.slice("ndots:".length));
+}
+
 function isAddress(text: string): boolean {
   try {
     withoutZone(text);

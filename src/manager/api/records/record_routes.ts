@@ -12,9 +12,10 @@ import {
 import { takingBack } from "../../../protocol/schema/write_back.ts";
 import { valueOf } from "../../state/mod.ts";
 import { type ClusterContext, clusterRoute, Found, submit } from "../cluster_context.ts";
+import type { View } from "../control.ts";
 import { visibleNetworks } from "../limited_operators.ts";
 import { pageOf, type PageQuery } from "../page.ts";
-import { withSpokesInFull } from "./record_targets.ts";
+import { TargetNames, withSpokesInFull } from "./record_targets.ts";
 import { warningsOfChange } from "./record_warnings.ts";
 
 const PATH = "/v1/networks/{network}/records";
@@ -69,7 +70,7 @@ const listRecords = clusterRoute({
     const found = new Found(await call.context.control.leader().read(), call);
     const network = found.must(found.network(call.param, IN_PATH).object);
     return {
-      body: pageOfRecords([network], call.query),
+      body: pageOfRecords(found.view.state, [network], call.query),
       revision: found.view.state.tagOf(network, "records"),
     };
   },
@@ -82,8 +83,8 @@ const listAllRecords = clusterRoute({
   summary: "List the DNS records of all networks",
   problems: [],
   handle: async ({ context, query }) => {
-    await context.control.leader().read();
-    return { body: pageOfRecords([...visibleNetworks(context)], query) };
+    const { state } = await context.control.leader().read();
+    return { body: pageOfRecords(state, [...visibleNetworks(context)], query) };
   },
 });
 
@@ -117,9 +118,22 @@ export const recordRoutes: readonly Route<ClusterContext>[] = [
   deleteRecord,
 ];
 
-function pageOfRecords(networks: readonly Network[], query: PageQuery): Page<RecordView> {
-  const all = networks.values().flatMap(({ id: networkId, records = [] }) =>
-    records.map(({ name, to }) => ({ id: `${networkId}.${name}`, networkId, name, to }))
+function pageOfRecords(
+  state: View["state"],
+  networks: readonly Network[],
+  query: PageQuery,
+): Page<RecordView> {
+  const all = networks.values().flatMap((network) =>
+    (network.records ?? []).map((record) => ({
+      id: `${network.id}.${record.name}`,
+      network,
+      record,
+    }))
   );
-  return pageOf(all, query, ({ id: _, ...record }) => record);
+  const names = new Map<Network, TargetNames>();
+  return pageOf(all, query, ({ network, record }) => {
+    const missingTarget = names.getOrInsertComputed(network, () => new TargetNames(state, network))
+      .missingTargetOf(record);
+    return { networkId: network.id, ...record, ...(missingTarget && { missingTarget }) };
+  });
 }

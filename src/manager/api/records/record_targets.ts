@@ -4,7 +4,9 @@ import {
   BY_NAME,
   BY_SPOKE,
   findStackService,
+  isAddressTarget,
   namesOf,
+  RecordIndex,
   unqualifiedName,
 } from "../../../protocol/mod.ts";
 import type { View } from "../control.ts";
@@ -37,6 +39,13 @@ export function withSpokesInFull(
   return records.map(({ name, to }) => ({ name, to: to.map(complete) }));
 }
 
+/** The names of a network's records whose target does not exist. */
+export function unresolvedRecordsOf(state: State, network: Named): readonly string[] {
+  if (network.records === undefined) return [];
+  const names = new TargetNames(state, network);
+  return network.records.filter((one) => names.missingTargetOf(one)).map(({ name }) => name);
+}
+
 /** The names of the workloads and services on a network. */
 export class TargetNames {
   readonly #state: State;
@@ -56,8 +65,16 @@ export class TargetNames {
     return this.#services.has(name) || this.#holdersOf(name).length > 0;
   }
 
+  /** The name at the end of a record's chain, if no workload or service has it. */
+  missingTargetOf(record: DnsRecord): string | undefined {
+    const [target] = RecordIndex.of(this.#network).endOf(record)?.to ?? [];
+    return target === undefined || isAddressTarget(target) || this.#resolves(target)
+      ? undefined
+      : target;
+  }
+
   /** Whether a record with this target would have an address now. */
-  resolves(target: string): boolean {
+  #resolves(target: string): boolean {
     const { name } = this.#network;
     const bare = unqualifiedName(target, name);
     const scope = {

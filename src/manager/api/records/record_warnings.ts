@@ -1,13 +1,7 @@
 /** What may surprise the author of a DNS record. */
 import { isSameJson } from "../../../base/mod.ts";
 import type { DnsRecord, Network, NetworkPut } from "../../../model/mod.ts";
-import {
-  isAddressTarget,
-  isWildcard,
-  Level,
-  RecordIndex,
-  unqualifiedName,
-} from "../../../protocol/mod.ts";
+import { isWildcard, Level, RecordIndex, unqualifiedName } from "../../../protocol/mod.ts";
 import type { View } from "../control.ts";
 import { hostsBelow } from "../older_hosts.ts";
 import { TargetNames } from "./record_targets.ts";
@@ -45,9 +39,9 @@ export function warningsOfRecords(state: State, network: Network, put: NetworkPu
 }
 
 function warningsOfRecord(network: Network, record: DnsRecord, names: TargetNames): string[] {
-  const [target = ""] = RecordIndex.of(network).endOf(record)?.to ?? [];
+  const target = names.missingTargetOf(record);
   const warnings: string[] = [];
-  if (!isAddressTarget(target) && !names.resolves(target)) {
+  if (target !== undefined) {
     const name = unqualifiedName(target, network.name);
     const mayBeExternal = name === target && name.includes(".");
     warnings.push(

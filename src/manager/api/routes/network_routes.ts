@@ -50,6 +50,7 @@ import type { View } from "../control.ts";
 import { DeviceViews } from "../devices/views.ts";
 import { assertWithinLimits, defaultNodesOf, visibleNetworks } from "../limited_operators.ts";
 import { pageOf } from "../page.ts";
+import { unresolvedRecordsOf } from "../records/record_targets.ts";
 import { hostsBelow } from "../older_hosts.ts";
 import {
   allowedNodesOf,
@@ -391,6 +392,10 @@ function presentViewOf(network: Network, view: View): NetworkView {
   const mtuReduction = mtuReductionOf(network, view);
   const hasLimits = connectionLimitsOf(network).length > 0;
   const older = network.records || hasLimits ? hostsBelow(Level.tenants, view.state, network) : [];
+  // Records are often added before the first workload starts.
+  const unresolvedRecords = network.records && view.state.nodesOfNetwork(network.id).length > 0
+    ? unresolvedRecordsOf(view.state, network)
+    : [];
   return {
     ...liveViewOf(network, view),
     ...(view.state.devices.has(network.id) &&
@@ -400,6 +405,7 @@ function presentViewOf(network: Network, view: View): NetworkView {
     ...(ruleCount > 0 && { ruleCount }),
     ...(addresses && { addresses }),
     ...(mtuReduction && { mtuReduction }),
+    ...(unresolvedRecords.length > 0 && { unresolvedRecords: [...unresolvedRecords] }),
     ...(older.length > 0 && network.records && { recordsIgnoredBy: older }),
     ...(older.length > 0 && hasLimits && { limitsIgnoredBy: older }),
   };

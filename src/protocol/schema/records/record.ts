@@ -38,6 +38,10 @@ export const recordView = named(
   shape({
     ...recordFields,
     networkId: [id, "The network whose workloads and devices resolve the record."],
+    missingTarget: [
+      text.optional(),
+      "The name that the record leads to, if no workload or service has it. Only in lists.",
+    ],
     warnings: [
       z.array(z.string()).optional(),
       "Effects of the change that may be unexpected. Only in responses to a `POST`, and omitted if empty.",

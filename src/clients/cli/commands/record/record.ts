@@ -13,6 +13,7 @@ import { client, reference, text } from "../../options.ts";
 import { note, print } from "../../print.ts";
 import { removeEach } from "../../remove.ts";
 import { namesOf } from "../network/endpoint_rows.ts";
+import { noteOrphanedRecords } from "./record_notes.ts";
 import { formatRecords } from "./record_text.ts";
 
 const network = argument(reference("NETWORK"), "Network name or ID.");
@@ -83,7 +84,14 @@ const rm = command("rm", {
   },
   run: async (ports, { runDir, format, network, names }) => {
     const agent = await clusterClient(ports, runDir);
-    return removeEach(ports, format, names, (name) => agent.deleteRecord(network, name));
+    const code = await removeEach(
+      ports,
+      format,
+      names,
+      (name) => agent.deleteRecord(network, name),
+    );
+    if (code === EXIT_CODES.ok) await noteOrphanedRecords(ports, agent, network, names);
+    return code;
   },
 });
 
