@@ -73,6 +73,14 @@ const EXCLUSIVE =
   "Requires `set`. If omitted, each network keeps its current value.";
 const yesOrNo = z.enum(["true", "false"]).optional();
 
+export const specReadQuery = shape({
+  full: [
+    yesOrNo,
+    "If true, also lists the newer options that have their default value, so that writing the " +
+    "response back undoes later changes to them. Older clients may reject these fields.",
+  ],
+});
+
 export const specQuery = shape({
   dryRun: [yesOrNo, "If true, only reports what would change."],
   force: [

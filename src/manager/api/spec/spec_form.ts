@@ -2,12 +2,22 @@
 import { Cidr, type Id } from "../../../base/mod.ts";
 import type {
   Network,
+  NetworkOptions,
   NetworkPut,
   SpecLists,
   SpelledRule,
   StandbyRouter,
 } from "../../../model/mod.ts";
-import { formatRule, isManagedRoute, settingsOf, spellRule } from "../../../protocol/mod.ts";
+import {
+  formatRule,
+  hasBorder,
+  isManagedRoute,
+  Level,
+  NETWORK_OPTIONS,
+  OPTION_NAMES,
+  settingsOf,
+  spellRule,
+} from "../../../protocol/mod.ts";
 import type { NetworkSpec, RuleSpec } from "../../../protocol/schema/mod.ts";
 import { clusterPrefixOf } from "../../state/mod.ts";
 import type { Found } from "../cluster_context.ts";
@@ -18,10 +28,17 @@ import { termsOf as ruleTermsOf } from "../routes/rule_routes.ts";
 import { termsOf as serviceTermsOf } from "../routes/service_routes.ts";
 import { allowedNodesOf, kubernetesOf, multicastOf, withNodeIds } from "./network_request.ts";
 
+/** How much a specification spells out. */
+interface SpecForm {
+  /** Whether it has every option that `PUT` can reset. An omitted field keeps a later value. */
+  readonly isFull: boolean;
+}
+
 /** The whole specification, in a stable order. It has no id, and nothing else that belongs to this cluster. */
 export function specOf(
   state: View["state"],
   network: Network,
+  form: SpecForm,
 ): NetworkSpec & Record<keyof SpecLists, unknown> {
   const hostnameOf = (id: Id) => state.nodes.get(id)?.facts.hostname ?? id;
   const routerOf = ({ nodeId, via, source }: StandbyRouter) => ({
@@ -37,15 +54,7 @@ export function specOf(
     name: network.name,
     ...settings,
     subnet6: isChosen ? subnet6 : undefined,
-    // `agent apply` of release 0.4.0 refuses these fields.
-    ipRange: network.ipRange,
-    compose: network.compose,
-    guardsBridges: network.guardsBridges,
-    banned: network.banned,
-    addedSubnets: network.addedSubnets,
-    records: network.records,
-    maxConnections: network.maxConnections,
-    maxConnectionRate: network.maxConnectionRate,
+    ...Object.fromEntries(omittedOptions(state, network, form).map((name) => [name, undefined])),
     allowedNodes: allowed === "any"
       ? allowed
       : { ids: allowed.ids.map(hostnameOf).sort(), labels: allowed.labels },
@@ -69,6 +78,23 @@ export function specOf(
     }))
       .sort((one, other) => one.name < other.name ? -1 : 1),
   };
+}
+
+/** The options that a specification leaves out. Each of them has its default value. */
+function omittedOptions(
+  state: View["state"],
+  network: Network,
+  { isFull }: SpecForm,
+): readonly (keyof NetworkOptions)[] {
+  return OPTION_NAMES.filter((name) => {
+    const { level } = NETWORK_OPTIONS[name];
+    if (network[name] !== undefined || level < Level.spokes) return false;
+    // A client refuses the options of later releases, and the oldest with `agent apply` is 0.4.0.
+    if (!isFull || level > state.level) return true;
+    // A subnet cannot be taken away, so an empty list would make the file unusable once the network has grown.
+    // And `false` would weaken a border that somebody adds to the file.
+    return name === "addedSubnets" || (name === "guardsBridges" && !hasBorder(network));
+  });
 }
 
 /** The fields of the command. @throws {ApiProblem} for a host that is no member, and for a rule's end that is none */
