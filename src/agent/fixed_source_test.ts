@@ -44,6 +44,27 @@ async function refuses(scene, causes) {
   assert.equal(scene.control.state.revision, revision);
 }
 
+Deno.test("whichever comes last of a fixed source and IPv6 warns that the source is IPv4 only", async () => {
+  const route = `{ prefix: ${PREFIX}, node: host2, source: 198.51.100.7 }`;
+  const ways = {
+    source: [[`${ADD} --node host2 --source 198.51.100.7`], [
+      "apply f",
+      `networks: [{ name: acme, routes: [${route}] }]`,
+    ]],
+    ipv6: [["network update acme --ipv6"], ["apply f", "networks: [{ name: acme, ipv6: true }]"]],
+  };
+  for (const [first, last] of [[ways.source, ways.ipv6], [ways.ipv6, ways.source]]) {
+    for (const line of last) {
+      await using scene = await acme();
+      const warns = async (line) =>
+        /acme has IPv6, but the fixed source/.test((await scene.run(...line)).stderr);
+      assert(!await warns(first[0]), first[0][0]);
+      assert(await warns(line), line.join());
+      assert(!await warns(["apply f", await scene.must("export")]));
+    }
+  }
+});
+
 Deno.test("a source that cannot work is refused with its cause, and --force excuses only silence", async () => {
   await using scene = await acme();
   scene.control.setLevelOf("host3", Level.unattended);

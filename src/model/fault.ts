@@ -86,6 +86,8 @@ export interface FaultArguments {
   "source-missing": "source";
   /** It has that address, but not even a default route to the subject, or no carrier there. */
   "source-unrouted": "source";
+  /** The host's own packets from that address use `table` and leave by `wanted`. Those that arrive on `link` take `actual`. */
+  "source-misrouted": "source" | "wanted" | "actual" | "link" | "table";
   /** The host is a standby router of the prefix that is the subject, and has taken it over. */
   "route-taken-over": "network";
   /** On the network that is the subject, the kernel does not answer the echoes by which peers watch the host. */

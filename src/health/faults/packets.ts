@@ -186,6 +186,17 @@ export const PACKET_FAULTS = {
       command: `${ssh}ip route show default`,
     }),
   },
+  "source-misrouted": {
+    notice: ({ host, subject, source, wanted, actual, link, table, ssh }) => ({
+      subject: "hosts",
+      tone: "warn",
+      title: `${host} does not forward traffic for ${subject} through ${wanted}`,
+      text: `The host's own packets from ${source} leave that way, but workloads' packets are ` +
+        `routed before they get that address, and find ${actual}. Connections then usually ` +
+        "time out. Add this routing rule, and save it in the host's network configuration.",
+      command: `${ssh}ip rule add iif ${link} to ${subject} lookup ${table}`,
+    }),
+  },
   "route-taken-over": {
     notice: ({ host, subject, network }) => ({
       subject: "workloads",

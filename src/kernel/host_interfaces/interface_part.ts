@@ -59,6 +59,7 @@ import { staleFlowFinder } from "./plan_mapping.ts";
 import { planLinkSettings } from "./plan_settings.ts";
 import { planShare } from "./plan_share.ts";
 import { planLanWays, planLinkRoutes, planSubnetRoute } from "./plan_ways.ts";
+import { findMisroutedSource } from "./source_routing.ts";
 
 /** What a {@linkcode HostInterfacePart} works with. */
 export interface HostInterfaceOptions extends HostTableOptions, KeptNamespaceOptions {
@@ -323,10 +324,15 @@ export class HostInterfacePart implements KernelPart {
     const unreached = all.flatMap((link) =>
       link.lans.filter((lan) => planLanWays({ ...link, lans: [lan] }, own).length === 0)
     );
+    const sources = fixedSourcesOf(all).filter(({ prefix }) =>
+      !unreached.some((lan) => lan.prefix === `${prefix}`)
+    );
+    const links = sources.length === 0 ? [] : connection.dump(dumpLinks());
     const isUnbridged = all.some(({ pods }) => pods !== null) &&
       this.#kept.readSettings([BRIDGE_NETFILTER]).size === 0;
     return [
       ...unreached.map(faultOfUnreached),
+      ...sources.flatMap((source) => findMisroutedSource(connection, links, source) ?? []),
       ...(isUnbridged
         ? [{ code: "no-bridge-netfilter", subject: null, arguments: {} } as const]
         : []),

@@ -1,5 +1,6 @@
 // needs: root vxlan nft bridge-nf
 import assert from "node:assert/strict";
+import { FAULT_TABLE } from "../../../src/health/fault_table.ts";
 import { type LabNetwork, until } from "../overlay/overlay_lab.ts";
 import { CLOSED, ofHost, OUTSIDE, sceneTest } from "./scene.ts";
 
@@ -82,3 +83,39 @@ sceneTest("a route's traffic leaves with its fixed source, or not at all", async
   await scene.sh("near", "echo 4001 4001 >/proc/sys/net/ipv4/ip_local_port_range");
   assert.deepEqual(await sent(), []);
 });
+
+sceneTest(
+  "a source on a second interface is a fault until a rule leads there",
+  async (scene, lab) => {
+    const SECOND = "198.51.100.7";
+    await scene.add("far", "near");
+    await scene.plug("provider", 1, "eth1", "198.51.100.1");
+    await scene.sh("provider", `ip address add ${PARTNER}/32 dev lo`);
+    await scene.sh(
+      1,
+      `ip address add ${SECOND}/24 dev eth1; ip route add default via 198.51.100.1 table 100
+    ip rule add from ${SECOND} table 100; echo 1 >/proc/sys/net/ipv4/conf/all/rp_filter`,
+    );
+    await lab.apply([1, 2], [shop(SECOND)]);
+    const faults = () => lab.reconciler(1).result.faults;
+    const notices = () =>
+      faults().map(({ code, subject, arguments: values }) =>
+        FAULT_TABLE[code].notice({ ...values, subject, host: "host1", ssh: "" })
+      );
+    assert.equal(await scene.knock("far", PARTNER), CLOSED);
+    const [{ title, text, command }] = notices();
+    assert.match(`${title} ${text}`, /through eth1 via 198.51.100.1 .* find under0 via 192.0.2.3/);
+
+    await scene.sh(1, command);
+    for (const workload of ["far", "near"]) {
+      assert.equal(
+        await scene.ask(workload, PARTNER),
+        SECOND,
+      );
+    }
+    assert.match(await scene.sh(1, `ip route get ${PARTNER}`), /dev under0/);
+    // The audit would notice the rule within 30 seconds. A new address is news at once.
+    await scene.sh(1, `ip address add ${OTHER}/32 dev under0`);
+    await until("the end of the fault", () => Promise.resolve(faults().length === 0));
+  },
+);

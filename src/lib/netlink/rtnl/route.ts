@@ -51,8 +51,10 @@ export type OldRoute = Omit<NewRoute, "mtuBytes" | "onLink" | "type" | "hasLinkS
 export interface RouteLookup {
   /** Where the packet goes. */
   readonly destination: IpAddress;
-  /** An address of this host. */
+  /** An address of this host, unless the packet is forwarded. */
   readonly source?: IpAddress;
+  /** The packet is forwarded, and has arrived on this link. */
+  readonly inputIndex?: number;
   /** Only routes by this link. */
   readonly index?: number;
   /** The packet's mark, which routing rules can match. */
@@ -190,7 +192,7 @@ function describeRoute(route: OldRoute): string {
  * @throws {RangeError}
  */
 export function getRoute(lookup: RouteLookup): Query<Route> {
-  const { destination, source, index, mark, answer = "packet" } = lookup;
+  const { destination, source, index, inputIndex, mark, answer = "packet" } = lookup;
   if (source !== undefined && source.family !== destination.family) {
     throw new RangeError(`Cannot encode route lookup: ${source} is not of ${destination}'s family`);
   }
@@ -208,6 +210,10 @@ export function getRoute(lookup: RouteLookup): Query<Route> {
   if (index !== undefined) {
     checkIfindex(index);
     writer.u32(c.RTA_OIF, index);
+  }
+  if (inputIndex !== undefined) {
+    checkIfindex(inputIndex);
+    writer.u32(c.RTA_IIF, inputIndex);
   }
   if (mark !== undefined) writer.u32(c.RTA_MARK, mark);
   return {

@@ -5,6 +5,7 @@ import {
   formatIdleRules,
   growthWarnings,
   idleDirections,
+  ipv6SourceWarnings,
   isManagedRoute,
   labelWarnings,
   staleFileWarnings,
@@ -25,6 +26,7 @@ export function warningsOf(state: View["state"], network: Network, put: NetworkP
     ...ruleWarnings(state, network, put),
     ...at("/addedSubnets", warningsOfGrowth(state, network, put)),
     ...at(put.routes ? "/routes" : "/addedSubnets", deviceWarnings(state, network, put)),
+    ...at(put.routes ? "/routes" : "/ipv6", sourceWarnings(state, network, put)),
     ...at("/records", warningsOfRecords(state, network, put)),
     ...at("/labels", labelWarnings({ ...network, encrypted: network.keys !== null }, put.labels)),
   ];
@@ -41,6 +43,16 @@ function warningsOfGrowth(state: View["state"], network: Network, put: NetworkPu
     ...growthWarnings(network, added, put.routes ?? state.routes(network.id)),
     ...keptRules.flatMap((rule) => subjects.warningsOf(rule, ({ kind }) => kind === "subnet")),
   ];
+}
+
+/** Warns once, when a fixed source or IPv6 is new. */
+function sourceWarnings(state: View["state"], network: Network, put: NetworkPut): string[] {
+  const stored = state.routes(network.id);
+  const known = state.networks.get(network.id)?.subnet6 === undefined ? [] : stored;
+  const added = (put.routes ?? stored).filter(({ prefix }) =>
+    !known.some((one) => one.prefix === prefix && one.source !== undefined)
+  );
+  return ipv6SourceWarnings(network, added);
 }
 
 /** Names the devices whose files lack one of the specification's routes or subnets. */
