@@ -41,11 +41,11 @@ Deno.test("a limit that is no whole number in range changes nothing", async () =
   assert.deepEqual(limitsOf(scene), [9, undefined]);
 });
 
-Deno.test("an export has only the limits that are set, and applies elsewhere", async () => {
+Deno.test("an export has both limits, and applies elsewhere", async () => {
   await using scene = new Scene();
   await scene.must("network create acme --max-connections 5000");
   const f = await scene.must("export acme");
-  assert.deepEqual(f.match(/maxConn.*/g), ["maxConnections: 5000"]);
+  assert.deepEqual(f.match(/maxConn.*/g), ["maxConnections: 5000", "maxConnectionRate: 0"]);
   await using other = new Scene();
   await other.must("apply f", f);
   assert.deepEqual(limitsOf(other), [5000, undefined]);
