@@ -53,7 +53,17 @@ async function refusedBy(release: string): Promise<string[]> {
   return refused;
 }
 
-for (const release of ["a1c3dc2", "648144cf", "529dc90d", "bc230115", "9322af8d", "75097bd5", "34d4bf0b"]) {
+for (
+  const release of [
+    "a1c3dc2",
+    "648144cf",
+    "529dc90d",
+    "bc230115",
+    "9322af8d",
+    "75097bd5",
+    "34d4bf0b",
+  ]
+) {
   Deno.test(`commands go on working with a running agent of ${release}`, async () => {
     assert.deepEqual(await refusedBy(release), []);
   });

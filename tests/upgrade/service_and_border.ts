@@ -20,14 +20,17 @@ export async function upgradeServiceAndBorder(release: string, level: number): P
     await addReplica(manager, "web1");
     await addReplica(worker, "web2");
     const client = await worker.addWorkload("client", ["shop"]);
-    const exported = await agent("export");
+    // Newer releases also export the options that are not set.
+    const exportSet = async () =>
+      (await agent("export")).replaceAll(/^ +\w+: (null|false|0|\[\])\n/gm, "");
+    const exported = await exportSet();
     const holds = async () => {
       await leadsTo("web1 web2", client, ip);
       await leadsTo("web1 web2", outside, worker.address, { port: 8080 });
       using talks = new Talks();
       const toPort = (port) => talks.open(client, partyOf(outside), outside.address, port);
       await talks.expect({ pass: [toPort(443)], stop: [toPort(25)] });
-      assert.equal(await agent("export"), exported);
+      assert.equal(await exportSet(), exported);
     };
     await holds();
 
