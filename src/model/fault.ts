@@ -158,6 +158,8 @@ export interface FaultArguments {
   "docker": "reason";
   /** A container lacks an alias on other hosts, or has data under a name that it shares with one there. */
   "container-names": "reason";
+  /** Members of a clustered application get new addresses at a boot, on the network that is the subject. Spaces separate their names. */
+  "member-addresses": "containers";
   /** Pods of Kubernetes do not start on this host, or lack a part of their network. */
   "pods-broken": "reason";
   /** Something on this host may give pods a different network than the agent's, or a worse one. */

@@ -209,6 +209,20 @@ export const WORKLOAD_FAULTS = {
       text: sentence(reason),
     }),
   },
+  "member-addresses": {
+    notice: ({ host, subject, containers }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `After a reboot of ${host}, ${
+        listed(containers.split(" "))
+      } would change addresses on ${subject}`,
+      text: "Docker before version 29 does not tell the agent which container is starting. " +
+        "A program that stores its peers' addresses, such as Redis Cluster, stays down if all " +
+        "hosts restart together. Give each member a fixed address with --ip or ipv4_address, " +
+        "or upgrade Docker. If the program finds its peers by name, add the label " +
+        "agent.dynamic-address=true.",
+    }),
+  },
   "pods-broken": {
     notice: ({ host, reason }) => ({
       subject: "workloads",
