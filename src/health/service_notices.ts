@@ -1,5 +1,6 @@
 /** Notices about services, with their words. A replica that fails is a fault of its own host. */
 import { Level } from "../protocol/mod.ts";
+import type { ServiceView } from "../protocol/schema/mod.ts";
 import type { Notice, Observation } from "./notice.ts";
 import { listed } from "./wording.ts";
 
@@ -25,7 +26,7 @@ export function* serviceNotices(
             : "Clients are sent to the replicas that were last ready"
         }. ` +
           "Start a workload with the service's name as its alias, or check why the existing " +
-          "replicas are not ready.",
+          `replicas are not ready.${explainDeadlock(name, down)}`,
         command: `agent service ls ${name}`,
       };
     }
@@ -52,4 +53,18 @@ export function* serviceNotices(
         };
     }
   }
+}
+
+/** Members of a cluster that are healthy only with their peers stay `starting` forever. Empty: no service waits like that. */
+function explainDeadlock(network: string, down: readonly ServiceView[]): string {
+  const names = down.filter(({ replicas }) =>
+    replicas.some(({ state }) => state === "starting") &&
+    !replicas.some(({ isBackend }) => isBackend)
+  ).map(({ name }) => name);
+  if (names.length === 0) return "";
+  return ` The replicas of ${listed(names)} are still starting, and get no connections until ` +
+    "they pass a health check. If they are members of a cluster and the check needs their " +
+    "peers, they wait for each other forever. In that case, remove the members' services, " +
+    `as in \`agent service rm ${network} ${names[0]}\`, and publish their ports with ` +
+    `"mode: host". Members that use names such as tasks.${names[0]} can keep their services.`;
 }

@@ -28,3 +28,23 @@ Deno.test("a service needs a look when no replica is ready, or a host knows no s
     "warn: Services on shop have no virtual IPs on old",
   ]);
 });
+
+Deno.test("the notice explains the deadlock only for a service that refuses because its replicas are starting", () => {
+  const textFor = (...replicas) => {
+    const services = [{
+      name: "etcd1",
+      networkId: "n",
+      addresses: [],
+      replicas,
+      outdatedNodes: [],
+    }];
+    return [...serviceNotices({ services, networks: [{ id: "n", name: "shop" }] })][0].text;
+  };
+  const starting = { state: "starting", isBackend: false };
+  assert.match(
+    textFor(starting),
+    /wait for each other.*`agent service rm shop etcd1`.*tasks\.etcd1/,
+  );
+  assert.doesNotMatch(textFor(), /wait for each other/);
+  assert.doesNotMatch(textFor(starting, { state: "unhealthy", isBackend: true }), /wait for each/);
+});

@@ -15,6 +15,7 @@ import {
   serviceEdits,
 } from "./compose_edits.ts";
 import { notesOnNetwork, notesOnServices } from "./compose_fields.ts";
+import { checkedMembersOf } from "./compose_members.ts";
 import { protectionsOf } from "./compose_protection.ts";
 import { type ComposeService, composeServices, notesOnDeploy } from "./compose_services.ts";
 import { type ComposeFile, type FileNetwork, placesOf, poolOf } from "./compose_shapes.ts";
@@ -33,6 +34,8 @@ export interface ComposeNetwork {
 export interface ComposeProject {
   readonly name: string;
   readonly services: readonly ComposeService[];
+  /** The services that form a cluster, and may never become healthy behind virtual IPs. */
+  readonly checkedMembers: readonly string[];
   /** What has to change, and what has no effect, of the services on an external network that the cluster has. */
   adviceOnExternal(
     key: string,
@@ -101,6 +104,7 @@ export function composeProject(file: ComposeFile, project: string): ComposeProje
     protectionsOf: (key) => protectionsOf(all[key]),
     wildcardsOn: (key) => wildcardAliases(file, project, key),
     services: composeServices(file),
+    checkedMembers: checkedMembersOf(file),
     adviceOnExternal: (key, subnets) => ({
       edits: serviceEdits(file, key, subnets),
       notes: notesOnServices(file, key),

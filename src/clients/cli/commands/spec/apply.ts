@@ -7,6 +7,7 @@
  * 4. The sites of the file are made or converted.
  */
 import { messageOf } from "../../../../base/mod.ts";
+import type { FieldChange } from "../../../../model/mod.ts";
 import type { NetworkSpec } from "../../../../protocol/schema/mod.ts";
 import type { ParsedSpecFile } from "../../../spec/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
@@ -20,6 +21,7 @@ import type { Ports } from "../../ports.ts";
 import { note, print } from "../../print.ts";
 import { noteSwitchovers, warnOfSwitchover } from "../network/network_encrypt.ts";
 import { placeOf, warnOfRules } from "../network/rule.ts";
+import { deadlockWarning, newMemberWarnings } from "../service/member_warnings.ts";
 import { type ComposeInput, readComposeFile } from "./compose.ts";
 import { formatDifference, formatSummary, type NetworkDifference } from "./difference_text.ts";
 import { compareSites, formatSiteDifference, putSite } from "./site_steps.ts";
@@ -44,7 +46,7 @@ interface Job {
   readonly ports: Ports;
   readonly agent: AgentClient;
   readonly path: string;
-  readonly file: ParsedSpecFile;
+  readonly file: ParsedSpecFile | ComposeInput;
   readonly force: boolean;
   /** Warnings about Compose networks that another project may have, by their names. */
   readonly namesakes: ReadonlyMap<string, string>;
@@ -270,7 +272,11 @@ async function planPuts(
       dryRun: true,
     }).catch(withLine);
     const namesake = namesakes.get(spec.name);
-    const all = [...namesake ? [{ field: "/name", message: namesake }] : [], ...warnings];
+    const all = [
+      ...namesake ? [{ field: "/name", message: namesake }] : [],
+      ...warnings,
+      ...memberWarnings(file, spec, changes).map((message) => ({ field: "/services", message })),
+    ];
     const placed = ({ field, message }: (typeof all)[number]): string =>
       `${placeOf(path, file.lineOf(`/networks/${at}${field}`))}: ${message}`;
     // Those about encryption come from the creation itself. For an existing network, `warnOfSwitchover` prints them.
@@ -299,6 +305,21 @@ async function planPuts(
     noteProgress(ports, "Checked", steps.length, networks.length);
   }
   return steps;
+}
+
+/** A Compose file shows which services form a cluster. Otherwise only their names hint at that. */
+function memberWarnings(
+  file: Job["file"],
+  { name: network, services = [] }: NetworkSpec,
+  changes: readonly FieldChange[],
+): readonly string[] {
+  const names = services.map(({ name }) => name);
+  if ("compose" in file) {
+    const members = file.compose.checkedMembers.filter((name) => names.includes(name));
+    return members.length > 1 ? [deadlockWarning(network, members)] : [];
+  }
+  const added = new Set(changes.flatMap(({ field, from }) => from === null ? field : []));
+  return newMemberWarnings(network, names, (name) => added.has(`services.${name}`));
 }
 
 async function planDeletions({ agent, path, file: { set, networks } }: Job): Promise<Step[]> {

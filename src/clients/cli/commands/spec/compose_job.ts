@@ -253,7 +253,8 @@ export class ComposeJob {
 
   /** An external network does not belong to the file, so its services are only named. */
   async #ofServices(all: readonly NetworkView[]): Promise<Findings> {
-    const [{ networks, external, services }, { hasServices }] = [this.#file.compose, this.#flags];
+    const { networks, external, services, checkedMembers } = this.#file.compose;
+    const { hasServices } = this.#flags;
     const open = [
       ...hasServices ? [] : networks.map(({ key, spec }) => [key, spec.name] as const),
       ...[...external].map(([key, name]) => [key, clusterNameOf(name)] as const).filter((
@@ -262,6 +263,7 @@ export class ComposeJob {
     ].flatMap(([key, network]) => this.#servicesOn(key).map((terms) => ({ key, network, terms })));
     const existing = open.length === 0 ? [] : await this.#agent.services();
     const lacking = open.filter(({ network, terms }) =>
+      !checkedMembers.includes(terms.name) &&
       !existing.some(({ name, networkId }) =>
         name === terms.name && all.find(({ id }) => id === networkId)?.name === network
       )
