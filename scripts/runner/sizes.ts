@@ -25,6 +25,7 @@ export const isSize = (word: string): word is Size => Object.hasOwn(sizes, word)
 
 /** Suites that take many minutes, or fetch large programs. */
 const namedOnly = [
+  "apps",
   "fresh",
   "kernels",
   "life",
