@@ -1,6 +1,7 @@
 /** Earlier releases read these files after a downgrade, so their bytes must not change. */
 import assert from "node:assert/strict";
 import { decodeUtf8, encodeUtf8 } from "../base/mod.ts";
+import { LostNetworks } from "./docker/lost_networks.ts";
 import { RestartingContainers } from "./docker/restarting.ts";
 import { JsonFile, LIVENESS_FILE } from "./files/mod.ts";
 import { LastAddresses } from "./identity/last_addresses.ts";
@@ -91,6 +92,18 @@ const tolerant = [{
   write: (files) => new RestartingContainers(files).replace(containers),
   read: (files) => new RestartingContainers(files).on("n"),
   value: containers.toReversed(),
+  empty: [],
+}, {
+  name: "docker-starts",
+  verb: "write",
+  text: '{"c":{"networks":["back","shop"]}}',
+  write: (files) =>
+    new LostNetworks(files).expect({
+      Id: "c",
+      NetworkSettings: { Networks: { shop: {}, back: {} } },
+    }),
+  read: (files) => new LostNetworks(files).networksOf("c"),
+  value: ["back", "shop"],
   empty: [],
 }, {
   name: "manager-addresses.json",

@@ -6,6 +6,7 @@ import { type Logger, messageOf } from "../../base/mod.ts";
 import { type DockerNetwork, engine, hasRestartPolicy, type ListedContainer } from "./engine.ts";
 import { DRIVER } from "./host.ts";
 import { composeServiceOf } from "./identity.ts";
+import type { LostNetworks } from "./lost_networks.ts";
 import { isOfCompose } from "./networks.ts";
 
 /** The networks that Compose has made, as Docker last had them. Compose takes a copy with the same labels for its own. */
@@ -36,6 +37,7 @@ export class ComposeNetworks {
   async restore(
     dockerId: string,
     logger: Logger,
+    lost: Pick<LostNetworks, "mayStart">,
     onRestored: (dockerId: string) => void,
   ): Promise<void> {
     this.#seenIds.delete(dockerId);
@@ -49,7 +51,7 @@ export class ComposeNetworks {
         NetworkSettings?.Networks?.[network.Name]?.NetworkID === dockerId;
       if (!(await engine.all()).some(needsIt) || !await engine.isPruning()) return;
       onRestored((await engine.createNetwork({ ...settings, CheckDuplicate: true })).Id);
-      await reconnectStopped([network.Name], logger);
+      await reconnectStopped([network.Name], logger, lost);
     } catch (error) {
       logger.warn("Cannot recreate a pruned Compose network", {
         network: network.Name,
@@ -65,7 +67,11 @@ export class ComposeNetworks {
  * @param names of the cluster's networks in Docker
  * @returns whether a container is left for later: it waits for its restart, which will fail
  */
-export async function reconnectStopped(names: readonly string[], logger: Logger): Promise<boolean> {
+export async function reconnectStopped(
+  names: readonly string[],
+  logger: Logger,
+  lost: Pick<LostNetworks, "mayStart">,
+): Promise<boolean> {
   const networks = await engine.networks();
   let isLeft = false;
   for (const { Id, State, NetworkSettings } of await engine.all()) {
@@ -75,7 +81,7 @@ export async function reconnectStopped(names: readonly string[], logger: Logger)
       isLeft ||= State === "restarting";
       if (State !== "exited" && State !== "created") continue;
       const facts = { container: Id.slice(0, 12), network: name };
-      await reconnect(Id, name).then(
+      await reconnect(Id, name, lost).then(
         () => logger.info("A stopped container was connected to its network again", facts),
         (error) =>
           logger.warn("A stopped container has lost its network", {
@@ -88,14 +94,17 @@ export async function reconnectStopped(names: readonly string[], logger: Logger)
   return isLeft;
 }
 
-async function reconnect(id: string, network: string): Promise<void> {
+async function reconnect(
+  id: string,
+  network: string,
+  lost: Pick<LostNetworks, "mayStart">,
+): Promise<void> {
   const container = await engine.container(id);
   const settings = container?.NetworkSettings.Networks?.[network];
   if (container === null || settings === undefined) return;
   const { NetworkID, Aliases, Links, DriverOpts, IPAMConfig, GwPriority } = settings;
   // For a stopped container, this replaces the settings for the network of that name.
   await engine.connect(network, id, { Aliases, Links, DriverOpts, IPAMConfig, GwPriority });
-  if (hasRestartPolicy(container) && container.State.Error.includes(NetworkID)) {
-    await engine.start(id);
-  }
+  const hasWaited = hasRestartPolicy(container) && container.State.Error.includes(NetworkID);
+  if (hasWaited && await lost.mayStart(container)) await engine.start(id);
 }

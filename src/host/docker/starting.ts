@@ -11,6 +11,7 @@
 import { type Clock, type Id, type Logger, pause } from "../../base/mod.ts";
 import { type DockerNetwork, type engine, type ListedContainer } from "./engine.ts";
 import { COMPOSE_LABEL, type KnownContainer, serviceAliasOf } from "./identity.ts";
+import type { LostNetworks } from "./lost_networks.ts";
 import { type ClusterNetwork, leadsTo } from "./networks.ts";
 import type { RestartingContainers } from "./restarting.ts";
 
@@ -44,6 +45,8 @@ export interface StartingOptions {
   readonly restarting: Pick<RestartingContainers, "on">;
   /** The Docker networks on which the driver refuses containers, by the cluster network to which they lead. */
   readonly matches: { refusedNames(networkId: Id): Promise<readonly string[]> };
+  /** Is told of each start, which may cost the container a network. */
+  readonly lost: Pick<LostNetworks, "expect" | "watchStart">;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly dockerd: StartingEngine;
@@ -107,14 +110,21 @@ export class StartingContainers {
     network: ClusterNetwork,
     told: string | undefined,
   ): Promise<readonly KnownContainer[]> {
+    const { lost, matches } = this.#options;
+    // A dockerd that is starting answers this later.
+    if (told !== undefined) void lost.watchStart(told);
     if (this.#isSilent || !this.#dockerd.runs()) {
       throw new Error("dockerd is not responding");
     }
     const all = await this.#inTime(this.#dockerd.all());
     const found = told === undefined
       ? await this.#findLocked(await this.#candidates(all, network))
-      : all;
-    const refused = await this.#options.matches.refusedNames(network.id);
+      : all.filter((one) => nameOf(one) === told);
+    for (const one of found) {
+      lost.expect(one);
+      if (told === undefined) void lost.watchStart(one.Id);
+    }
+    const refused = await matches.refusedNames(network.id);
     return found.map((one) => ({
       name: nameOf(one),
       isShared: COMPOSE_LABEL in (one.Labels ?? {}),

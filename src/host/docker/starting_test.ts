@@ -56,6 +56,7 @@ function searchIn(
     dockerd,
     restarting,
     matches,
+    lost: { expect() {}, watchStart: () => Promise.resolve() },
     clock,
     logger: keepingLogger(lines),
   });
