@@ -25,6 +25,9 @@ Deno.test("the rules of a Compose service hold for its first packet, and for `co
     assert.match(await host.sh(`${compose} up`), /1 packets received/);
     assert.match(await host.sh(`${compose} run --rm -T batch`), /1 packets received/);
 
+    const fixed = `--name batch --network shop --ip 10.64.0.90 busybox ping -c 1 -W 5 ${db.ip}`;
+    assert.match(await host.sh(`docker run --rm ${fixed}`), /1 packets received/);
+
     // Once dockerd has told the aliases, it has the rule still, and does not get the clients of the service.
     await host.sh(`${compose} run -d --name once batch sleep 600`);
     const shortId = (await host.sh("docker ps -q --filter name=once")).trim();

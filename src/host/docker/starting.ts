@@ -5,7 +5,7 @@
  * of a container while it starts or connects it. Its list of containers needs no lock, and `inspect` does. So the
  * container is the one that is not on the network yet, and about which dockerd does not answer.
  *
- * If several start at the same moment, nothing tells them apart. A guess could give one the address of a different one,
+ * If several start at the same moment, only a fixed address tells them apart. A guess could give one the address of a different one,
  * to which clients still connect. So they get new addresses, all but the last.
  */
 import { type Clock, type Id, type Logger, pause } from "../../base/mod.ts";
@@ -70,14 +70,20 @@ export class StartingContainers {
    * The container that waits for an address of this network; null: unknown. Never rejects.
    *
    * @param told its name, if dockerd has sent that
+   * @param ip the fixed address that it asks for, if any
    */
-  async find(network: ClusterNetwork, told: string | undefined): Promise<KnownContainer | null> {
+  async find(
+    network: ClusterNetwork,
+    told: string | undefined,
+    ip?: string,
+  ): Promise<KnownContainer | null> {
     const { restarting, logger } = this.#options;
-    const found = await this.#ask(network, told).catch(() => restarting.on(network.id));
+    const found = await this.#ask(network, told, ip).catch(() => restarting.on(network.id));
     if (told !== undefined) {
       return found.find(({ name }) => name === told) ?? { name: told, isShared: false };
     }
     if (found.length < 2) return found[0] ?? null;
+    if (ip !== undefined) return null;
     logger.info(
       "Docker before version 29 does not identify which of several starting containers " +
         "wants an address, so the container gets a new one. To keep addresses, start them one at " +
@@ -109,6 +115,7 @@ export class StartingContainers {
   async #ask(
     network: ClusterNetwork,
     told: string | undefined,
+    ip?: string,
   ): Promise<readonly KnownContainer[]> {
     const { lost, matches } = this.#options;
     // A dockerd that is starting answers this later.
@@ -125,7 +132,8 @@ export class StartingContainers {
       if (told === undefined) void lost.watchStart(one.Id);
     }
     const refused = await matches.refusedNames(network.id);
-    return found.map((one) => ({
+    const withIp = ip === undefined ? [] : found.filter((one) => hasFixedAddress(one, ip));
+    return (withIp.length > 0 ? withIp : found).map((one) => ({
       name: nameOf(one),
       isShared: COMPOSE_LABEL in (one.Labels ?? {}),
       ...serviceAliasOf(one.Labels),
@@ -214,6 +222,11 @@ export function nameOf({ Names }: ListedContainer): string {
 /** Whether a kept place is that of a container. One from 0.3.0 has the name in lower case. */
 export function isCalled(container: ListedContainer, name: string): boolean {
   return [nameOf(container), nameOf(container).toLowerCase()].includes(name);
+}
+
+function hasFixedAddress({ NetworkSettings }: ListedContainer, ip: string): boolean {
+  return Object.values(NetworkSettings?.Networks ?? {})
+    .some(({ IPAMConfig }) => IPAMConfig?.IPv4Address === ip);
 }
 
 /** Before its first start, a container has its networks as the user has named them. */

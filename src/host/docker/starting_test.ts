@@ -85,6 +85,15 @@ Deno.test("of two containers that start at once none is guessed, unless dockerd 
   assert.equal((await search.find(SHOP, "db"))?.name, "db");
 });
 
+Deno.test("a fixed address tells apart containers that start at once", async () => {
+  const dockerd = dockerdWith("api:exited:shop! db:exited:shop! old:exited:shop");
+  for (const { Id, NetworkSettings } of await dockerd.all()) {
+    if (Id !== "api") NetworkSettings.Networks.shop.IPAMConfig = { IPv4Address: "10.64.0.9" };
+  }
+  assert.equal((await searchIn(dockerd).find(SHOP, undefined, "10.64.0.9"))?.name, "db");
+  assert.equal(await searchIn(dockerd).find(SHOP, undefined, "10.64.0.8"), null);
+});
+
 Deno.test("a dockerd that starts is asked once, and its only restarting container is known", async () => {
   let questions = 0;
   const search = searchIn({ ...dockerdWith(""), all: () => (questions++, never()) });
