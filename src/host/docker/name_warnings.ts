@@ -3,6 +3,7 @@ import { BY_NAME } from "../../protocol/mod.ts";
 import { isAlias, isContainerId, itemOf, MAX_ALIASES } from "../../base/mod.ts";
 import type { EndpointNames, ProjectedNetwork } from "../../model/mod.ts";
 import type { DockerContainer, DockerEndpoint } from "./engine.ts";
+import { isHook } from "./identity.ts";
 
 /** `true` says that a container is meant to share its names, although it has volumes. */
 const REPLICA_LABEL = "agent.replica";
@@ -22,6 +23,8 @@ export function namedContainer(
   { Config, Mounts }: Pick<DockerContainer, "Config" | "Mounts">,
   { Aliases }: Pick<DockerEndpoint, "Aliases">,
 ): NamedContainer {
+  // A hook has no clients, and its volumes belong to its service.
+  if (isHook(Config.Labels)) return { names, dropped: [], hasOwnData: false };
   const dropped = (Aliases ?? []).map((alias) => alias.toLowerCase()).filter((alias) =>
     isAlias(alias) && !isContainerId(alias) && alias !== names.name &&
     !names.aliases.includes(alias)
