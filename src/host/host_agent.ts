@@ -1,5 +1,6 @@
 import {
   type Bytes,
+  type Cancel,
   hostOf,
   type Id,
   isNamedAddress,
@@ -292,6 +293,11 @@ export class HostAgent {
     return this.#joinable.list(age, signal);
   }
 
+  /** Calls `listener` when the leader announces a change of those networks. */
+  watchJoinableNetworks(listener: () => void): Cancel {
+    return this.#joinable.watch(listener);
+  }
+
   /** As {@linkcode HostWorkloads.targetOf}. */
   targetOf(endpointId: Id): WorkloadTarget | null {
     return this.workloads.targetOf(endpointId);
@@ -429,10 +435,12 @@ export class HostAgent {
         trace: (header) => void reportSight(header, ports),
       },
       onReportWanted: () => void this.#reporter.send(),
+      onNetworks: (header) => this.#joinable.take(header),
       onConnected: (link) => {
         this.#desired.connection.setStream(link);
         if (link !== "up") return;
         this.#condition.streamOpened();
+        this.#joinable.streamOpened();
         // Usually the stream's first projection is answered before that.
         this.#reporter.sendSoon();
       },

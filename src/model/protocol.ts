@@ -1,6 +1,6 @@
 import type { Id } from "../base/mod.ts";
 import type { CredentialsOrder, ReportedCredentials } from "./authority.ts";
-import type { BootKey, Incarnation, Labels, NodeFacts } from "./cluster.ts";
+import type { BootKey, Incarnation, JoinableNetwork, Labels, NodeFacts } from "./cluster.ts";
 import type { DialResult } from "./dial_trial.ts";
 import type { Fault } from "./fault.ts";
 import type { PeerFault } from "./pair_check.ts";
@@ -384,6 +384,18 @@ export interface HeartbeatHeader extends StreamHeader {
   readonly nextMs?: number;
   /** True: the node should report now. */
   readonly wantsReport?: boolean;
+}
+
+/** Header of a frame that changes the list of networks that the node may join. */
+export interface NetworksHeader {
+  /** Digest of the new list. */
+  readonly digest: string;
+  /** Digest of the list to which the changes apply. Absent: they are too many, and the node has to ask for the list. */
+  readonly since?: string;
+  /** The networks that are new or different. */
+  readonly changed: readonly JoinableNetwork[];
+  /** The networks that are gone, or that the node may no longer join. */
+  readonly removed: readonly Id[];
 }
 
 /** Header of a projection's frame. */

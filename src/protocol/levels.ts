@@ -150,6 +150,7 @@ export const Level = {
    * - Hosts answer echoes on a network with an ephemeral host, and the leader can ask a host to probe others.
    * - An ephemeral node stores that its kernel cannot answer echoes.
    * - A move into a site tests ESP, and the node stores the result.
+   * - The node stream has the changes of the list of networks that a host may join.
    */
   applications: 15,
 } as const;

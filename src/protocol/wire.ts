@@ -33,6 +33,8 @@ export const StreamFrame = {
   transport: 14,
   /** Header {@linkcode LivenessOrder}; no body. Sent once, and only to nodes of the format level `applications`. */
   liveness: 15,
+  /** Header {@linkcode NetworksHeader}; no body. Sent after each change of the node's list; a node below the level `applications` ignores it. */
+  networks: 16,
 } as const;
 
 /** Headers between nodes and managers. */

@@ -18,6 +18,7 @@ import {
   howToProtect,
   type Id,
   IpAddress,
+  isId,
   type JsonObject,
   protectiveOptions,
   quote,
@@ -214,7 +215,10 @@ export class Pools {
       wanted === undefined
         ? compose === true && isSamePrefix(Pool, V6 ? subnet6 : subnet)
         : wanted === id || clusterNameOf(wanted) === name;
-    return this.#host.offlineNetworks()?.find(isMeant) ??
+    // The agent names its own networks by id. All hosts create a new one at the same moment, and must not all ask the leader.
+    const known = this.#host.offlineNetworks() ??
+      (wanted !== undefined && isId(wanted) ? await this.#host.announcedNetworks() : []);
+    return known.find(isMeant) ??
       (await this.#host.joinableNetworks()).find(isMeant);
   }
 

@@ -42,3 +42,14 @@ Deno.test("unrelated and satisfied IPAM options are accepted", async () => {
   assert.deepEqual(await create({ network: "vault", encrypted: "" }), []);
   assert.deepEqual(await create({ network: "vault" }), []);
 });
+
+Deno.test("creating an announced network in Docker sends no request to the leader", async () => {
+  const id = "a".repeat(26);
+  const pools = new Pools({
+    offlineNetworks: () => null,
+    announcedNetworks: () => [{ ...VAULT, id }],
+    joinableNetworks: () => assert.fail("the leader was asked"),
+  }, new HandClock());
+  const call = { Pool: VAULT.subnet, SubPool: "", V6: false, Options: { network: id } };
+  assert.equal((await pools.request(call)).PoolID, id);
+});

@@ -61,6 +61,8 @@ export interface ProjectionStreamOptions {
   readonly onOrder: OrderHandlers;
   /** The leader wants a report now. */
   readonly onReportWanted?: () => void;
+  /** The list of networks that this host may join has changed. */
+  readonly onNetworks?: (header: Frame["header"]) => void;
   /** The stream is up, or is down. */
   readonly onConnected: (link: "up" | "down") => void;
   /**
@@ -281,6 +283,7 @@ export class ProjectionStream {
     if (frame.header.wantsReport === true) this.#options.onReportWanted?.();
     const question = questionIn(frame.kind);
     if (question !== undefined) this.#options.onOrder[question](frame.header);
+    if (frame.kind === StreamFrame.networks) this.#options.onNetworks?.(frame.header);
     if (frame.kind !== StreamFrame.projection) return null;
     this.#assembly = assembly;
     const received = assembly.add(frame);

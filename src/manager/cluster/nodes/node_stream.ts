@@ -19,6 +19,7 @@ import type {
 } from "../../../model/mod.ts";
 import { type HostPace, QUESTIONS, QUICK_PACE, StreamFrame } from "../../../protocol/mod.ts";
 import { type PiecedProjection, project } from "../../state/mod.ts";
+import type { NetworkList } from "./network_lists.ts";
 import type { NodeStreamsOptions } from "./node_streams.ts";
 import { GROUP_MS } from "./paces.ts";
 import { StreamRest } from "./stream_rest.ts";
@@ -59,6 +60,8 @@ export class NodeStream {
   /** The last projection that was sent. The node has its pieces, so they are not sent again. */
   #sent: PiecedProjection | null = null;
   #sentAbout: AboutManagers | null = null;
+  /** The node's networks when the stream opened, or when their changes were last sent. */
+  #networks: NetworkList | undefined;
   /** Null: the projection has not changed since the last one was made. */
   #due: Urgency | null = null;
   /** Only a projection with such a change earns a rest. */
@@ -90,12 +93,14 @@ export class NodeStream {
     this.#about = about;
     this.#onSent = onSent;
     this.#onClose = onClose;
+    this.#networks = this.#presentNetworks();
     this.readable = new ReadableStream<Bytes>({
       start: (controller) => void (this.#controller = controller),
       // Called when all frames have been read.
       pull: () => {
         this.#sendIfDue();
         this.#sendOrders();
+        this.sendNetworks();
       },
       cancel: () => this.close(),
     }, { highWaterMark: 0 });
@@ -113,6 +118,26 @@ export class NodeStream {
     if (this.#due !== "urgent") this.#due = urgency;
     this.#hasPatientChange ||= urgency === "patient";
     this.#sendIfDue();
+    // The node's labels decide which networks it may join.
+    this.sendNetworks();
+  }
+
+  /** Sends what has changed in the list of networks that the node may join. If the node is behind, that follows when it has caught up. */
+  sendNetworks(): void {
+    if (this.#closed || this.#isBehind()) return;
+    const [before, present] = [this.#networks, this.#presentNetworks()];
+    this.#networks = present;
+    if (before === undefined || present === undefined || before.digest === present.digest) return;
+    const { changed, ...rest } = present.changesSince(before);
+    const header = { ...rest, changed: changed.map((one) => ({ ...one })) };
+    const frame = { kind: StreamFrame.networks, header, body: new Uint8Array() };
+    this.#controller?.enqueue(encodeFrame(frame));
+  }
+
+  #presentNetworks(): NetworkList | undefined {
+    const { networkLists, state } = this.#options;
+    const node = networkLists && state().nodes.get(this.#nodeId);
+    return node && networkLists?.listFor(node);
   }
 
   #sendIfDue(): void {

@@ -15,6 +15,7 @@ import type {
   PiecedProjection,
 } from "../../state/mod.ts";
 import { managerAddresses, rootExposureOf } from "./lookup.ts";
+import type { NetworkLists } from "./network_lists.ts";
 import { type AboutManagers, type LineDelays, NodeStream, type Urgency } from "./node_stream.ts";
 import { StreamRest } from "./stream_rest.ts";
 
@@ -40,6 +41,8 @@ export interface NodeStreamsOptions {
   readonly serving: () => ReadonlySet<Id>;
   /** The endpoints of a network that are not ready, as far as the hubs or a spoke know them; absent: there are none. */
   readonly absent?: (networkId: Id, spoke: Spoke) => readonly Piece[];
+  /** The networks that each node may join; absent: their changes are not sent. */
+  readonly networkLists?: Pick<NetworkLists, "generation" | "listFor">;
   /** The last entry that this leader has committed. */
   readonly committed?: () => NonNullable<ProjectionHeader["committed"]>;
   /** The pace of a node; absent: all are quick. */
@@ -72,6 +75,8 @@ export class NodeStreams {
   #cancelRest: Cancel | null = null;
   /** As of a revision: finding the managers takes a walk over all nodes. */
   #about: { readonly revision: number; readonly value: AboutManagers } | null = null;
+  /** The generation of the lists of networks that all streams were last told of. */
+  #listsGeneration: number | undefined;
   #isRefreshing = false;
   #refreshed: Promise<void> = Promise.resolve();
 
@@ -126,6 +131,7 @@ export class NodeStreams {
       else if (!this.#due.has(nodeId)) this.#gathered.add(nodeId);
     }
     this.#aboutManagers();
+    this.#announceNetworks();
     // A host that waits for its own start does not queue behind its peers.
     for (const nodeId of patient === undefined ? [] : nodeIds) {
       if (patient?.has(nodeId) === false) this.#refreshNow(nodeId);
@@ -169,6 +175,16 @@ export class NodeStreams {
   /** Ends all streams of a node. */
   drop(nodeId: Id): void {
     for (const stream of [...this.#streams.get(nodeId) ?? []]) stream.close();
+  }
+
+  /** A list can change for a node whose projection does not. */
+  #announceNetworks(): void {
+    const generation = this.#options.networkLists?.generation;
+    if (generation === this.#listsGeneration) return;
+    this.#listsGeneration = generation;
+    for (const streams of this.#streams.values()) {
+      for (const stream of streams) stream.sendNetworks();
+    }
   }
 
   /** When it has changed, all nodes are due. */
