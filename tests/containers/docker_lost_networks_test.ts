@@ -27,8 +27,9 @@ Deno.test("no container runs without its network unnoticed", (test) =>
     await host.sh("docker start moved && docker network disconnect shop moved");
 
     await test.step("the doctor names the cause, and advises recreating the container", async () => {
-      const start = "docker start web 2>&1; docker network disconnect shop web || true";
-      assert.match(await host.sh(start), /already allocated/);
+      assert.match(await host.sh("docker start web 2>&1 || true"), /already allocated/);
+      await says(/container web: .*8080 failed: port is already allocated/);
+      await host.sh("docker network disconnect shop web || true");
       await says(/web: failed to start \(Bind for \S+8080 failed.* network shop.* run it again/);
       assert.doesNotMatch(await said(), /docker start|moved/);
     });
