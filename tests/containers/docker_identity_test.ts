@@ -2,13 +2,15 @@
 /** What a container's program finds out about itself and its peers. */
 import "./new_runtimes.ts";
 import assert from "node:assert/strict";
-import { addressOf, prints } from "./docker_scene.ts";
+import { waitFor } from "../lab/cluster/wait.ts";
+import { addressOf, endpointsOf, prints } from "./docker_scene.ts";
 import { startDocker, stopDocker, withRuntimeCluster } from "./runtimes.ts";
 
 const DATA_ROOT = ["--data-root", "/var/lib/docker/elsewhere"];
 
 Deno.test("a container is what its application expects", (test) =>
-  withRuntimeCluster(1, async ({ manager: host }) => {
+  withRuntimeCluster(1, async (cluster) => {
+    const host = cluster.manager;
     await host.createNetwork("shop");
     await host.createNetwork("mail");
     await startDocker(host, ...DATA_ROOT);
@@ -42,5 +44,18 @@ Deno.test("a container is what its application expects", (test) =>
         const lookup = `docker exec own nslookup ${await addressOf(host, container)}`;
         await prints(host, `${lookup} | sed -n 's/.*name = //p'`, name);
       }
+    });
+
+    await test.step("a pre_start hook gets none of its service's clients", async () => {
+      const labels = "-l com.docker.compose.service=rabbit -l com.docker.compose.hook=pre_start";
+      await run("hook", `--network-alias rabbit ${labels}`);
+      const id = (await host.sh("docker ps -q --filter name=hook")).trim();
+      await waitFor(
+        "the hook's aliases",
+        async () =>
+          (await endpointsOf(cluster, "shop")).some(({ aliases }) => aliases.includes(id)),
+      );
+      const lookup = "docker exec own nslookup -type=a rabbit.shop";
+      await prints(host, `${lookup} | grep -c '^Address.* 10.64.'`, "2");
     });
   }));
