@@ -89,7 +89,7 @@ function progressOf(strangers: ClusterHost) {
   return { count, elapsedMs };
 }
 
-/** One try on a new connection, for a route that strangers do not get. Returns the status. */
+/** One try on a new connection. A certificate that the manager refuses gets no 200. Returns the status. */
 async function askFromAfar(host: ClusterHost, certificate: string): Promise<string> {
   return await host.sh(
     `curl -sk -m 30 -o /dev/null -w '%{http_code}' --cert ${certificate} --key ${IDENTITY} ` +

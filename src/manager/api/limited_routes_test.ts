@@ -45,8 +45,8 @@ async function setScene() {
   const rival = await addLimited(client, "rival", { networks: [`${SECRET}*`] });
   assert.equal((await rival("PATCH", at, { labels: { team: SECRET } })).status, 200);
   // Hosts report things that belong to the stranger.
-  control.usesAround = (prefix) => [
-    { hostname: "host2", kind: "route", prefix, interfaceName: `br-${SECRET}` },
+  control.usesAround = () => [
+    { hostname: "host2", kind: "route", prefix: "10.64.0.0/11", interfaceName: `br-${SECRET}` },
   ];
   control.portSurvey = () => ({
     conflicts: [{ index: 0, hostname: "host2", holder: SECRET }],
