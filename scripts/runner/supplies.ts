@@ -32,6 +32,7 @@ const commands = {
   javac: "default-jdk-headless",
   jq: "jq",
   "musl-gcc": "musl-tools",
+  node: "nodejs",
   openssl: "openssl",
   pkcheck: "polkitd",
   shellcheck: "shellcheck",

@@ -1,4 +1,5 @@
 // needs: root vxlan nft
+// uses: jq
 import assert from "node:assert/strict";
 import { withHosts } from "../../lab/cluster/cluster.ts";
 import { blocksOf, copyExample, ROOT } from "../../lab/cluster/examples.ts";
@@ -7,8 +8,8 @@ import { User } from "../../lab/cluster/operator.ts";
 Deno.test("the HTTP calls of the manual work as they stand", (t) =>
   withHosts(2, async (_lab, [manager, laptop]) => {
     await manager.must("init");
-    const [onSocket, fromAfar, ...life] = blocksOf("docs/start/http.md");
-    const script = `set -e; cd /run\n${life.join("")}`;
+    const [onSocket, variables, fromAfar, ...life] = blocksOf("docs/start/http.md");
+    const script = `set -e; cd "$(mktemp -d)"\n${life.join("")}`;
     const CHANGED = /"to":"from web to db port 5433\/tcp"/;
 
     await t.step(
@@ -18,9 +19,9 @@ Deno.test("the HTTP calls of the manual work as they stand", (t) =>
 
     await t.step("from a different machine", async () => {
       await User.prepare(laptop);
-      const { serverName } = await new User(laptop, "ci").logIn(manager, "operator");
-      const variables = `HOME=/run/homes/ci LEADER=${manager.address} SERVER_NAME=${serverName}\n`;
-      assert.match(await laptop.sh(variables + fromAfar + script), CHANGED);
+      const ci = new User(laptop, "ci");
+      await ci.logIn(manager, "operator", "--networks", "shop*");
+      assert.match(await ci.sh(variables + fromAfar + script), CHANGED);
       assert.deepEqual(await manager.list("networks"), []);
     });
 

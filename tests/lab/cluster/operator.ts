@@ -20,18 +20,28 @@ export class User {
   /** Lets users run the program on a host. They share the place into which it unpacks itself. */
   static async prepare(host: ClusterHost): Promise<void> {
     await host.sh(
-      `mkdir ${HOMES} && mount -t tmpfs -o uid=65534 none ${HOMES} && install ${AGENT} ${HOMES}/program`,
+      `mkdir ${HOMES} && mount -t tmpfs -o uid=65534 none ${HOMES} && install ${AGENT} ${HOMES}/program &&
+        ln -s program ${HOMES}/agent`,
     );
   }
 
   /** A command line of the program, as this user. */
   command(...args: readonly string[]): string[] {
+    return this.#asUser(`${HOMES}/program`, ...args);
+  }
+
+  /** Runs a shell script that must succeed, with `agent` on its path; returns its output. */
+  sh(script: string): Promise<string> {
+    const path = `PATH=${HOMES}:/usr/bin:${Deno.env.get("PATH")}`;
+    return this.host.lab.exec(...this.#asUser(path, `TMPDIR=${HOMES}`, "sh", "-c", script));
+  }
+
+  #asUser(...args: readonly string[]): string[] {
     return [
       ...["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "env", "-i", "-C", HOMES],
       ...[
         `HOME=${HOMES}/${this.name}`,
         `XDG_CACHE_HOME=${HOMES}/cache`,
-        `${HOMES}/program`,
         ...args,
       ],
     ];
