@@ -71,6 +71,15 @@ groups:
           summary: "The join token {{ $labels.token }} expires in {{ $value | humanizeDuration }}"
           description: "New hosts will be unable to join with it. Extend the token as root on a manager, or remove it if it is no longer needed."
           command: "agent token extend {{ $labels.token }}"
+      - alert: AgentTokenRevoked
+        expr: max without (instance) (agent_token_revoked) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The join token {{ $labels.token }} was revoked when the root CA was replaced"
+          description: "New hosts cannot join with it. Put a new token into the images or scaling groups that use it, then remove this one."
+          command: "agent token rm {{ $labels.token }}"
       - alert: AgentCleartextStopped
         expr: increase(agent_refused_packets_total{reason="guard-egress"}[1h]) > 0
         for: 0s

@@ -131,3 +131,19 @@ tests:
         exp_samples:
           - { labels: '{alertname="AgentLoginEnds",operator="prometheus"}', value: 1 }
           - { labels: '{alertname="AgentTokenEnds",token="image"}', value: 1 }
+
+  - name: a revoked token alerts until it is removed, also under a new leader
+    interval: 1m
+    input_series:
+      - series: agent_token_revoked{token="group",instance="host1"}
+        values: "1x3 stale"
+      - series: agent_token_revoked{token="group",instance="host2"}
+        values: "_x4 1x5 stale"
+    promql_expr_test:
+      - expr: count by (alertname, token) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alertname="AgentTokenRevoked",token="group"}', value: 1 }
+      - expr: ALERTS{alertname="AgentTokenRevoked"}
+        eval_time: 12m
+        exp_samples: []

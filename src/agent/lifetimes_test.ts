@@ -149,6 +149,37 @@ Deno.test("the last uses of an image's token are reported, and more can be added
   assert.equal(await scene.daysLeft(id), 5 * 365 - 100);
 });
 
+const GROUP = { isEphemeral: true, uses: 10_000, lifetimeMs: 365 * DAY_MS };
+
+Deno.test("a group's revoked token has a series until it is removed", async () => {
+  await using scene = new Years();
+  const id = await scene.token(GROUP);
+  await scene.token({ uses: 5, lifetimeMs: 365 * DAY_MS });
+  const revoked = async () =>
+    [...ofAccess(await scene.observe())].join("").match(/^agent_token_revoked.*/gm);
+  assert.equal(await revoked(), null);
+  const root = { rootNumber: 1, root: hashOf("root"), rootKey: "AAAA", crossCertificate: "AAAA" };
+  await scene.commit("ca.rotate", root);
+  assert.deepEqual(await revoked(), [`agent_token_revoked{token="${id}"} 1`]);
+  await scene.followAdvice();
+  assert.equal(await revoked(), null);
+});
+
+Deno.test("ephemeral hosts without an ephemeral token are reported, as after a restore", async () => {
+  await using scene = new Years();
+  const [node] = (await scene.ask("GET", "/v1/nodes")).json.items;
+  const advice = async (changes) =>
+    noticesOf({ ...await scene.observe(), nodes: [{ ...node, removeAfterMs: 60_000 }], ...changes })
+      .filter(({ subject }) => subject === "access").map(({ command }) => command);
+  assert.deepEqual([await advice({ nodes: [node] }), await advice({ tokens: undefined })], [
+    [],
+    [],
+  ]);
+  const [command] = await advice();
+  await scene.must(command.replace("agent ", ""));
+  assert.deepEqual(await advice(), []);
+});
+
 Deno.test("an extension takes nothing away", async () => {
   await using scene = new Years();
   const [alice, id] = [await scene.operator("alice"), await scene.token(IMAGE)];

@@ -60,6 +60,12 @@ export function alerts(): readonly Alert[] {
     ],
     ["LoginEnds", endsSoon("operator"), "1h", say.loginEnds("{{ $labels.operator }}", timeLeft)],
     ["TokenEnds", endsSoon("token"), "1h", say.tokenEnds("{{ $labels.token }}", timeLeft)],
+    [
+      "TokenRevoked",
+      "max without (instance) (agent_token_revoked) == 1",
+      "5m",
+      say.tokenRevoked("{{ $labels.token }}"),
+    ],
     ["CleartextStopped", dropped("egress"), "0s", say.cleartextStopped(HOST, NETWORK)],
     ["CleartextReceived", dropped("ingress"), "0s", say.cleartextReceived(HOST, NETWORK)],
     [

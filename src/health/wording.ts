@@ -409,6 +409,15 @@ export const tokenRevoked = (token: string): Notice => ({
   command: `agent token rm ${token}`,
 });
 
+export const noEphemeralToken = (): Notice => ({
+  subject: "access",
+  tone: "warn",
+  title: "The cluster has ephemeral hosts, but no ephemeral join token",
+  text: "Their scaling group cannot grow, and a removed host cannot rejoin. A restore or a " +
+    "recovery deletes such tokens. Create a new one, and put it into the group's user data.",
+  command: "agent token create --ephemeral --uses 10000 --lifetime 365d",
+});
+
 // Clock
 
 export const clockDiffers = (host: string, difference: string): Notice => ({

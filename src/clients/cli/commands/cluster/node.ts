@@ -31,7 +31,7 @@ import { noteLostDeviceHost } from "../device/device_notes.ts";
 import { lostSourceWarnings } from "../network/route_sources.ts";
 import { formatIpsec } from "../host/ipsec_text.ts";
 import { formatNotices, formatUnguarded } from "../host/notice_text.ts";
-import { noteOpenTokens, tokensAdmitting } from "./admitting_tokens.ts";
+import { noteOpenTokens, tokensAdmitting, warnOfGroupTokens } from "./admitting_tokens.ts";
 import { keepRoot, noteDeparture } from "./ca_text.ts";
 import { logs } from "./node_logs.ts";
 
@@ -80,15 +80,17 @@ const rm = command("rm", {
     return removeEach(ports, format, nodes, async (node) => {
       const before = await readIfAllowed(agent, node);
       const admitting = () => tokensAdmitting(agent, before === null ? [] : [before]);
-      for (const { id } of revokeTokens ? await admitting() : []) {
+      for (const { id, isEphemeral } of revokeTokens ? await admitting() : []) {
         await agent.deleteToken(id);
-        note(ports, `The token ${id} is revoked.`);
+        const cost = isEphemeral ? " Its scaling group needs a new token to grow." : "";
+        note(ports, `The token ${id} is revoked.${cost}`);
       }
       // A host that removes itself can read nothing afterwards. A manager's departure revokes all tokens.
       const open = before?.role === "manager" && !keepRoot ? [] : await admitting();
       if (before?.fixedSources !== undefined) {
         for (const one of lostSourceWarnings(before, await agent.routes())) note(ports, one);
       }
+      if (before?.role === "manager") await warnOfGroupTokens(ports, agent, { keepRoot });
       await repeatOnConflict(() => agent.removeNode(node, { keepRoot }));
       noteOpenTokens(ports, node, open);
       if (before !== null) noteLostDeviceHost(ports, before);
@@ -197,6 +199,7 @@ const demote = command("demote", {
   run: async (ports, { runDir, format, keepRoot, node }) => {
     const agent = await clusterClient(ports, runDir);
     const wasManager = (await readIfAllowed(agent, node))?.role === "manager";
+    if (wasManager) await warnOfGroupTokens(ports, agent, { keepRoot });
     const view = await agent.updateNode(node, { role: "worker" }, { keepRoot });
     if (wasManager) noteDeparture(ports, node, { keepRoot });
     print(ports, format, view, (columns) => formatNode(view, columns));

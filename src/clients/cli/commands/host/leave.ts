@@ -5,6 +5,7 @@ import { EXIT_CODES } from "../../exit.ts";
 import { format, runDir, stateDir } from "../../options.ts";
 import type { Ports, Say } from "../../ports.ts";
 import { note, print } from "../../print.ts";
+import { warnOfGroupTokens } from "../cluster/admitting_tokens.ts";
 import { keepRoot, noteDeparture } from "../cluster/ca_text.ts";
 import { ownSourceWarnings } from "../network/route_sources.ts";
 
@@ -56,6 +57,7 @@ async function tellCluster(
   // A host that has not heard from a leader has no projection, and must still be able to leave.
   const projection = await agent.projection().catch(() => null);
   for (const one of projection ? ownSourceWarnings(hostname, projection) : []) note(ports, one);
+  if (role === "manager") await warnOfGroupTokens(ports, agent, departure);
   note(ports, "Notifying the cluster that this node is leaving");
   await agent.removeNode(nodeId, departure);
   if (role === "manager") noteDeparture(ports, hostname, departure);
