@@ -16,12 +16,13 @@ import type {
   ManagerAddress,
   WorkloadTarget,
 } from "../model/mod.ts";
-import { DEFAULT_SETTINGS } from "../protocol/mod.ts";
+import { DEFAULT_SETTINGS, type Removal } from "../protocol/mod.ts";
 import type { DeviceRequestPorts } from "./devices/device_requests.ts";
 import type { HostAgentOptions } from "./host_agent_options.ts";
 import { IdentityStore, type NodeRecord } from "./identity/identity.ts";
 import { ManagerContact } from "./identity/manager_contact.ts";
 import { greetNamedManager } from "./identity/named_manager.ts";
+import { recordRemoval, removalFileIn } from "./identity/removal.ts";
 import { Renewal } from "./identity/renewal.ts";
 import { OwnPlace } from "./identity/own_place.ts";
 import { Checker } from "./leader/checker.ts";
@@ -380,6 +381,11 @@ export class HostAgent {
     this.#contact.close();
   }
 
+  /** Finds out why the cluster has removed this node, and leaves that on disk for later commands. */
+  recordRemoval(): Promise<Removal> {
+    return recordRemoval(this.#contact.link.leaderAddress, this.#options);
+  }
+
   get #devicePorts(): DeviceRequestPorts {
     return { ...this.#options, desired: this.#desired, link: this.#contact.link };
   }
@@ -387,6 +393,7 @@ export class HostAgent {
   #openStream(): ProjectionStream {
     const { clock, random, logger, onRemoved } = this.#options;
     const ports = { ...this.#options, link: this.#contact.link };
+    const removal = removalFileIn(this.#options.files);
     return new ProjectionStream({
       link: this.#contact.link,
       clock,
@@ -401,8 +408,10 @@ export class HostAgent {
         this.#condition.projected(projection.digest);
         this.#desired.take(projection, revision);
       },
-      onAccepted: ({ projection, committed }) =>
-        this.#options.onAccepted(projection.incarnation, committed),
+      onAccepted: ({ projection, committed }) => {
+        if (removal.isPresent) removal.tryWrite(null);
+        this.#options.onAccepted(projection.incarnation, committed);
+      },
       // A change is reported once, when the kernel has it, unless that takes long.
       onReceived: (news) => {
         this.workloads.leaderAnswered();

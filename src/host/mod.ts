@@ -67,8 +67,14 @@ export {
   recordedPlace,
   ROOTS_FILE,
 } from "./identity/identity.ts";
-export { joinCluster, type JoinClusterOptions } from "./identity/join.ts";
+export { joinCluster, type JoinClusterOptions, parseTokenText } from "./identity/join.ts";
 export { keepProxy, type ProxySources, replaceProxy, resumeProxy } from "./identity/own_proxy.ts";
+export {
+  mustRejoin,
+  readRemoval,
+  type RejoinOptions,
+  type RemovalPorts,
+} from "./identity/removal.ts";
 export { resolveManager } from "../protocol/trust/mod.ts";
 export { untilAnswered } from "./identity/reach_manager.ts";
 export {

@@ -132,6 +132,16 @@ export interface ReclaimRequest extends CertifyRequest {
   readonly keyLinks: readonly string[];
 }
 
+/** Answer to `GET /v1/removals/{nodeId}`, by which a host finds out whether it may rejoin unattended. */
+export interface RemovalReply {
+  /** Version of the format. */
+  readonly v: 1;
+  /** Whether the cluster has this node. */
+  readonly isMember: boolean;
+  /** Whether the leader has removed it without an operator. Only evictions from format level 15 on are remembered. */
+  readonly isEvicted: boolean;
+}
+
 /** Answer to a {@linkcode CertifyRequest}. */
 export interface CertifyReply {
   /** Version of the format. */

@@ -151,6 +151,7 @@ export const Level = {
    * - An ephemeral node stores that its kernel cannot answer echoes.
    * - A move into a site tests ESP, and the node stores the result.
    * - The node stream has the changes of the list of networks that a host may join.
+   * - The state remembers which nodes the leader has evicted, and a host can ask about its own.
    */
   applications: 15,
 } as const;

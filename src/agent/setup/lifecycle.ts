@@ -157,7 +157,7 @@ export function joinExisting(options: JoinOptions, say: Say): Promise<Membership
       onStep: say,
     };
     const record = await untilAnswered(patience, async (onStep) => {
-      const { address, host } = await managerAddressOf(options.address);
+      const { address, host } = await managerAddressOf(options);
       const facts = await describeHost(options, host, onStep);
       place ??= await describePlace(options, facts, onStep);
       return await joinCluster({

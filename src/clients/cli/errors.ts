@@ -31,6 +31,7 @@ export class RefusedError extends CommandError {
 /** No agent answers on the socket. */
 export class NotRunningError extends CommandError {
   override name = "NotRunningError";
+  readonly socket: string;
 
   constructor(path: string) {
     super(
@@ -39,6 +40,7 @@ export class NotRunningError extends CommandError {
         "`agent run` on a host without systemd. Use `agent init` or `agent join` only if " +
         "this host was never in a cluster. On an operator's machine, use `agent login`",
     );
+    this.socket = path;
   }
 }
 

@@ -21,8 +21,11 @@ export async function main(args: readonly string[], ports: Ports): Promise<numbe
     const hint = error instanceof NotRunningError && mayHaveLogin(ports)
       ? ". An operator login works only for cluster-wide commands, such as `agent doctor`"
       : "";
+    const removal = error instanceof NotRunningError
+      ? (await import("./removal_note.ts")).removalBehind(error.socket)
+      : null;
     const { stderr } = ports.process;
-    stderr.write(formatError(withoutTokens(describe(error)) + hint, stderr.columns));
+    stderr.write(formatError(removal ?? withoutTokens(describe(error)) + hint, stderr.columns));
     return exitCodeOf(error);
   }
 }

@@ -16,7 +16,13 @@ import { systemRandom } from "../../lib/sys/mod.ts";
 import { listen, TestCluster } from "../../lib/tls/testing/cluster.ts";
 import { JoinError, type JoinErrorCode } from "../../protocol/trust/mod.ts";
 import { StateFiles } from "../files/mod.ts";
-import { isTokenOfCluster, mayStartWith, resolveManager, untilAnswered } from "../mod.ts";
+import {
+  isTokenOfCluster,
+  mayStartWith,
+  parseTokenText,
+  resolveManager,
+  untilAnswered,
+} from "../mod.ts";
 import { Candidate } from "../testing/candidate.ts";
 import { JoinableManager } from "../testing/cluster.ts";
 
@@ -200,7 +206,7 @@ Deno.test(
     await using manager = await JoinableManager.start();
     const [, port] = manager.address.split(":");
     const resolve = (text: string, ...found: string[]) =>
-      resolveManager(text, realClock, () => Promise.resolve(found));
+      resolveManager(text, realClock, { lookUp: () => Promise.resolve(found) });
     assert.equal(await resolve(`m.example.com:${port}`, "127.0.0.2", "127.0.0.1"), manager.address);
     await assert.rejects(resolve(`m:${port}`, "127.0.0.2"), { code: "no-answer", message: /^m: / });
     await assert.rejects(resolve("m"), { code: "no-answer", message: /Cannot resolve m/ });
@@ -212,6 +218,24 @@ Deno.test(
     }
   },
 );
+
+Deno.test("a name that also lists another cluster leads to the token's", sanitized, async () => {
+  await using manager = await JoinableManager.start();
+  await using other = await JoinableManager.start();
+  const [, port] = manager.address.split(":");
+  const resolve = async ({ cluster }, ...found) =>
+    resolveManager(`m:${port}`, realClock, {
+      lookUp: () => Promise.resolve(found),
+      pin: parseTokenText((await cluster.token()).text).pin,
+    });
+  assert.equal(await resolve(manager, "127.0.0.2", "127.0.0.1"), manager.address);
+  // The token's own manager may be down, so the join waits.
+  await assert.rejects(resolve(other, "127.0.0.2", "127.0.0.1"), {
+    code: "no-answer",
+    message: /is a manager of a different cluster/,
+  });
+  assert.equal(await resolve(other, "127.0.0.1"), manager.address, "the join refuses it at once");
+});
 
 Deno.test(
   "a member knows a token of its cluster, also of a root that it does not trust",

@@ -24,6 +24,13 @@ export class PendingService {
     await this.#service.install(command);
   }
 
+  /** Stops the service of a host that is about to join again. systemd skips it from the end of the old membership until then. */
+  async suspend(): Promise<void> {
+    if (!this.#service.isInstalled()) return;
+    this.#files.write(JOINING_FILE, new Uint8Array());
+    await this.#service.stop();
+  }
+
   /** Undoes {@linkcode install} after a failed join. A unit that was already there stays, and systemd keeps skipping it. */
   async undo(): Promise<void> {
     if (this.#hasCreatedUnit) await this.remove();

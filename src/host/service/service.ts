@@ -154,6 +154,11 @@ export class Service {
     if ((await this.#machine.systemctl("start", UNIT)).status !== 0) throw await this.#notStarted();
   }
 
+  /** Stops the installed service until its next start. @throws {ServiceError} */
+  async stop(): Promise<void> {
+    await this.#must("stop", UNIT);
+  }
+
   /**
    * Stops the service and removes it unless it is part of a read-only image. Does nothing if this agent is not a service.
    *

@@ -270,6 +270,11 @@ export class ClusterState {
     return this.#tables.routes.ofNode(nodeId);
   }
 
+  /** Whether the leader has removed this node without an operator, as far as the cluster remembers. */
+  wasEvicted(nodeId: Id): boolean {
+    return this.#tables.evicted.has(nodeId);
+  }
+
   /** Whether a node has a route, or may still run a device tunnel. */
   isRouter(nodeId: Id): boolean {
     return isRouter(this.#tables, nodeId);

@@ -36,6 +36,7 @@ import { changedHolders } from "./keys/holders.ts";
 import { KeyTables } from "./keys/key_tables.ts";
 import { type Restriction, RESTRICTIONS } from "./restrictions.ts";
 import { AbandonedAddresses } from "./nodes/abandoned_addresses.ts";
+import { EvictedNodes } from "./nodes/evicted_nodes.ts";
 import { EndpointSet } from "./networks/endpoint_set.ts";
 import { formatIpv4 } from "./networks/ipam.ts";
 import { NameIndex } from "./networks/name_index.ts";
@@ -172,6 +173,7 @@ export class Tables {
   readonly former: FormerAddresses = new FormerAddresses((one) => this.#freeAddress(one));
   readonly revoked: RevokedPlaces = new RevokedPlaces((one) => this.#freeAddress(one));
   readonly abandoned: AbandonedAddresses = new AbandonedAddresses((one) => this.#freeAddress(one));
+  readonly evicted: EvictedNodes = new EvictedNodes();
   readonly keys: KeyTables = new KeyTables();
   readonly vnis: RoundRobin = new RoundRobin(4096, 2 ** 24 - 1, REMEMBERED_VNIS);
 

@@ -41,6 +41,7 @@ const PATH_PARAMETERS: Readonly<Record<string, string>> = {
   host: "Fingerprint of the waiting host, or the `site` listed for it.",
   node: "ID or hostname of the node.",
   operator: "ID or name of the operator.",
+  nodeId: "ID of the node.",
   sha256: "SHA-256 of the program, in hexadecimal.",
   site: "Name of the site.",
   token: "ID of the token.",

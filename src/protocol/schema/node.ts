@@ -15,6 +15,7 @@ import type {
   PeerFault,
   ProbeReport,
   ReclaimRequest,
+  RemovalReply,
   ReportedEpochs,
   ReportedIpsec,
   ReportedRefusal,
@@ -459,6 +460,11 @@ export const reclaimRequest: z.ZodType<ReclaimRequest> = named(
     csr,
     keyLinks: listOf(lineOfText(0, 300), 0, 128),
   }),
+);
+
+export const removalReply: z.ZodType<RemovalReply> = named(
+  "RemovalReply",
+  modelShape("RemovalReply", { v: z.literal(1), isMember: z.boolean(), isEvicted: z.boolean() }),
 );
 
 export const certifyReply: z.ZodType<CertifyReply> = named(

@@ -46,24 +46,29 @@ export interface FirstManager {
  * Replaces a manager's name by that of its addresses at which a manager answers first. Any other text stays as it
  * is, and so does a name that a proxy resolves. The name proves nothing: the token's pin or the certificate identifies the cluster.
  *
+ * @param options.pin skips the managers of other clusters, unless the name has no others
  * @throws {JoinError} `no-answer`
  */
 export async function resolveManager(
   given: string,
   clock: Clock,
-  lookUp?: LookUp,
+  { lookUp, pin }: { readonly lookUp?: LookUp; readonly pin?: Uint8Array | undefined } = {},
 ): Promise<string> {
   if (!isNamedAddress(given)) return given;
   const { address: named, host: name } = parseNamedAddress(given, DEFAULT_SETTINGS.controlPort);
   const found = new AbortController();
+  const foreign: string[] = [];
   try {
     const addresses = await dialTargetsOf(named, lookUp);
     return await Promise.any(addresses.map(async (address) => {
       if (address.startsWith("[") && addresses.some((other) => !other.startsWith("["))) {
         await pause(clock, IPV4_LEAD_MS, found.signal);
       }
-      await fetchRoots({ address, clock, signal: found.signal });
-      return address;
+      const { shown } = await fetchRoots({ address, clock, signal: found.signal });
+      if (pin === undefined || showsPin(shown, pin)) return address;
+      // The caller then refuses this manager with the full reason.
+      if (foreign.push(address) === addresses.length) return address;
+      throw new Error(`${address} is a manager of a different cluster`);
     }));
   } catch (cause) {
     if (cause instanceof TlsDialError) throw new JoinError("no-answer", cause.message, { cause });
@@ -74,6 +79,10 @@ export async function resolveManager(
   } finally {
     found.abort();
   }
+}
+
+function showsPin({ roots, replaced }: ShownRoots, pin: Uint8Array): boolean {
+  return [...roots, ...replaced.map(({ root }) => root)].some((root) => rootMatchesPin(root, pin));
 }
 
 /** Fetches a manager's roots, and trusts the one that has this pin. @throws {JoinError} */

@@ -19,6 +19,7 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "POST /v1/ca/give-up": WRITE,
   "POST /v1/reclaim": "anonymous worker manager operator viewer",
   "POST /v1/join": "anonymous worker manager operator viewer",
+  "GET /v1/removals/{nodeId}": "anonymous worker manager operator viewer",
   "GET /healthz": "anonymous worker manager operator viewer",
   "GET /readyz": "anonymous worker manager operator viewer recovering",
   "POST /v1/networks": WRITE,
@@ -181,6 +182,7 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     .replace("{host}", "aaaa-aaaa-aaaa-aaaa")
     .replace("{sha256}", "0".repeat(64))
     .replace("{node}", node)
+    .replace("{nodeId}", node)
     .replace("{token}", token);
   const bodies: Readonly<Record<string, Json>> = {
     "PATCH /v1/cluster": { settings: { keyRotationIntervalMs: 60_000 } },

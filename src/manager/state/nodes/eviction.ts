@@ -4,6 +4,7 @@
  */
 import type { Id } from "../../../base/mod.ts";
 import type { CommandBodies, Node, Token } from "../../../model/mod.ts";
+import { Level } from "../../../protocol/mod.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import { ipv4Number, type Tables } from "../tables.ts";
 
@@ -66,7 +67,7 @@ export function findDisplaced(tables: Tables, token: Token, ids: readonly Id[] =
   return nodes;
 }
 
-/** Calls `drop`, which removes the node, and then holds back the addresses of its workloads. */
+/** Calls `drop`, which removes the node. Then remembers the eviction, and holds back the addresses of its workloads. */
 export function evict<Result>(tables: Tables, node: Node, drop: () => Result): Result {
   const addresses = [
     ...tables.revoked.ofNode(node.id),
@@ -74,6 +75,7 @@ export function evict<Result>(tables: Tables, node: Node, drop: () => Result): R
       .map(({ networkId, ip }) => ({ networkId, ip: ipv4Number(ip) })),
   ];
   const result = drop();
+  if (tables.level >= Level.applications) tables.evicted.add(node.id);
   for (const { networkId, ip } of addresses) {
     if (tables.networkIndex(networkId).byIp.has(ip)) continue;
     // Otherwise the replacement's workload would get the address at once, by its name.

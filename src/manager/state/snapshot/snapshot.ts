@@ -65,6 +65,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
   const rules = tables.rules.all();
   const revoked = tables.revoked.all();
   const abandoned = tables.abandoned.all();
+  const evicted = tables.evicted.all();
   const services = tables.services.all();
   const deviceGateways = [...tables.devices.values()].map(({ gateway }) => gateway);
   const devices = [...tables.devices.values()].flatMap((table) => table.all());
@@ -96,6 +97,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     ...(verdicts.length > 0 && { verdicts }),
     ...(revoked.length > 0 && { revoked }),
     ...(abandoned.length > 0 && { abandoned }),
+    ...(evicted.length > 0 && { evicted }),
     ...(sites.length > 0 && { sites }),
     ...(contacts.length > 0 && { contacts }),
     ...newestRun,
@@ -208,6 +210,7 @@ const LATER_LISTS = [
   "verdicts",
   "revoked",
   "abandoned",
+  "evicted",
   "sites",
   "contacts",
   "turns",
@@ -236,6 +239,7 @@ const LISTS = {
   verdicts: list(verdict, ({ tables }, one) => tables.services.verdicts.set(one.id, one)),
   revoked: list(revokedPlace, ({ tables }, one) => tables.revoked.add(one)),
   abandoned: list(abandonedAddress, ({ tables }, one) => tables.abandoned.add(one)),
+  evicted: list(id, ({ tables }, one) => tables.evicted.add(one)),
   sites: list(savedSite, ({ tables }, one) => tables.storedSites.set(one.name, one)),
   contacts: list(lastContact, ({ tables }, one) => tables.lastContacts.set(one.id, one)),
   turns: list(savedTurn, ({ tables }, one) => tables.rollouts.restoredTurns.push(one)),

@@ -95,7 +95,8 @@ export const join = command("join", {
     "You can also pass the token in the AGENT_JOIN_TOKEN environment variable. If the token " +
     "requires approval, the command prints a fingerprint and waits indefinitely.\n\n" +
     "On a host that already belongs to the token's cluster, the command only starts the " +
-    "agent if it is stopped.",
+    "agent if it is stopped. An ephemeral host that was removed automatically joins again as " +
+    "a new node. A host that an operator removed is refused until you run `agent leave --force`.",
   examples: [
     "agent join 192.0.2.1 --token AGTKN-1-...",
     "agent join manager.example.com --token AGTKN-1-... --site office",
