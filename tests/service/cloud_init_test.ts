@@ -11,12 +11,11 @@ import { Server } from "./server.ts";
 const SEED = "/var/lib/cloud/seed/nocloud";
 /** Nothing listens there, so lookups fail at once. */
 const NAME_SERVER = "192.0.2.254";
-const HEALTH_CHECK = "systemctl is-active agent";
 const USER_DATA = Deno.readTextFileSync(`${ROOT}examples/cloud-init/user-data.yaml`);
 
 const until = (what, condition) => waitFor(what, () => pause(2000).then(condition), 300_000);
 
-Deno.test("instances of one image join a scaling group, and replace each other", async (t) => {
+Deno.test("instances of one image join a scaling group, replace each other, and return", async (t) => {
   const directory = Deno.makeTempDirSync();
   await using lab = await TestLab.start();
   const manager = new ClusterHost(
@@ -26,7 +25,10 @@ Deno.test("instances of one image join a scaling group, and replace each other",
   await manager.must("init");
   const [commands] = blocksOf("examples/cloud-init/README.md");
   const [token] = /AGTKN\S+/.exec(
-    await manager.sh(await copyExample(manager, "cloud-init") + commands),
+    await manager.sh(
+      await copyExample(manager, "cloud-init") +
+        commands.replace("--ephemeral", "$& --remove-after 1m"),
+    ),
   );
   await manager.must("netns", "add", "client", "shop");
 
@@ -50,6 +52,11 @@ Deno.test("instances of one image join a scaling group, and replace each other",
       "the replica to answer",
       () => manager.sh("ip netns exec client curl -sS -m 2 http://web/ | grep nginx"),
     );
+  const health = () =>
+    manager.sh(`curl -sS -m 20 -o /dev/null -w '%{http_code}' http://${server.address}:8099/`);
+  const reports = (status) =>
+    until(`the health check to report ${status}`, async () => (await health()).trim() === status);
+  const isRemoved = () => until("the removal", async () => (await workers()).length === 0);
   let first;
 
   await t.step("the first boot joins, and starts a replica", async () => {
@@ -58,9 +65,10 @@ Deno.test("instances of one image join a scaling group, and replace each other",
     [first] = await workers();
     assert.deepEqual(
       [first.hostname, first.labels, first.removeAfterMs],
-      ["ip-0-2", { role: "web" }, 600_000],
+      ["ip-0-2", { role: "web" }, 60_000],
     );
     assert.match(await server.sh("cloud-init status --wait --long"), /done[^]*DataSourceNoCloud/);
+    await reports("200");
   });
 
   await t.step("a replacement with the same name and address takes over", async () => {
@@ -72,9 +80,46 @@ Deno.test("instances of one image join a scaling group, and replace each other",
     assert.deepEqual((await workers()).map(({ hostname }) => hostname), ["ip-0-2"]);
   });
 
-  await t.step("the health check fails on a host that was removed", async () => {
-    await server.sh(HEALTH_CHECK);
-    await manager.must("node", "rm", "ip-0-2");
-    await until("a failure", async () => (await server.output(HEALTH_CHECK)).status !== 0);
+  await t.step("an instance that was stopped past its timeout serves again", async () => {
+    const [{ id }] = await workers();
+    await server.shutDown();
+    await isRemoved();
+    // It boots offline, and learns of its removal only later.
+    await manager.killAgent("TERM");
+    await server.start();
+    await reports("200");
+    await manager.restartAgent();
+    await until("a new node", async () => (await workers()).length === 1);
+    await serves();
+    await reports("200");
+    assert.notEqual((await workers())[0].id, id);
+    assert.match(await server.sh("journalctl --boot -1 --unit web"), /web.shop is drained/);
+  });
+
+  await t.step("so does one that was cut off while its replica kept running", async () => {
+    await lab.underlay.exec("ip", "link", "set", server.port, "nomaster");
+    await isRemoved();
+    await lab.underlay.exec("ip", "link", "set", server.port, "master", "underlay");
+    await until("a new node", async () => (await workers()).length === 1);
+    await serves();
+    await reports("200");
+  });
+
+  await t.step("a host that an operator has removed stays out, and fails its check", async () => {
+    await manager.must("node", "rm", (await workers())[0].id);
+    await until("a refusal", () => server.sh("test -s /run/agent-join-failures"));
+    assert.equal((await health()).trim(), "200", "one refusal is not enough");
+    await server.sh(`set -e; cd /etc/systemd/system
+      sed -i 's/^RestartSec=30/RestartSec=1/; s/--wait 2m/--wait 2s/' agent-join.service
+      systemctl daemon-reload`);
+    await reports("503");
+    assert.deepEqual(await workers(), []);
+    assert.match((await server.output("agent status")).stderr, /no record of an automatic/);
+    assert.equal((await server.output("systemctl is-active agent")).stdout.trim(), "inactive");
+  });
+
+  await t.step("the check passes while the managers are unreachable", async () => {
+    await manager.killAgent("TERM");
+    await reports("200");
   });
 });
