@@ -17,6 +17,7 @@ export { PendingService } from "./pending_service.ts";
 export { RunningAgent } from "./running_agent.ts";
 export { Service, type ServiceMachine } from "./service.ts";
 export { hasGuard, READY_STATUS, RUN_GUARD, UNIT } from "./service_unit.ts";
+export { stopAgent } from "./stop_agent.ts";
 export { systemd, UNIT_PATH } from "./systemd.ts";
 export { mayRestart, POLICY_PATH } from "./restart_policy.ts";
 export { armForStart, type Notify, type StartPace, Watchdog } from "./watchdog.ts";
