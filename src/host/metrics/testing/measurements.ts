@@ -21,7 +21,14 @@ export const OF_LEADER: Measurements = {
     nodes: WELL.nodes?.map((node) => ({ ...node, line: LINE })),
     networks: [vault(0, ["id2"])],
     operators: [{ id: "op1", name: "prometheus", role: "viewer", state: "active", ...YEAR }],
-    tokens: [{ id: "image", role: "worker", usesLeft: 300, needsApproval: true, ...YEAR }],
+    tokens: [{ id: "image", role: "worker", usesLeft: 300, needsApproval: true, ...YEAR }, {
+      id: "group",
+      role: "worker",
+      usesLeft: 300,
+      isEphemeral: true,
+      dead: true,
+      ...YEAR,
+    }],
     host: host({
       role: "manager",
       agentVersion: 'a "b"\\\n',
