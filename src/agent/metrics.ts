@@ -1,7 +1,6 @@
-import { Slicer } from "../base/mod.ts";
 import { observeSocket } from "../clients/cli/mod.ts";
-import { formatMetrics, MAX_NETWORKS, type Measurements } from "../host/metrics/mod.ts";
-import { type Host, type NetworkTraffic, readTraffic } from "../kernel/mod.ts";
+import { formatMetrics, type Measurements, measureTraffic } from "../host/metrics/mod.ts";
+import { type Host, readTraffic } from "../kernel/mod.ts";
 import { systemClock } from "../lib/sys/mod.ts";
 import type { Attachment, HostStatus, Projection } from "../model/mod.ts";
 
@@ -21,10 +20,11 @@ export async function measure(input: MetricsInput): Promise<string> {
   const { status: host, attachments, reconciler, refusedFrames, limitedConnections, api } = input;
   // The leader looks at the cluster as `agent doctor` does, so both count the same notices.
   const cluster = host.manager?.role === "leader" ? await observeSocket(input.runDir) : {};
+  const read = (name: string) => readTraffic(input.machine, name);
   const { user, system } = process.cpuUsage();
   return formatMetrics({
     observation: { ...cluster, nowMs: systemClock.nowMs(), host, attachments },
-    traffic: await trafficOf(input),
+    traffic: await measureTraffic(input.projection, read, systemClock),
     reconciler,
     refusedFrames,
     limitedConnections,
@@ -35,15 +35,4 @@ export async function measure(input: MetricsInput): Promise<string> {
       startedAtMs: Math.round(performance.timeOrigin),
     },
   });
-}
-
-async function trafficOf({ machine, projection }: MetricsInput): Promise<NetworkTraffic[]> {
-  const slicer = new Slicer(systemClock);
-  const all: NetworkTraffic[] = [];
-  for (const { name } of projection?.networks.slice(0, MAX_NETWORKS) ?? []) {
-    const traffic = readTraffic(machine, name);
-    if (traffic !== null) all.push(traffic);
-    await slicer.pause();
-  }
-  return all;
 }

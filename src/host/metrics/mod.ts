@@ -18,3 +18,4 @@
  */
 export { formatMetrics } from "./families.ts";
 export { MAX_NETWORKS, type Measurements } from "./measurements.ts";
+export { measureTraffic } from "./traffic.ts";
