@@ -287,11 +287,13 @@ export class HostAgent {
   }
 
   /** The networks that this host may join. @throws {HostError} */
-  joinableNetworks(
+  async joinableNetworks(
     signal: AbortSignal,
     age: ListAge = "announced",
   ): Promise<readonly JoinableNetwork[]> {
-    return this.#joinable.list(age, signal);
+    const networks = await this.#joinable.list(age, signal);
+    this.#options.onJoinable?.(networks);
+    return networks;
   }
 
   /** Calls `listener` when the leader announces a change of those networks. */

@@ -8,6 +8,7 @@ import type {
   ClosingPrefix,
   DrainOrder,
   HostRate,
+  JoinableNetwork,
   LineMeasurement,
   LivenessOrder,
   LivenessResult,
@@ -143,6 +144,8 @@ export interface HostAgentOptions {
   readonly onAccepted: (incarnation: Id, committed: ProjectionHeader["committed"]) => void;
   /** The managers in the record on disk were updated. */
   readonly onManagers: () => void;
+  /** The leader has named the networks that this host may join. It is the same list until it changes. */
+  readonly onJoinable?: (networks: readonly JoinableNetwork[]) => void;
   /** The cluster no longer knows this node. */
   readonly onRemoved: () => void;
 }

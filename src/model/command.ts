@@ -13,6 +13,7 @@ import type {
   TokenGrants,
 } from "./cluster.ts";
 import type { DeviceCommands } from "./devices/state.ts";
+import type { ListingCommands } from "./listings.ts";
 import type { NetworkOptionChanges, NetworkOptions, NetworkPut } from "./network_options.ts";
 import type { NewOperator } from "./operator.ts";
 import type { Avoidance } from "./prefix_uses.ts";
@@ -74,6 +75,8 @@ export interface NewEndpoint {
   readonly isSpare?: boolean;
   /** True: it replaces the endpoint with its id, usually a kept place, and has the same addresses. */
   readonly resumes?: boolean;
+  /** True beside `resumes`: its workload has started without a leader, and stays in the listing. */
+  readonly keepsMetadata?: boolean;
 }
 
 /** The names by which workloads find an endpoint. */
@@ -116,6 +119,7 @@ export interface CommandBodies
   extends
     AuthorityCommands,
     DeviceCommands,
+    ListingCommands,
     RecordCommands,
     RolloutCommands,
     ServiceCommands,

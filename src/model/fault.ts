@@ -220,6 +220,14 @@ export interface FaultArguments {
   "service-retry-unavailable": never;
   /** The workload that is the subject shares a name or serves a service, and fails a check. */
   "replica-failing": "reason";
+  /** The container that is the subject is missing from its network's listing, because its metadata exceeds a limit. */
+  "container-not-listed": "network" | "reason";
+  /** The container that is the subject mounts a listing's socket instead of its `directory`. */
+  "listing-socket-mounted": "directory";
+  /** The container that is the subject mounts the directory of a listing that its host does not get. */
+  "listing-not-served": "network";
+  /** The socket for the listing of the network that is the subject cannot be opened. */
+  "listing-failed": "reason";
   /** The leader's thread has been nearly full for minutes. */
   "leader-busy": "share";
   /** The host does not take what a rollout offers, or cannot fetch it. */

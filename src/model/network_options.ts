@@ -35,6 +35,8 @@ export interface ProjectedOptions extends BorderActions, ConnectionLimits {
   readonly banned?: readonly string[];
   /** The subnets that it has got beside its first one, oldest first. None is ever taken away. Absent: none. */
   readonly addedSubnets?: readonly string[];
+  /** The prefixes of the container labels that its hosts share, in lower case and ordered. Absent: it has no listing. */
+  readonly shareLabels?: readonly string[];
 }
 
 /** What a network can have beyond open IPv4 unicast. It has no field for an option that it does not have. */
@@ -43,6 +45,8 @@ export interface NetworkOptions extends ProjectedOptions {
   readonly defaultAction?: DefaultAction;
   /** Its DNS records, ordered by name. Absent: none. A spoke gets only some of them. */
   readonly records?: readonly DnsRecord[];
+  /** The node labels, as `KEY=VALUE` and ordered, that a host needs to read its listing. Absent: all its hub hosts do. */
+  readonly labelReaders?: readonly string[];
 }
 
 /** A change of options. Absent fields do not change. */

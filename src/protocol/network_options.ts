@@ -73,6 +73,18 @@ export const NETWORK_OPTIONS: { readonly [Name in keyof NetworkOptions]-?: Netwo
     isRestriction: false,
     absent: 0,
   },
+  shareLabels: {
+    level: Level.applications,
+    what: "Label sharing",
+    isRestriction: false,
+    absent: [],
+  },
+  labelReaders: {
+    level: Level.applications,
+    what: "A list of label readers",
+    isRestriction: false,
+    absent: [],
+  },
 };
 
 /** Their names, in that order. */
@@ -100,7 +112,7 @@ export function optionsOf(source: WithOptions): NetworkOptions {
 
 /** Those of them that hosts get as they are. */
 export function projectedOptionsOf(source: WithOptions): ProjectedOptions {
-  const { defaultAction: _, records: __, ...projected } = optionsOf(source);
+  const { defaultAction: _, records: __, labelReaders: ___, ...projected } = optionsOf(source);
   return projected;
 }
 
@@ -158,5 +170,7 @@ export function settingsOf(
     records: network.records ?? [],
     maxConnections: network.maxConnections ?? 0,
     maxConnectionRate: network.maxConnectionRate ?? 0,
+    shareLabels: network.shareLabels ?? [],
+    labelReaders: network.labelReaders ?? [],
   };
 }

@@ -3,14 +3,18 @@ import {
   findOrdered,
   type Id,
   isSameJson,
+  joinLists,
   mergeOrdered,
   type PieceReader,
+  tableOf,
   view,
 } from "../base/mod.ts";
 import type {
   IngressPort,
   InstalledNetwork,
+  ProjectedContainer,
   ProjectedEndpoint,
+  ProjectedListing,
   ProjectedNetwork,
   ProjectedRule,
   ProjectedRules,
@@ -45,8 +49,15 @@ interface SentRules {
   readonly trusts?: Readonly<Record<string, readonly Id[]>>;
 }
 
+/** A listing as it is sent: in runs, which follow each other in the order of ids. */
+interface SentListing extends Omit<ProjectedListing, "containers"> {
+  readonly containers: readonly (readonly ProjectedContainer[])[];
+}
+
 /** A projection as it is sent. Its endpoints have no ports, so they are equal for all members of a network. */
-interface SentProjection extends Omit<Projection, "digest" | "transit" | "installed" | "sites"> {
+interface SentProjection
+  extends Omit<Projection, "digest" | "transit" | "installed" | "sites" | "listings"> {
+  readonly listings?: readonly SentListing[];
   readonly sites?: ProjectedSites & {
     /** The hosts of spokes. An older program would take them for equals, so they are in a field that it ignores. */
     readonly spokeHosts?: readonly SiteHost[];
@@ -126,6 +137,7 @@ export function readProjection(
     ingress6,
     addresses,
     sites,
+    listings,
     transits: [transit] = [],
     ...rest
   } = content;
@@ -162,6 +174,7 @@ export function readProjection(
       "members" in one ? one : unpackInstalled(one, keyed.get(one.networkId)?.holders ?? [])
     ),
     ...(ingress6 !== undefined && { ingress: [...rest.ingress, ...ingress6] }),
+    ...(listings && { listings: listings.map((one) => readListing(one, before)) }),
     ...addresses?.[0],
     ...(transit !== undefined && { transit }),
     networks: all.map(readNetwork),
@@ -181,6 +194,18 @@ function readSites({ spokeHosts, ...sites }: NonNullable<SentProjection["sites"]
     : mergeOrdered(spokeHosts, sites.hosts, ({ nodeId }) => nodeId);
   allHosts.set(spokeHosts, [sites.hosts, hosts]);
   return { ...sites, hosts };
+}
+
+/** A listing that has not changed stays the same object. */
+const wholeListings = new WeakMap<SentListing, ProjectedListing>();
+
+function readListing(sent: SentListing, before: Projection | null): ProjectedListing {
+  return wholeListings.getOrInsertComputed(sent, ({ networkId, containers: runs }) => {
+    const containers = tableOf(joinLists([[], ...runs]));
+    const earlier = before?.listings?.find((one) => one.networkId === networkId);
+    if (earlier !== undefined) continueTable(containers, earlier.containers);
+    return { networkId, containers };
+  });
 }
 
 function readRules({ rules, trusts }: SentRules): ProjectedRules["rules"] {

@@ -44,7 +44,7 @@ export const COMPOSE_FIELDS: Readonly<
     driver_opts: "has no effect, except for Docker's own com.docker.network.endpoint.sysctls.",
   },
   port: handled("name mode host_ip target published protocol app_protocol"),
-  deploy: handled("mode replicas endpoint_mode placement"),
+  deploy: handled("mode replicas endpoint_mode placement labels"),
 };
 
 /** The bridge options that restrict traffic when they are false, and the flags that do the same for a cluster network. */

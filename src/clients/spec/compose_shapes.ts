@@ -51,6 +51,7 @@ const service = z.looseObject({
     mode: z.unknown().optional(),
     replicas: word.optional(),
     placement: z.unknown().optional(),
+    labels: z.unknown().optional(),
   }).nullish(),
 });
 

@@ -183,7 +183,9 @@ const getHealth = hostRoute({
 });
 
 /** Removes all secrets. Only the kernel needs them, so not even this host's root sees them here. */
-function shownOf({ transit, tunnels: _, ...projection }: Projection): ProjectionView {
+function shownOf(
+  { transit, tunnels: _, listings: __, publishedContainers: ___, ...projection }: Projection,
+): ProjectionView {
   const networks = projection.networks.map(({ encryption, ...network }) => ({
     ...network,
     endpoints: walk(network.endpoints),

@@ -27,6 +27,11 @@ export class ContainerView {
       : await this.inspect(id);
   }
 
+  /** The containers as they were last inspected. Some may have stopped since. */
+  known(): IteratorObject<DockerContainer> {
+    return this.#known.values();
+  }
+
   /** Asks dockerd, which answers only when the container has started. Null: it is gone. */
   async inspect(id: string): Promise<DockerContainer | null> {
     const container = await engine.container(id);

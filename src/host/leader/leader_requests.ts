@@ -38,6 +38,7 @@ export interface WantedEndpoint {
   readonly hasPods?: true;
   readonly isSpare?: true;
   readonly resumes?: true;
+  readonly keepsMetadata?: true;
 }
 
 /** The answer is the whole state, so it has higher limits of size and time. */

@@ -15,6 +15,7 @@ import {
   BY_NODE,
   hostsOf,
   ingressGroupsOf,
+  listedGroupsOf,
   reachIn,
   routerGroupsOf,
   sharedGroupsOf,
@@ -52,6 +53,12 @@ interface WatchedPeer {
 /** Endpoints of other hosts that stand in for each other. */
 type RemoteGroup = readonly ProjectedEndpoint[];
 
+function remoteGroups(): TableView<TableGroup<ProjectedEndpoint>, RemoteGroup, Id> {
+  return new TableView({
+    show: ({ items }, here) => [items.filter(({ nodeId }) => nodeId !== here)],
+  });
+}
+
 /** Exchanges echoes with the peers of one network. Pure but for its sockets. */
 export class NetworkEchoes {
   readonly #sockets: EchoSockets;
@@ -62,9 +69,8 @@ export class NetworkEchoes {
   #hosts = new Map<Id, { readonly mac: MacText; readonly side: EchoSide }>();
   #network: ProjectedNetwork | null = null;
   readonly #hostOfMac = new Map<MacText, Id>();
-  readonly #shared = new TableView<TableGroup<ProjectedEndpoint>, RemoteGroup, Id>({
-    show: ({ items }, here) => [items.filter(({ nodeId }) => nodeId !== here)],
-  });
+  readonly #shared = remoteGroups();
+  readonly #listed = remoteGroups();
   #groups: readonly RemoteGroup[] = [];
   readonly #groupsOfMac = new Map<MacText, readonly RemoteGroup[]>();
   /** In how many places the groups have each host. */
@@ -126,6 +132,7 @@ export class NetworkEchoes {
     );
     this.#setGroups(
       walk(this.#shared.of(sharedGroupsOf(network), here))
+        .concat(walk(this.#listed.of(listedGroupsOf(projection, network), here)))
         .concat(routerGroupsOf(network).map((group) => group.filter(isRemote))),
       recall,
     );

@@ -104,6 +104,11 @@ export class PeerWatch {
     return this.#kept.liveness;
   }
 
+  /** Whether a host has answered this host's last echoes. Its kernel does that even while its agent is stopped. */
+  answers(networkId: Id, nodeId: Id): boolean {
+    return this.#kept.verdicts.get(livenessKey(networkId, nodeId)) === "alive";
+  }
+
   /** Call it when the projection may have changed. */
   update(): void {
     const projection = this.#options.agent().projection();

@@ -23,6 +23,7 @@ const REGRESSIONS: ReadonlySet<string> = new Set<FaultCode>([
   "host-incomplete",
   "host-names",
   "key-ended",
+  "listing-failed",
   "network-incomplete",
   "no-chacha",
   "no-echo",

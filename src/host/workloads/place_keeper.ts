@@ -176,6 +176,8 @@ export class PlaceKeeper {
       id,
       network: network.id,
       resumes: true,
+      // Proxies already send to this workload, and would drop its routes for a moment.
+      ...(network.shareLabels && { keepsMetadata: true }),
       ...names,
     }], this.#closing.signal);
   }

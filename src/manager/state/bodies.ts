@@ -3,6 +3,7 @@ import type { CommandBodies, CommandKind, NewEndpoint, NewNode } from "../../mod
 import { DURATIONS_MS, Level, OWN_LEVEL, SWITCHOVER_STEPS } from "../../protocol/mod.ts";
 import { array, type Check, flag, integer, nullable, object, oneOf, text } from "./check.ts";
 import { deviceBodies } from "./devices/checks.ts";
+import { publication } from "./listings/checks.ts";
 import { optionChangeChecks, optionChecks } from "./networks/options.ts";
 import { avoid, subnet } from "./networks/subnet.ts";
 import { lastContact } from "./nodes/contacts.ts";
@@ -72,6 +73,7 @@ const newEndpoint: Check<NewEndpoint> = object(
     hasPods: flag,
     isSpare: flag,
     resumes: flag,
+    keepsMetadata: flag,
   },
 );
 
@@ -241,6 +243,7 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
     silentNodes: nodeIds,
   }),
   "verdicts.set": object({ verdicts: array(verdict, 1, MAX_DELETED) }, {}),
+  "containers.publish": publication,
   "places.report": object({
     nodeId: id,
     stopped: array(id, 0, MAX_DELETED),

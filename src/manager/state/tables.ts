@@ -34,6 +34,7 @@ import { DeviceTable } from "./devices/device_table.ts";
 import { EventList } from "./events/event_list.ts";
 import { changedHolders } from "./keys/holders.ts";
 import { KeyTables } from "./keys/key_tables.ts";
+import { ListingTable } from "./listings/listing_table.ts";
 import { type Restriction, RESTRICTIONS } from "./restrictions.ts";
 import { AbandonedAddresses } from "./nodes/abandoned_addresses.ts";
 import { EvictedNodes } from "./nodes/evicted_nodes.ts";
@@ -161,6 +162,9 @@ export class Tables {
   readonly routes: RouteTable = new RouteTable();
   readonly rules: RuleTable = new RuleTable();
   readonly services: ServiceTable = new ServiceTable();
+  readonly listings: ListingTable = new ListingTable((id) =>
+    present(this.nodes.get(id), "The node of a container").facts.hostname
+  );
   /** By network. Only those that have devices enabled. */
   readonly devices: Map<Id, DeviceTable> = new Map();
   readonly tokens: Map<Id, Token> = new Map();
@@ -322,6 +326,7 @@ export class Tables {
     }
     this.ports.projected = null;
     if (old?.facts === node.facts) return;
+    if (old?.facts.hostname !== node.facts.hostname) this.listings.touchNode(node.id);
     if (old !== undefined) this.#freeHostPrefixes(old);
     for (const prefix of hostPrefixes(node)) this.hostPrefixes.add(prefix, node.id);
   }
@@ -380,6 +385,8 @@ export class Tables {
     this.#noteSwitchover(this.networks.get(network.id), network);
     if (network.mtuReduction) this.mtuReductions.add(network.id);
     else this.mtuReductions.delete(network.id);
+    if (network.shareLabels) this.listings.networkIds.add(network.id);
+    else this.listings.networkIds.delete(network.id);
     this.keys.replace(network.id, keys, network.keys);
     for (const id of changedHolders(keys, network.keys)) this.#touch(network.id, id);
     this.networks.set(network.id, network);
@@ -429,6 +436,7 @@ export class Tables {
     assert(index.endpoints.size === 0, "a network goes after its endpoints");
     this.revoked.forget(this.revoked.ofNetwork(network.id));
     this.abandoned.forgetNetwork(network.id);
+    this.listings.forgetNetwork(network.id);
     for (const former of this.former.of(network.id).values()) this.former.forget(former);
     for (const route of this.routes.ofNetwork(network.id)) this.deleteRoute(route);
     this.rules.set(network.id, []);
@@ -557,6 +565,14 @@ export class Tables {
     this.#noteIngress(this.services.servedBy(endpoint));
   }
 
+  /** Replaces an endpoint by its next version, which keeps the metadata of its container. */
+  replaceEndpoint(before: Endpoint, after: Endpoint): void {
+    const container = this.listings.get(before.id);
+    this.deleteEndpoint(before);
+    this.addEndpoint(after);
+    if (container !== undefined) this.listings.put(container);
+  }
+
   deleteEndpoint(endpoint: Endpoint): void {
     const network = this.networkIndex(endpoint.networkId);
     const node = this.nodeIndex(endpoint.nodeId);
@@ -595,6 +611,7 @@ export class Tables {
     if (endpoint.aliases.length > 0) this.aliasedEndpoints--;
     this.services.drained.delete(endpoint.id);
     this.services.verdicts.delete(endpoint.id);
+    this.listings.delete(endpoint.id);
     count(node.networks, endpoint.networkId, -1);
     if (spoke !== undefined) {
       network.spokeEndpoints--;

@@ -7,6 +7,7 @@ import fault from "../../model/fault.ts" with { type: "text" };
 import host from "../../model/host.ts" with { type: "text" };
 import hostInterface from "../../model/host_interface.ts" with { type: "text" };
 import kubernetes from "../../model/kubernetes.ts" with { type: "text" };
+import listings from "../../model/listings.ts" with { type: "text" };
 import networkOptions from "../../model/network_options.ts" with { type: "text" };
 import operator from "../../model/operator.ts" with { type: "text" };
 import pairCheck from "../../model/pair_check.ts" with { type: "text" };
@@ -32,6 +33,7 @@ const SOURCE = [
   host,
   hostInterface,
   kubernetes,
+  listings,
   networkOptions,
   operator,
   pairCheck,

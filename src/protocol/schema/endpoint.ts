@@ -100,6 +100,10 @@ const networkEndpointRequest = shape({
     "If true, replace the kept endpoint that has this `id`, and reuse its addresses. " +
     "Hosts set this automatically.",
   ],
+  keepsMetadata: [
+    z.boolean().optional(),
+    "If true, a resumed endpoint keeps its shared labels. Hosts set this automatically.",
+  ],
 });
 
 export const endpointsRequest = named(

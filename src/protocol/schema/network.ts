@@ -8,6 +8,7 @@ import {
   MULTICAST_PACKETS_PER_SECOND,
   SWITCHOVER_STEPS,
 } from "../mod.ts";
+import { labelPrefixes, labelReaders } from "./listing.ts";
 import {
   addressText,
   common,
@@ -134,6 +135,16 @@ const askedOptions = {
     "Maximum number of new outbound connections per second on each host. If 0 (the default), " +
     "there is no limit.",
   ],
+  shareLabels: [
+    labelPrefixes.optional(),
+    "Prefixes of the container labels that hosts share through a read-only Docker API. Replaces " +
+    "the whole list. If empty (the default), the network's containers are not listed.",
+  ],
+  labelReaders: [
+    labelReaders.optional(),
+    "Node labels, as `KEY=VALUE`, that a host needs to read the shared labels. Replaces the whole " +
+    "list. If empty (the default), every hub host on the network reads them.",
+  ],
 } as const satisfies OptionFields & { readonly ipv6: unknown };
 
 /** The options in an answer. */
@@ -193,6 +204,14 @@ const shownOptions = {
   maxConnectionRate: [
     connectionLimit.optional(),
     "Maximum number of new outbound connections per second on each host. Omitted if unlimited.",
+  ],
+  shareLabels: [
+    labelPrefixes.optional(),
+    "Prefixes of the container labels that hosts share. Omitted if empty.",
+  ],
+  labelReaders: [
+    labelReaders.optional(),
+    "Node labels that a host needs to read the shared labels. Omitted if empty.",
   ],
 } as const satisfies OptionFields;
 
@@ -412,6 +431,10 @@ export const networkView = named(
     unresolvedRecords: [
       z.array(z.string()).optional(),
       "Names of the DNS records whose target does not exist. Omitted if empty, and while the network has no endpoints.",
+    ],
+    labelsIgnoredBy: [
+      z.array(z.string()).optional(),
+      "Names of the network's hosts that are too old to share or read labels. Omitted if empty.",
     ],
     recordsIgnoredBy: [
       z.array(z.string()).optional(),

@@ -55,9 +55,10 @@ export function routerGroupsOf(
   );
 }
 
-/** Whether any endpoints of a network stand in for each other. */
+/** Whether any endpoints of a network may stand in for each other. Only the readers of a listing know its replicas. */
 export function hasFailoverGroups(network: ProjectedNetwork): boolean {
-  return sharedGroupsOf(network).length + routerGroupsOf(network).length > 0;
+  return network.shareLabels !== undefined ||
+    sharedGroupsOf(network).length + routerGroupsOf(network).length > 0;
 }
 
 /** Whether the hosts of a network answer and accept echoes. */

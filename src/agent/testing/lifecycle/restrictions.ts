@@ -114,6 +114,28 @@ export const RESTRICTIONS: Readonly<Record<string, LifecycleRow>> = {
       (network) => network.maxConnections === 5000 && network.maxConnectionRate === 200,
     ),
   },
+  "the readers of shared labels": {
+    kinds: ["network.update"],
+    warning: /label readers/,
+    async prepare(world) {
+      const { id } = await world.addNetwork("proxied", { shareLabels: ["traefik"] });
+      return {
+        impose: () => world.write("network.update", { id, labelReaders: ["role=edge"] }),
+        holds: () => !world.host.projection.listings?.some(({ networkId }) => networkId === id),
+      };
+    },
+  },
+  "a label prefix that is no longer shared": {
+    kinds: ["network.update"],
+    warning: /shared labels/,
+    async prepare(world) {
+      const { id } = await world.addNetwork("narrowed", { shareLabels: ["traefik", "vault"] });
+      return {
+        impose: () => world.write("network.update", { id, shareLabels: ["traefik"] }),
+        holds: () => !world.host.network("narrowed").shareLabels.includes("vault"),
+      };
+    },
+  },
   "a removed rule": {
     kinds: ["rules.change"],
     warning: /rule changes/,
@@ -505,6 +527,7 @@ export const EXEMPTIONS: Readonly<Record<string, readonly CommandKind[]>> = {
     "contacts.set",
     "verdicts.set",
     "places.report",
+    "containers.publish",
   ],
   "It is bookkeeping, and decides nobody's access": [
     "cluster.raise",

@@ -69,6 +69,7 @@ const NETWORK: Rows<ProjectedNetwork> = {
   maxConnectionRate: "urgent",
   switchover: "urgent",
   addedSubnets: "urgent",
+  shareLabels: ({ shareLabels = [] }) => shareLabels,
   spareHosts: "lazy",
   signers: "lazy",
   leftOut: "lazy",
@@ -85,6 +86,9 @@ const PROJECTION: Rows<Projection> = {
   // Every change counts: the host confirms a revision only when its disk has it.
   tunnels: ({ tunnels = [] }) =>
     tunnels.map(({ networkId, revision }) => `${networkId} ${revision}`),
+  // A host that may no longer read a listing must not keep it.
+  listings: ({ listings = [] }) => listings.map(({ networkId }) => networkId),
+  publishedContainers: "lazy",
   realPrefixes: "urgent",
   podLinkLocal: ({ podLinkLocal = [] }) => podLinkLocal,
   openMetadata: ({ openMetadata = [] }) => openMetadata,

@@ -124,6 +124,7 @@ const createEndpoints = clusterRoute({
         id: asked.id ?? endpoint.id,
         ...(asked.isSpare && { isSpare: true }),
         ...(asked.resumes && { resumes: true }),
+        ...(asked.keepsMetadata && { keepsMetadata: true }),
       };
     });
     const silent = findSilentNodes(found.view, endpoints);

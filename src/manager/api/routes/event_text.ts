@@ -21,6 +21,7 @@ const FIELD_WORDS: ReadonlyMap<string, string> = new Map([
   ["spare", "spare endpoints"],
   ["ipRange", "range of addresses"],
   ["guardsBridges", "guards bridges"],
+  ["shareLabels", "shared labels"],
   ["isPods", "for pods"],
   ["isSpoke", "spoke"],
   ["isConfirmed", "confirmed"],

@@ -396,6 +396,7 @@ function presentViewOf(network: Network, view: View): NetworkView {
   const unresolvedRecords = network.records && view.state.nodesOfNetwork(network.id).length > 0
     ? unresolvedRecordsOf(view.state, network)
     : [];
+  const unlisted = network.shareLabels ? hostsBelow(Level.applications, view.state, network) : [];
   return {
     ...liveViewOf(network, view),
     ...(view.state.devices.has(network.id) &&
@@ -408,6 +409,7 @@ function presentViewOf(network: Network, view: View): NetworkView {
     ...(unresolvedRecords.length > 0 && { unresolvedRecords: [...unresolvedRecords] }),
     ...(older.length > 0 && network.records && { recordsIgnoredBy: older }),
     ...(older.length > 0 && hasLimits && { limitsIgnoredBy: older }),
+    ...(unlisted.length > 0 && { labelsIgnoredBy: unlisted }),
   };
 }
 

@@ -2,9 +2,17 @@ import type * as z from "zod";
 import { assert, type Id, type Principal } from "../../../base/mod.ts";
 import type { NodePrincipal, QuestionKind, ReportOf } from "../../../model/mod.ts";
 import type { Route } from "../../../protocol/http/mod.ts";
-import { Header, LOG_LIMITS, parsePiecesHeader, QUESTIONS } from "../../../protocol/mod.ts";
+import {
+  Header,
+  LOG_LIMITS,
+  MAX_METADATA_BYTES,
+  MAX_METADATA_CHANGES,
+  parsePiecesHeader,
+  QUESTIONS,
+} from "../../../protocol/mod.ts";
 import { checkReport } from "../../../protocol/schema/check.ts";
 import { deviceReport } from "../../../protocol/schema/devices/device.ts";
+import { publishReply, publishRequest } from "../../../protocol/schema/listing.ts";
 import {
   certifyReply,
   certifyRequest,
@@ -23,7 +31,8 @@ import { surveyReport } from "../../../protocol/schema/prefix_uses.ts";
 import { countReport } from "../../../protocol/schema/rule.ts";
 import { drainReport, portReport } from "../../../protocol/schema/service.ts";
 import { traceReport } from "../../../protocol/schema/trace.ts";
-import { type ClusterContext, clusterRoute } from "../cluster_context.ts";
+import { valueOf } from "../../state/mod.ts";
+import { type ClusterContext, clusterRoute, submit } from "../cluster_context.ts";
 
 /** Maximum length of a report. It has the id of every endpoint of its host, and 30,000 of them fit. */
 const MAX_REPORT_BYTES = 1024 * 1024;
@@ -221,12 +230,34 @@ const certify = clusterRoute({
   }),
 });
 
+const publishContainers = clusterRoute({
+  method: "POST",
+  path: "/v1/self/containers",
+  operationId: "publishContainers",
+  summary: "Publish the shared labels of the calling node's containers",
+  access: "node",
+  scope: "cluster",
+  status: 200,
+  audit: "never",
+  bodyLimitBytes: (MAX_METADATA_CHANGES + 1) * MAX_METADATA_BYTES.container,
+  problems: ["upgrade-needed"],
+  body: publishRequest,
+  query: noQuery,
+  reply: publishReply,
+  handle: async (call) => {
+    const body = { nodeId: nodeOf(call.context.principal).id, containers: call.body.containers };
+    const value = await submit(call, { kind: "containers.publish", body });
+    return { body: valueOf("containers.publish", value) };
+  },
+});
+
 /** `/v1/self`: routes that a node calls with its own certificate. */
 export const selfRoutes: readonly Route<ClusterContext>[] = [
   openStream,
   report,
   unchanged,
   ...Object.values(answers),
+  publishContainers,
   certify,
 ];
 

@@ -127,6 +127,7 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "POST /v1/self/ports": "worker manager",
   "POST /v1/self/sightings": "worker manager",
   "POST /v1/self/check": "worker manager",
+  "POST /v1/self/containers": "worker manager",
   "POST /v1/self/certificate": "worker manager recovering",
   "GET /openapi.json": "worker manager operator viewer",
 };
@@ -295,6 +296,9 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
       orderId: "wwwwwwwwwwwwwwwwwwwwwwwwwe",
       listenFault: null,
       results: [],
+    },
+    "POST /v1/self/containers": {
+      containers: [{ id: "wwwwwwwwwwwwwwwwwwwwwwwwwe", metadata: null }],
     },
     "POST /v1/self/certificate": { v: 1, csr: bytesText("csr") },
   };

@@ -61,8 +61,8 @@ export class NameDraft {
   /** Takes the names from the endpoints of silent nodes. Call it before the claims are written. */
   commit(revision: number): void {
     for (const loser of this.#losers.values()) {
-      this.#tables.deleteEndpoint(present(this.#tables.endpoints.get(loser.id), "The endpoint"));
-      this.#tables.addEndpoint({ ...loser, revision });
+      const before = present(this.#tables.endpoints.get(loser.id), "The endpoint");
+      this.#tables.replaceEndpoint(before, { ...loser, revision });
     }
   }
 

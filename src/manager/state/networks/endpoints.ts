@@ -52,6 +52,9 @@ export const decideEndpoints: Decide<"endpoints.create"> = (tables, body) => {
         draft.index.lowestFree = draft.lowestFree;
         draft.names.commit(revision);
       }
+      // Any other workload that resumes a place may be a new container, with different labels.
+      const listed = made.filter(({ asked }) => asked.keepsMetadata === true)
+        .flatMap(({ asked }) => tables.listings.get(asked.id) ?? []);
       for (const { id } of [...replaced, ...yielding]) {
         tables.deleteEndpoint(present(tables.endpoints.get(id), "The endpoint"));
       }
@@ -76,6 +79,7 @@ export const decideEndpoints: Decide<"endpoints.create"> = (tables, body) => {
         tables.addEndpoint(endpoint);
         return endpoint;
       });
+      for (const container of listed) tables.listings.put(container);
       for (const place of yielding) {
         revoke(tables, place);
         leaveNodes(tables, place.networkId);
@@ -146,8 +150,7 @@ export const renameEndpoint: Decide<"endpoint.rename"> = (tables, body) => {
       const endpoint = { ...kept, name, aliases, ports, ...(hasPods && { hasPods }), revision };
       hosts.commit();
       draft.names.commit(revision);
-      tables.deleteEndpoint(before);
-      tables.addEndpoint(endpoint);
+      tables.replaceEndpoint(before, endpoint);
       return { value: endpoint, touched: { nodes: new Set(draft.index.nodes.keys()) } };
     },
   };
@@ -190,8 +193,7 @@ export const reportPlaces: Decide<"places.report"> = (tables, body) => {
     commit: (revision) => {
       const nodes = nodesSeeing(tables, stopped).add(nodeId);
       for (const endpoint of stopped.slice(0, room)) {
-        tables.deleteEndpoint(endpoint);
-        tables.addEndpoint(asKept(endpoint, revision));
+        tables.replaceEndpoint(endpoint, asKept(endpoint, revision));
       }
       dropEndpoints(tables, stopped.slice(room));
       tables.revoked.forget(released);

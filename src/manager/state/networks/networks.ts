@@ -5,6 +5,7 @@ import { checkBody } from "../bodies.ts";
 import type { Decide, Decision } from "../decision.ts";
 import { firstKeys } from "../keys/holders.ts";
 import { freeSlot } from "../keys/keys.ts";
+import { dropUnsharedLabels } from "../listings/listings.ts";
 import { enforces, refusing, requireEnforced } from "../restrictions.ts";
 import { mergeNetworkUpdate } from "../patches.ts";
 import { withMtuReduction } from "../nodes/mtu_reduction.ts";
@@ -150,6 +151,7 @@ export const updateNetwork = (
       ];
       tables.putNetwork({ ...withMtuReduction(tables, network, updated, revision), revision });
       dropEndpoints(tables, denied);
+      dropUnsharedLabels(tables, network, updated);
       if (getsKeys) handOutKeys(tables, updated, body.secret ?? "", revision);
       const next = findNetwork(tables, network.id);
       const projected = changesStep || denied.length > 0 || next.mtuBytes !== network.mtuBytes ||

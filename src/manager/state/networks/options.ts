@@ -13,6 +13,7 @@ import {
 } from "../../../protocol/mod.ts";
 import { array, type Check, flag, integer, nullable } from "../check.ts";
 import { OPTIONS } from "../levels.ts";
+import { labelPrefixes, labelReaders } from "../listings/checks.ts";
 import { recordList, requireUsableRecords } from "../records/checks.ts";
 import { rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
@@ -48,6 +49,8 @@ export const optionChecks: {
   records: recordList,
   maxConnections: integer(0, MAX_CONNECTION_LIMIT),
   maxConnectionRate: integer(0, MAX_CONNECTION_LIMIT),
+  shareLabels: labelPrefixes,
+  labelReaders,
 };
 
 /** The same in a change. */

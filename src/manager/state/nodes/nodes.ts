@@ -338,6 +338,8 @@ export const updateNode: Decide<"node.update"> = (tables, asked) => {
         nodes: [
           ...(isMoved ? withSharedNetworks(tables, node.id) : []),
           ...nodesTrustingLabels(tables, node.id),
+          // Its labels decide which listings it reads.
+          ...(tables.listings.networkIds.size > 0 ? [node.id] : []),
           ...dropEndpoints(tables, lostSpares.flatMap(({ id }) => tables.endpoints.get(id) ?? [])),
         ],
         ...(isMoved && (convert !== null || tables.routes.ofNode(node.id).some(isMapped)) &&
@@ -520,6 +522,9 @@ function projectedTogether(tables: Tables, node: Node, facts: NodeFacts): Set<Id
     facts.hostname === node.facts.hostname &&
     (!exchangesKeys(facts) || facts.controlAddress === node.facts.controlAddress);
   if (!exchangesAlike) { for (const other of exchangingWith(tables, node.id)) nodes.add(other); }
+  if (facts.hostname !== node.facts.hostname && tables.listings.networkIds.size > 0) {
+    for (const other of [node.id, ...withSharedNetworks(tables, node.id)]) nodes.add(other);
+  }
   const moved = facts.vtepAddress !== node.facts.vtepAddress;
   const isAsListed = facts.underlayMtuBytes === node.facts.underlayMtuBytes &&
     hasTunnel({ facts }) === hasTunnel(node);

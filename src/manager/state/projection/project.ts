@@ -2,6 +2,7 @@ import { type Id, makePiece, namePieces, type Piece, present } from "../../../ba
 import type { Endpoint, Projection } from "../../../model/mod.ts";
 import { Level, siteOf, type Spoke, spokeOf } from "../../../protocol/mod.ts";
 import { type ClusterState, internalsOf } from "../cluster_state.ts";
+import { projectListings } from "../listings/listings.ts";
 import { enforces, networksWithSourceOn } from "../restrictions.ts";
 import { keepsPlaces } from "../networks/kept_places.ts";
 import { knowsSites } from "../nodes/sites.ts";
@@ -62,6 +63,7 @@ export function project(
     .sort((one, other) => one.networkId < other.networkId ? -1 : 1)
     .flatMap((known) => source.installed(known.networkId, node.isSpoke ? known : undefined) ?? []);
   const tunnels = projectTunnels(tables, node, ids);
+  const listings = projectListings(tables, node, ids);
   const ingress = projectIngress(tables, node, serving);
   const addresses = projectSubnets(tables, siteOf(node));
   const absent = ids.flatMap((networkId) => absentOn(networkId, spoke));
@@ -97,6 +99,7 @@ export function project(
     ...(extended.length > 0 && { extendedNetworks: namePieces(extended) }),
     ...(levelled.length > 0 && { levelledNetworks: namePieces(levelled) }),
     ...(tunnels.length > 0 && { tunnels: namePieces(tunnels) }),
+    ...listings.fields,
     ...projectPublished(tables.nodeIndex(nodeId).endpoints.table()),
     ingress: namePieces([ingress.ports]),
     ...(ingress.ports6.length > 0 && { ingress6: namePieces(ingress.ports6) }),
@@ -111,6 +114,7 @@ export function project(
   const pieces = [
     ...networks,
     ...tunnels,
+    ...listings.pieces,
     ingress.ports,
     ...ingress.ports6,
     ...ingress.hosts,
@@ -126,8 +130,8 @@ export function endpointsOn(state: ClusterState, nodeId: Id): readonly Endpoint[
   return internalsOf(state).tables.nodeIndex(nodeId).endpoints.ordered();
 }
 
-/** Whether an endpoint of the cluster has an alias, or a service may stand for one. */
+/** Whether an endpoint of the cluster has an alias, or a service or a proxy may stand for one. */
 export function hasAliases(state: ClusterState): boolean {
-  const { aliasedEndpoints, services } = internalsOf(state).tables;
-  return aliasedEndpoints + services.size > 0;
+  const { aliasedEndpoints, services, listings } = internalsOf(state).tables;
+  return aliasedEndpoints + services.size + listings.networkIds.size > 0;
 }

@@ -13,6 +13,7 @@ import { notUnderstood, StateDecodeError } from "../decode_error.ts";
 import { savedDevice, savedGateway } from "../devices/checks.ts";
 import { requireLevel } from "../entry.ts";
 import { event, eventGap } from "../events/event_list.ts";
+import { savedContainer } from "../listings/checks.ts";
 import { abandonedAddress } from "../nodes/abandoned_addresses.ts";
 import { revokedPlace } from "../networks/revoked_places.ts";
 import { lastContact } from "../nodes/contacts.ts";
@@ -71,6 +72,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
   const devices = [...tables.devices.values()].flatMap((table) => table.all());
   const drained = [...tables.services.drained];
   const verdicts = [...tables.services.verdicts.values()];
+  const containers = tables.listings.all().map(({ id, metadata }) => ({ id, metadata }));
   const sites = [...tables.storedSites.values()];
   const { runs, statements, withdrawals } = tables.rollouts;
   const [newestRun, ...earlierRuns] = runs.map(({ rollout, turns }) => ({
@@ -95,6 +97,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     ...(deviceGateways.length > 0 && { deviceGateways, devices }),
     ...(drained.length > 0 && { drained }),
     ...(verdicts.length > 0 && { verdicts }),
+    ...(containers.length > 0 && { containers }),
     ...(revoked.length > 0 && { revoked }),
     ...(abandoned.length > 0 && { abandoned }),
     ...(evicted.length > 0 && { evicted }),
@@ -208,6 +211,7 @@ const LATER_LISTS = [
   "devices",
   "drained",
   "verdicts",
+  "containers",
   "revoked",
   "abandoned",
   "evicted",
@@ -237,6 +241,14 @@ const LISTS = {
   ),
   drained: list(id, ({ tables }, one) => tables.services.drained.add(one)),
   verdicts: list(verdict, ({ tables }, one) => tables.services.verdicts.set(one.id, one)),
+  containers: list(
+    savedContainer,
+    ({ tables }, { id, metadata }) =>
+      tables.listings.set(
+        present(tables.endpoints.get(id), "The endpoint of a container"),
+        metadata,
+      ),
+  ),
   revoked: list(revokedPlace, ({ tables }, one) => tables.revoked.add(one)),
   abandoned: list(abandonedAddress, ({ tables }, one) => tables.abandoned.add(one)),
   evicted: list(id, ({ tables }, one) => tables.evicted.add(one)),

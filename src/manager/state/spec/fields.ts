@@ -50,6 +50,8 @@ export function fieldsOf(
     maxConnections: network.maxConnections,
     maxConnectionRate: network.maxConnectionRate,
     addedSubnets: network.addedSubnets?.join(),
+    shareLabels: network.shareLabels?.join(),
+    labelReaders: network.labelReaders?.join(),
     set: network.set,
     exclusive: network.exclusive,
   };

@@ -112,6 +112,7 @@ export function replaceHosts(tables: Tables, nodes: readonly Node[], revision: n
   const endpoints = endpointsOn(tables, nodes);
   const drained = endpoints.filter(({ id }) => tables.services.drained.has(id));
   const verdicts = endpoints.flatMap(({ id }) => tables.services.verdicts.get(id) ?? []);
+  const containers = endpoints.flatMap(({ id }) => tables.listings.get(id) ?? []);
   for (const endpoint of endpoints) tables.deleteEndpoint(endpoint);
   for (const node of nodes) tables.putNode(node);
   for (const { spoke: _, ...endpoint } of endpoints) {
@@ -120,6 +121,9 @@ export function replaceHosts(tables: Tables, nodes: readonly Node[], revision: n
   }
   for (const { id } of drained) tables.services.drained.add(id);
   for (const one of verdicts) tables.services.verdicts.set(one.id, one);
+  for (const one of containers) {
+    if (tables.spokeOfNode(one.nodeId) === undefined) tables.listings.put(one);
+  }
 }
 
 function endpointsOn(tables: Tables, nodes: readonly Node[]): Endpoint[] {

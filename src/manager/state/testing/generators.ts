@@ -30,8 +30,14 @@ const TENANT_OPTIONS = {
   records: [{ name: "erp.corp.example", to: ["192.0.2.20"] }],
 };
 
+const SHARING = { shareLabels: ["traefik"], labelReaders: ["role=edge"] };
+
 /** The command of a line, with further fields. */
 const extended = (line, fields) => ({ line, fields });
+const metadataOf = (name) => ({
+  ...{ containerId: "c".repeat(64), name, image: name, createdAtMs: 0, ports: ["80/tcp"] },
+  labels: { "traefik.enable": "true", "caddy": name },
+});
 const epochOf = (state, name) => state.keysOf(idOf(name))?.epochs[0].epoch ?? 0;
 
 /**
@@ -188,7 +194,7 @@ export const GENERATORS = {
   ) => [
     extended(
       "network a|b|c|d |encrypted=yes ||ipv6=yes|default=deny|pods=10.244.0.0/16",
-      pick({}, {}, TENANT_OPTIONS),
+      pick({}, {}, TENANT_OPTIONS, SHARING),
     ),
   ],
   "network.update": ({ pick, network, networkId: id, fresh, host }) => [pick(
@@ -196,6 +202,7 @@ export const GENERATORS = {
     `change ${network} ipv6=yes|default=deny|multicast=100|egress=deny`,
     { id, grow: true, ...pick({}, TENANT_OPTIONS) },
     { id, maxConnections: pick(0, 5000), maxConnectionRate: pick(0, 200) },
+    { id, shareLabels: pick([], ["traefik"]), labelReaders: pick([], ["role=edge"]) },
     { id, secret: hashOf(fresh), giveUp: pick([], [idOf(host)]) },
     { id, cancelEncryption: true },
   )],
@@ -219,6 +226,7 @@ export const GENERATORS = {
       { encrypted: true, secret: hashOf(fresh) },
       { rules: [], routes: [] },
       TENANT_OPTIONS,
+      SHARING,
       {
         routes: [{
           prefix: "198.51.100.0/24",
@@ -335,6 +343,23 @@ export const GENERATORS = {
     { id: idOf(endpoint), name: pick("x6", "x1", null), aliases: pick([], ["web"]) },
   ],
   "endpoints.delete": ({ endpoint }) => [["endpoints.create"], `drop ${endpoint}`],
+  "containers.publish": ({ pick, network, networkId, host, fresh }) => [
+    ["network.update", { id: networkId, shareLabels: ["traefik", "caddy"] }],
+    `endpoint ${network}/${fresh}@${host}`,
+    {
+      nodeId: idOf(host),
+      containers: [{ id: idOf(fresh), metadata: metadataOf(pick("web", "db")) }],
+    },
+    ["endpoints.create", {
+      endpoints: [{
+        id: idOf(fresh),
+        networkId,
+        nodeId: idOf(host),
+        resumes: true,
+        keepsMetadata: pick(true, false),
+      }],
+    }],
+  ],
   "places.report": ({ host, endpoint }) => [
     ["endpoints.create"],
     { nodeId: idOf(host), stopped: [idOf(endpoint)], released: [idOf("x1")] },

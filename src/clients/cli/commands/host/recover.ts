@@ -17,6 +17,7 @@ const OTHER_RESTRICTIONS = [
   "  - root CA rotations, and replaced keys of hosts and device tunnels",
   "  - revoked tokens that require approval",
   "  - connection limits, and the fixed sources of routes",
+  "  - shared labels and label readers",
   "  - removed networks, routes, services and DNS records",
   "  - changes to allowed hosts, node labels, spokes, exclusive sets, autolock and settings",
 ].join("\n");

@@ -7,6 +7,7 @@ import {
 import type { NetworkRequest } from "../../../../protocol/schema/mod.ts";
 import { flag, option, type Results } from "../../command.ts";
 import { choice, integer, text } from "../../options.ts";
+import { labelSharingOf, labelSharingOptions } from "./label_sharing.ts";
 
 /** The options for IPv6, multicast, rules, spares, limits and the range, for creating and updating networks. */
 export const extensionOptions = {
@@ -64,6 +65,7 @@ export const extensionOptions = {
     "Allocate addresses only from this part of the subnet, leaving the rest for --ip. Use " +
       "`default` for the whole subnet.",
   ),
+  ...labelSharingOptions,
 };
 
 /** Only what the options name: an older leader refuses these fields. */
@@ -79,6 +81,8 @@ export function extensionsOf(options: Results<typeof extensionOptions>): Pick<
   | "ipRange"
   | "maxConnections"
   | "maxConnectionRate"
+  | "shareLabels"
+  | "labelReaders"
 > {
   const { ipv6, subnet6, multicast, packetsPerSecond, defaultAction, spare, ipRange } = options;
   const { maxConnections, maxConnectionRate } = options;
@@ -92,5 +96,6 @@ export function extensionsOf(options: Results<typeof extensionOptions>): Pick<
     ...(maxConnectionRate !== undefined && { maxConnectionRate }),
     ...(spare !== undefined && { spare }),
     ...(ipRange !== undefined && { ipRange: ipRange === "default" ? null : ipRange }),
+    ...labelSharingOf(options),
   };
 }

@@ -10,6 +10,7 @@ import { formatDurationMs } from "../../duration.ts";
 import { formatFacts, formatLabels, formatTable } from "../../table.ts";
 import { formatNotices } from "../host/notice_text.ts";
 import type { Names } from "./endpoint_rows.ts";
+import { labelSharingFacts } from "./label_sharing.ts";
 
 /** Explains what hosts that do not report mean for the network's keys. */
 export const AWAY_MEANS =
@@ -58,6 +59,7 @@ export function formatNetwork(network: NetworkView, names: Names, columns?: numb
       ? []
       : [["Spare endpoints", `${network.spare} on each host`] as const]),
     ...(network.compose ? [["In Docker", "made by Compose"] as const] : []),
+    ...labelSharingFacts(network),
     ["Encrypted", encryption === null ? "no" : `yes, ESP around UDP port ${encryption.port}`],
     ...(network.switchover ? [["Switchover", formatSwitchover(network.switchover)] as const] : []),
     ...(encryption === null ? [] : [["New key", formatInterval(encryption)] as const]),

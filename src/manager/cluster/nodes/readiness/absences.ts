@@ -56,6 +56,7 @@ export class Absences {
   #drained: ReadonlySet<Id> = new Set();
   #revision = -1;
   #level = -1;
+  #sharesLabels = false;
 
   constructor(
     networkId: Id,
@@ -89,7 +90,7 @@ export class Absences {
     for (const endpoint of due) {
       const before = this.#entries.get(endpoint.id);
       const entry = this.#judge(endpoint, {
-        isBalanced: isBalanced(endpoint, endpoints, this.#services),
+        isBalanced: this.#mayBeListed(endpoint) || isBalanced(endpoint, endpoints, this.#services),
         checkKeys: this.#keysOf(endpoint),
         before,
       });
@@ -108,12 +109,19 @@ export class Absences {
     };
   }
 
+  /** A proxy needs the verdict of each container. It must not wait for the metadata, which would then arrive first. */
+  #mayBeListed({ spoke, isHost, isSpare }: Endpoint): boolean {
+    return this.#sharesLabels && spoke === undefined && isHost !== true && isSpare !== true;
+  }
+
   #takeChanges(
     state: ClusterState,
     endpoints: Table<Endpoint>,
   ): { readonly removed: readonly Endpoint[]; readonly due: ReadonlySet<Endpoint> } {
     const { removed, added } = changesBetween(this.#endpoints, endpoints);
-    const isAllDue = state.level !== this.#level;
+    const sharesLabels = state.networks.get(this.#networkId)?.shareLabels !== undefined;
+    const isAllDue = state.level !== this.#level || sharesLabels !== this.#sharesLabels;
+    this.#sharesLabels = sharesLabels;
     const due = new Set(isAllDue ? changesBetween(null, endpoints).added : added);
     const add = (some: readonly Endpoint[]): void => some.forEach((one) => due.add(one));
     // A name that was shared may have a sole holder now, and the other way round.

@@ -1,0 +1,61 @@
+/** A network can share the labels of its containers. Its listing is then sent to the hosts that may read it. */
+import type { Id, Table } from "../base/mod.ts";
+
+/** What a proxy needs to know about a container. The labels can hold secrets: never put them into a view, an event or a log. */
+export interface ContainerMetadata {
+  /** The runtime's ID, in hexadecimal. */
+  readonly containerId: string;
+  /** The runtime's name, without a leading slash. Containers on different hosts can have the same. */
+  readonly name: string;
+  /** The image, as the container's creator named it. */
+  readonly image: string;
+  /** When the container was created, by its host's clock. */
+  readonly createdAtMs: number;
+  /** The exposed ports, such as `80/tcp`. */
+  readonly ports: readonly string[];
+  /** The labels that the network shares. */
+  readonly labels: Readonly<Record<string, string>>;
+}
+
+/** The container of an endpoint, as a reader gets it. A kept place still has its last container. */
+export interface ProjectedContainer {
+  /** The endpoint's. */
+  readonly id: Id;
+  /** The name of the endpoint's node. */
+  readonly hostname: string;
+  /** What that node has published. */
+  readonly metadata: ContainerMetadata;
+}
+
+/** The containers of one network. */
+export interface ProjectedListing {
+  /** The network. */
+  readonly networkId: Id;
+  /** Ordered by id. */
+  readonly containers: Table<ProjectedContainer>;
+}
+
+/** Tells a host which metadata the cluster has for one of its endpoints, so that the host can correct it. */
+export interface PublishedContainer {
+  /** The endpoint's. */
+  readonly id: Id;
+  /** The `metadataDigest`. */
+  readonly digest: string;
+}
+
+/** A change of an endpoint's metadata. */
+export interface MetadataChange {
+  /** The endpoint's. */
+  readonly id: Id;
+  /** Null removes it. */
+  readonly metadata: ContainerMetadata | null;
+}
+
+/** The commands for listings. */
+export interface ListingCommands {
+  /** A host's word about its containers. It ignores the endpoints of other hosts, and those on networks that share no labels. */
+  readonly "containers.publish": {
+    readonly nodeId: Id;
+    readonly containers: readonly MetadataChange[];
+  };
+}

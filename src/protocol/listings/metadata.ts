@@ -1,0 +1,78 @@
+/** Which labels a network shares, and how much of them. Hosts and managers both apply these rules. Pure. */
+import { encodeUtf8, jsonDigest } from "../../base/mod.ts";
+import type { ContainerMetadata } from "../../model/mod.ts";
+
+type ContainerLabels = ContainerMetadata["labels"];
+
+/** Maximum size of the metadata of one container, of one host's containers on a network, and of a whole network. */
+export const MAX_METADATA_BYTES = {
+  container: 16 * 1024,
+  host: 512 * 1024,
+  network: 4 * 1024 * 1024,
+} as const;
+
+/** Maximum number of containers in one command, which must fit into an entry of the log. */
+export const MAX_METADATA_CHANGES = 16;
+
+/** Maximum number of a network's label prefixes, and of the node labels that select its readers. */
+export const MAX_LABEL_SELECTORS = 16;
+
+/** The syntax of the texts that hosts and managers both check. */
+export const LISTING_SYNTAX = {
+  prefix: /^[a-z0-9][a-z0-9._/-]{0,127}$/i,
+  reader: /^[^=]{1,256}=.{0,256}$/s,
+  containerId: /^[0-9a-f]{64}$/,
+  port: /^\d{1,5}\/(tcp|udp|sctp)$/,
+} as const;
+
+/** Describes a valid prefix in a refusal. */
+export const LABEL_PREFIX_RULE =
+  "the start of a label's key, such as traefik: letters, digits, dots, hyphens, underscores and slashes";
+
+/** The labels of Compose that are always shared. Proxies derive their default names from them. */
+export const COMPOSE_LABELS = {
+  project: "com.docker.compose.project",
+  service: "com.docker.compose.service",
+  number: "com.docker.compose.container-number",
+  oneOff: "com.docker.compose.oneoff",
+} as const;
+
+const COMPOSE_KEYS: ReadonlySet<string> = new Set(Object.values(COMPOSE_LABELS));
+
+/** Whether a key is one of {@linkcode COMPOSE_LABELS}. */
+export function isComposeLabel(key: string): boolean {
+  return COMPOSE_KEYS.has(key);
+}
+
+/** The metadata with only those labels that a network with these prefixes shares. */
+export function withSharedLabels(
+  metadata: ContainerMetadata,
+  prefixes: readonly string[],
+): ContainerMetadata {
+  const labels: ContainerLabels = Object.fromEntries(
+    Object.entries(metadata.labels).filter(([key]) =>
+      isComposeLabel(key) || prefixes.some((prefix) => hasPrefix(key, prefix))
+    ),
+  );
+  return { ...metadata, labels };
+}
+
+/**
+ * A prefix matches whole words, so `app` does not share `apple.password`. It ignores case, as Traefik does: a route must not
+ * lose its authentication because that label starts with a capital letter.
+ */
+function hasPrefix(key: string, prefix: string): boolean {
+  const lower = key.toLowerCase();
+  const boundary = lower.slice(prefix.length - 1, prefix.length + 1);
+  return lower.startsWith(prefix) && !/^[a-z0-9]{2}$/.test(boundary);
+}
+
+/** The size that counts towards {@linkcode MAX_METADATA_BYTES}. */
+export function metadataBytes(metadata: ContainerMetadata): number {
+  return encodeUtf8(JSON.stringify(metadata)).length;
+}
+
+/** Equal metadata has equal digests. */
+export function metadataDigest(metadata: ContainerMetadata): string {
+  return jsonDigest({ ...metadata });
+}
