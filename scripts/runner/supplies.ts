@@ -67,6 +67,7 @@ const recipes = {
   nginx: () => [["--program", "nginx", "usr/sbin/nginx"]],
   orchestrators: () => [["--orchestrators"]],
   packaging: () => [["--for", "package", "--runtime-licence"]],
+  pebble: () => [["--program", "pebble", "usr/bin/pebble"]],
   postgres: () => [[
     "--program",
     "postgresql-15+postgresql-client-15+libpq5+libxml2+libicu72",
