@@ -67,6 +67,7 @@ function hostWith(...names) {
         dockerd: { ...engine, runs: () => true },
       });
       host.driver = driverMethods({
+        gateway: { confirm: () => Promise.resolve(true) },
         keptContainers: () => [],
         attach: () => Promise.resolve({ interfaces: [{ ip: "10.64.0.2", prefixLength: 24 }] }),
       }, {
