@@ -17,6 +17,8 @@ const CHANGES = {
   records: [{ name: "*.bank.test", to: ["192.0.2.66"] }],
   maxConnections: 5,
   maxConnectionRate: 1,
+  shareLabels: ["traefik"],
+  labelReaders: ["role=edge"],
 };
 /** A network never loses these. */
 const PERMANENT = ["subnet6", "addedSubnets"];
@@ -32,6 +34,7 @@ Deno.test("an export notices a later change of any option, and undoes it", async
   const saved = await scene.must("export");
   const full = await specOf(scene, "?full=true");
   assert.deepEqual(OPTION_NAMES.filter((name) => !(name in full)), PERMANENT);
+  assert.deepEqual(OPTION_NAMES.filter((name) => !(name in CHANGES)), PERMANENT);
   for (const [name, value] of Object.entries(CHANGES)) {
     await put(scene, { [name]: value });
     assert.equal((await scene.run("apply f --check", saved)).code, 5, name);
