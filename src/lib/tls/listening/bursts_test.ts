@@ -90,6 +90,30 @@ Deno.test("the backlog of a source that proves nothing is closed when its time i
   await listener.close();
 });
 
+Deno.test("connections from an operator's address may wait longer than others, but not forever", async () => {
+  const hand = handClock();
+  const listener = await listen(cluster, manager.identity, { clock: hand.clock });
+  const [own, other] = ["127.0.0.2", "127.0.0.3"].map((localAddress) =>
+    connect({ host: "127.0.0.1", port: listener.port, localAddress }).on("error", () => {}).resume()
+  );
+  await Promise.all([once(own, "connect"), once(other, "connect")]);
+  const ask = async () => {
+    const client = new RawClient(listener, operator.identity, "127.0.0.2");
+    client.send(GET);
+    await client.until("hello");
+    await client.close();
+  };
+  await ask();
+  // Each call is a round trip, so a closed connection is noticed before more time passes.
+  while (!other.destroyed) {
+    hand.pass(1);
+    await ask();
+  }
+  assert.equal(own.destroyed, false);
+  await eventually(() => (hand.pass(5000), own.destroyed));
+  await listener.close();
+});
+
 Deno.test("with few descriptors, strangers and one operator together leave some free", () => {
   const { waiting, singleUseConnections, busyConnections } = limitsForOpenFiles(1024);
   assert.ok(waiting + singleUseConnections + busyConnections <= 512);

@@ -20,13 +20,13 @@ import {
   type Clock,
   IpAddress,
   Pace,
-  scheduleTimeout,
   socketAddress,
 } from "../../../base/mod.ts";
 import { FairPlaces } from "./fair_places.ts";
 import { HandshakeTurns } from "./handshake_turns.ts";
 import type { ListenerLimits } from "./limits.ts";
 import { SourceBacklog } from "./source_backlog.ts";
+import { WaitTimeouts } from "./wait_timeouts.ts";
 
 /** How long a source waits for each handshake beyond a burst. One takes about 2 ms with its request. */
 const HANDSHAKE_MS = 100;
@@ -62,6 +62,7 @@ export class ConnectionQuota {
   /** For each source, oldest first: functions that begin a handshake before its turn. */
   readonly #queued = new Map<string, Set<() => void>>();
 
+  readonly #timeouts: WaitTimeouts;
   readonly #backlog: SourceBacklog;
 
   constructor(options: ConnectionQuotaOptions) {
@@ -70,16 +71,17 @@ export class ConnectionQuota {
     this.#waiting = new FairPlaces(() => limits.waiting + memberCount());
     this.#handshakes = new FairPlaces(() => limits.handshakes + memberCount());
     this.#strangers = new FairPlaces(() => limits.strangers);
-    this.#backlog = new SourceBacklog(clock, limits.handshakeTimeoutMs);
+    this.#timeouts = new WaitTimeouts(clock, limits.handshakeTimeoutMs);
+    this.#backlog = new SourceBacklog(this.#timeouts);
     this.#handshakePace = new Pace(clock, (limits.handshakeBurst - 1) * HANDSHAKE_MS);
     this.#bodyPace = new Pace(clock, (BODY_BURST - 1) * FULL_BODY_MS);
   }
 
   /** Takes a new TCP connection. Calls `startTls` when its turn has come, unless it has ended before. */
   accept(socket: Socket, startTls: () => void): void {
-    const { clock, limits: { handshakeTimeoutMs } } = this.#options;
+    const { handshakeTimeoutMs } = this.#options.limits;
     const source = this.#sourceOf(socket);
-    let cancel = scheduleTimeout(clock, handshakeTimeoutMs, () => socket.destroy());
+    let cancel = this.#timeouts.start(source, () => socket.destroy());
     socket.on("error", () => {}).once("close", () => cancel());
     this.#waiting.take(socket, source);
     const shakeHands = () => {
@@ -91,7 +93,7 @@ export class ConnectionQuota {
     };
     const begin = () => {
       if (this.#options.isManagerAddress(source)) return void shakeHands();
-      cancel = scheduleTimeout(clock, handshakeTimeoutMs, () => socket.destroy());
+      cancel = this.#timeouts.start(source, () => socket.destroy());
       socket.once("close", () => this.#turns.remove(shakeHands));
       this.#turns.add(shakeHands);
     };
@@ -125,6 +127,11 @@ export class ConnectionQuota {
     const [next] = this.#queued.get(source) ?? [];
     next?.();
     this.#backlog.advance(source);
+  }
+
+  /** An operator has made this handshake, so the other connections of its source may wait longer. */
+  noteOperator(socket: Socket): void {
+    this.#timeouts.noteOperator(this.#sourceOf(socket));
   }
 
   /** Ends every connection that has not finished its handshake. */

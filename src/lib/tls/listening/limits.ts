@@ -6,7 +6,7 @@ export interface ListenerLimits {
   readonly handshakes: number;
   /** Maximum number of handshakes that strangers of one source begin at once. After that they get ten a second. */
   readonly handshakeBurst: number;
-  /** How long the first byte may take. Each wait for a turn may take as long. */
+  /** How long the first byte may take. Each wait for a turn may take as long. An operator's source gets longer. */
   readonly handshakeTimeoutMs: number;
   /** How long the TLS handshake may take. It needs a round trip, which takes seconds behind a full uplink. */
   readonly tlsTimeoutMs: number;

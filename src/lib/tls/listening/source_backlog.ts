@@ -1,5 +1,6 @@
 import type { Socket } from "node:net";
-import { type Cancel, type Clock, scheduleTimeout } from "../../../base/mod.ts";
+import type { Cancel } from "../../../base/mod.ts";
+import type { WaitTimeouts } from "./wait_timeouts.ts";
 
 interface Line {
   /** Oldest first, each with the function that lets it continue. */
@@ -9,14 +10,12 @@ interface Line {
 
 /** Connections that wait for their source to prove itself. They cost no work, and the caller limits their number. */
 export class SourceBacklog {
-  readonly #clock: Clock;
-  readonly #timeoutMs: number;
+  readonly #timeouts: WaitTimeouts;
   readonly #lines = new Map<string, Line>();
 
-  /** @param timeoutMs how long a source's connections are kept while none of them advances */
-  constructor(clock: Clock, timeoutMs: number) {
-    this.#clock = clock;
-    this.#timeoutMs = timeoutMs;
+  /** @param timeouts limit how long a source's connections are kept while none of them advances */
+  constructor(timeouts: WaitTimeouts) {
+    this.#timeouts = timeouts;
   }
 
   /** Holds a connection until {@linkcode advance} calls `proceed`, or closes it when its source times out. */
@@ -48,7 +47,7 @@ export class SourceBacklog {
   }
 
   #startTimeout(source: string): Cancel {
-    return scheduleTimeout(this.#clock, this.#timeoutMs, () => {
+    return this.#timeouts.start(source, () => {
       const sockets = this.#lines.get(source)?.waiting.keys() ?? [];
       this.#lines.delete(source);
       for (const socket of sockets) socket.destroy();
