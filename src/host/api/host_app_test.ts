@@ -455,6 +455,7 @@ Deno.test("status, plan, projection and health are the host's own", async () => 
     installed: [],
     goneUpTo: 0,
     tunnels: [{ privateKey: hashOf("the secret"), devices: [] }],
+    listings: [{ containers: [{ metadata: { labels: { auth: hashOf("the secret") } } }] }],
     digest: hashOf("projection"),
   };
   const shown = await client.ask("GET", "/v1/self/projection");
