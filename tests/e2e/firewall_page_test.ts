@@ -7,9 +7,11 @@ import { addFirewalls, FIREWALLD } from "../lab/cluster/firewalls.ts";
 const PAGE = Deno.readTextFileSync(new URL("../../docs/start/firewall.md", import.meta.url));
 const PARAGRAPHS = [...PAGE.matchAll(/```\n([^]*?)```/g)].flatMap(([, code]) => code.split("\n\n"));
 
-/** Each firewall, closed to everything. */
+/** Each firewall, closed to everything but replies. */
 const FIREWALLS = {
-  "iptables": (host) => host.sh("iptables -A INPUT -i lo -j ACCEPT; iptables -P INPUT DROP"),
+  "iptables": (host) =>
+    host.sh(`set -e; iptables -P INPUT DROP; iptables -A INPUT -i lo -j ACCEPT
+      iptables -A INPUT -m conntrack --ctstate ESTABLISHED,RELATED -j ACCEPT`),
   "ufw": (host) => host.sh("ufw --force enable"),
   async "firewall-cmd"(host) {
     await FIREWALLD.start(host);
