@@ -24,8 +24,8 @@ Deno.test("without ESP, a host joins beside an ingress port and serves it, and i
     await leadsTo("web1", client, virtualIp);
     for (const { address } of [one, two]) await leadsTo("web1", outsider, address, { port: 8080 });
 
-    const { code, stderr } = await one.agent("node", "update", "host2", "--site", "default");
-    assert.equal(code, 0, stderr);
+    const { status, stderr } = await one.agent("node", "update", "host2", "--site", "default");
+    assert.equal(status, 0, stderr);
     assert.match(stderr, /blocked between host2 and host1.*stops its encrypted traffic.* on shop/);
     const { warnings } = await one.createNetwork("bank", { encrypted: true });
     assert.match(warnings.join(), /cannot connect host2/);
