@@ -4,6 +4,7 @@ import { findRetiredWords } from "./retired_words.ts";
 const root = new URL("../../", import.meta.url);
 const read = (path: string) => Deno.readTextFileSync(new URL(path, root));
 const documents = ["README.md", "CONTRIBUTING.md", "CHANGELOG.md", "tests/README.md"].concat(
+  "tests/automatic-actions.md",
   "tests/kernels/README.md",
   "tests/walk/README.md",
   filesIn("docs/"),

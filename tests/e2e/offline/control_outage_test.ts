@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
-import { Cluster, withHosts } from "../../lab/cluster/cluster.ts";
+import { agentCommand, Cluster, withHosts } from "../../lab/cluster/cluster.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 import {
   addReplica,
@@ -21,6 +21,12 @@ import { IDENTITY, readFile } from "../../pki/authority.ts";
 
 const CLOSED_PORT = `table inet outage { chain in { type filter hook input priority 0;
   iifname eth0 tcp dport 7443 drop; }; }`;
+
+/** Stands in for systemd: starts a command, and writes its notifications into a file. */
+const SERVICE_MANAGER = `import os, socket, subprocess, sys
+listener = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM); listener.bind("/run/notify")
+subprocess.Popen(sys.argv[1:], env={**os.environ, "NOTIFY_SOCKET": "/run/notify"})
+while True: print(listener.recv(4096).decode(), file=open("/run/notified", "a"), flush=True)`;
 
 function expiryMs(host) {
   const pem = readFile(host, IDENTITY);
@@ -69,8 +75,12 @@ Deno.test("an outage of the control plane alone stops no traffic", () =>
       for (const host of workers) await host.killAgent();
       await assertAllWorks();
 
-      // An agent that starts during the outage must not take anything down either.
-      for (const host of workers) host.startAgent();
+      // An agent that starts during the outage must take nothing down. It must also report its start, because
+      // systemd would otherwise count a hang, and two hangs make a worker fall back to its previous program.
+      for (const host of workers) {
+        host.start(["python3", "-c", SERVICE_MANAGER, ...agentCommand("run")], { output: "null" });
+        await waitFor("the start to be reported", () => host.sh("grep -x READY=1 /run/notified"));
+      }
       for (const replica of replicas) {
         await waitFor(
           "its name server",
