@@ -1,4 +1,4 @@
-// needs: root esp by-name
+// needs: root esp nft rules by-name
 // uses: jq
 import assert from "node:assert/strict";
 import { blocksOf, copyExample } from "../lab/cluster/examples.ts";
@@ -6,22 +6,28 @@ import { AGENT } from "../lab/cluster/cluster.ts";
 import { startDocker, withRuntimeCluster } from "./runtimes.ts";
 
 const PAGE = "examples/pipeline/README.md";
+/** Wraps `docker`, because compiling the filter of system calls is slow in the guest. */
+const WITHOUT_SECCOMP = `docker=$(command -v docker)
+cat >/run/bin/docker <<END && chmod +x /run/bin/docker
+#!/bin/sh
+[ "\\$1" != run ] || { shift; set -- run --security-opt seccomp=unconfined "\\$@"; }
+exec $docker "\\$@"
+END`;
 
 Deno.test("the example of a pipeline works as it stands, and leaves nothing behind", () =>
   withRuntimeCluster(2, async (cluster) => {
     const [manager, runner] = [cluster.host(1), cluster.host(2)];
     const [onManager, job] = blocksOf(PAGE);
-    // Docker's rules and the filter of system calls are slow in the guest.
-    await startDocker(runner, "--bridge=none", "--iptables=false", "--seccomp-profile=unconfined");
+    // Docker's rules take many processes, and its own bridge is not needed.
+    await startDocker(runner, "--bridge=none", "--iptables=false");
     await runner.must("docker", "enable");
     const said = await manager.sh(
       `set -e; agent() { ${AGENT} "$@"; }; RUNNER=${runner.name}\n${onManager}`,
     );
     const [login] = said.match(/^agent login .*/m);
-    const begin = `${await copyExample(
-      runner,
-      "pipeline",
-    )}export HOME=/run/ci; unset XDG_CONFIG_HOME\n`;
+    const inExample = await copyExample(runner, "pipeline");
+    const begin = `${inExample}export HOME=/run/ci; unset XDG_CONFIG_HOME\n`;
+    await runner.sh(WITHOUT_SECCOMP);
     await runner.sh(begin + login);
 
     assert.equal(await runner.sh(begin + job), blocksOf(PAGE, "text")[0]);

@@ -57,6 +57,8 @@ Deno.test("a field that could harm a neighbour is refused, on a new network and 
     subnet6: "fd00:1::/64",
     addedSubnets: ["10.99.0.0/24"],
     spare: 2,
+    shareLabels: ["traefik"],
+    labelReaders: ["role=edge"],
     ingress: "deny",
     banned: ["203.0.113.0/24"],
     rotationIntervalMs: 60_000,
@@ -131,7 +133,14 @@ Deno.test("an export applies, whatever the administrator has added, and so does 
     assertRefused(await ci("PUT", spec("pr-1"), { ...exported, ...emptied }), /not allowed/);
   }
   assert.equal((await ci("PATCH", "/v1/networks/pr-1", { maxConnections: 100 })).status, 200);
-  const empty = { records: [], routes: [], addedSubnets: [], spare: 0, kubernetes: null };
+  const empty = {
+    shareLabels: [],
+    records: [],
+    routes: [],
+    addedSubnets: [],
+    spare: 0,
+    kubernetes: null,
+  };
   assert.equal((await ci("PUT", spec("pr-2"), { name: "pr-2", ...empty })).status, 200);
 });
 
