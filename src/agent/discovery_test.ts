@@ -283,6 +283,18 @@ Deno.test("oversized labels are omitted whole, and reported", async () => {
   assert.deepEqual([await scene.listed(), faultsOf(scene)], [[], ["container-not-listed web"]]);
 });
 
+Deno.test("a container with too many labels is omitted, and holds up no other", async () => {
+  await using scene = await DiscoveryScene.open();
+  const labels = (length) =>
+    Object.fromEntries(Array.from({ length }, (_, at) => [`traefik.${at}`, ""]));
+  await scene.runLocal("many", labels(513));
+  await scene.runLocal("web", labels(512));
+  await scene.settle();
+  assert.deepEqual([await scene.listed(), faultsOf(scene)], [["web@host2"], [
+    "container-not-listed many",
+  ]]);
+});
+
 Deno.test("a container beyond the quota is reported, and listed once there is room", async () => {
   await using scene = await DiscoveryScene.open();
   const large = { "traefik.x": "x".repeat(16_000) };

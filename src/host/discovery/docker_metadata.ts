@@ -1,4 +1,4 @@
-import type { Id } from "../../base/mod.ts";
+import { type Id, oneLine } from "../../base/mod.ts";
 import type { Attachment, ContainerMetadata } from "../../model/mod.ts";
 import { LISTING_SYNTAX } from "../../protocol/mod.ts";
 import { CONTAINER_PREFIX, type ContainerView, type DockerContainer } from "../docker/mod.ts";
@@ -58,8 +58,9 @@ function metadataOf({ Id, Name, Created = "", Config }: DockerContainer): Contai
     .filter((port) => LISTING_SYNTAX.port.test(port));
   return {
     containerId: Id,
-    name: Name.slice(1),
-    image: Config.Image ?? "",
+    // The leader does the same, and the digests must agree.
+    name: oneLine(Name.slice(1)),
+    image: oneLine(Config.Image ?? ""),
     createdAtMs: Math.max(0, Date.parse(Created) || 0),
     ports: [...new Set(ports)].sort(),
     labels: Config.Labels ?? {},

@@ -11,6 +11,7 @@ import {
   BY_NODE,
   MAX_METADATA_BYTES,
   MAX_METADATA_CHANGES,
+  MAX_SHARED_LABELS,
   metadataBytes,
   metadataDigest,
   withSharedLabels,
@@ -45,8 +46,9 @@ export interface PublisherOptions {
 /** The part of a container's metadata that one network shares. */
 interface Shared {
   readonly metadata: ContainerMetadata;
-  readonly bytes: number;
   readonly digest: string;
+  /** The limit that it exceeds, as a sentence; null: none. */
+  readonly excess: string | null;
 }
 
 /** A change that no projection has confirmed. */
@@ -127,10 +129,10 @@ export class Publisher {
         if (container === undefined) return [];
         const shared = container === null ? undefined : this.#sharedOn(network, container);
         // Truncated labels could lack a route's authentication.
-        const wanted = shared && shared.bytes <= MAX_METADATA_BYTES.container ? shared : undefined;
+        const wanted = shared?.excess === null ? shared : undefined;
         const isSame = wanted?.digest === published.get(id);
-        if (shared !== undefined && wanted === undefined) {
-          faults.push(notListed(shared, network, tooLarge(shared)));
+        if (shared !== undefined && shared.excess !== null) {
+          faults.push(notListed(shared, network, shared.excess));
         } else if (shared !== undefined && !isSame && this.#attempts.get(id)?.isOverQuota) {
           faults.push(notListed(shared, network, OVER_QUOTA));
         }
@@ -143,7 +145,7 @@ export class Publisher {
     const byPrefixes = this.#shared.getOrInsertComputed(container, () => new Map());
     return byPrefixes.getOrInsertComputed(shareLabels.join(), () => {
       const metadata = withSharedLabels(container, shareLabels);
-      return { metadata, bytes: metadataBytes(metadata), digest: metadataDigest(metadata) };
+      return { metadata, digest: metadataDigest(metadata), excess: excessOf(metadata) };
     });
   }
 
@@ -186,7 +188,12 @@ export class Publisher {
   }
 }
 
-function tooLarge({ bytes }: Shared): string {
+function excessOf(metadata: ContainerMetadata): string | null {
+  const [count, bytes] = [Object.keys(metadata.labels).length, metadataBytes(metadata)];
+  if (count > MAX_SHARED_LABELS) {
+    return `It has ${count} shared labels, and the limit is ${MAX_SHARED_LABELS}`;
+  }
+  if (bytes <= MAX_METADATA_BYTES.container) return null;
   return `Its shared labels and exposed ports take ${kib(bytes)}, and the limit is ` +
     kib(MAX_METADATA_BYTES.container);
 }

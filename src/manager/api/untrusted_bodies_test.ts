@@ -6,6 +6,11 @@ import { CLUSTER_ROUTES } from "./testing/client.ts";
 
 const FORGED = "1\nh9  manager\u202e";
 
+/** Container labels keep their line breaks. Only the discovery socket shows them, as JSON, and the state limits their size. */
+const VERBATIM = ["key", "value"].map((part) =>
+  `/v1/self/containers /containers/0/metadata/labels/${part}: use lineOfText`
+);
+
 /** Every text and list in a schema that lacks a limit, by its path. */
 function* unlimited(schema: z.core.$ZodType, path: string): Iterable<string> {
   const accepts = (value: unknown) => z.safeParse(schema, value).success;
@@ -42,7 +47,7 @@ Deno.test("each text that a worker or a stranger sends is one short line, and ea
     ACCESS[access].callers.some((one) => one === "worker" || one === "anonymous")
   );
   assert.ok(routes.some(({ path }) => path === "/v1/self/report"));
-  assert.deepEqual(routes.flatMap(({ path, body }) => [...unlimited(body, `${path} `)]), []);
+  assert.deepEqual(routes.flatMap(({ path, body }) => [...unlimited(body, `${path} `)]), VERBATIM);
 });
 
 Deno.test("a field without a limit is found", () => {

@@ -11,6 +11,9 @@ export const MAX_METADATA_BYTES = {
   network: 4 * 1024 * 1024,
 } as const;
 
+/** Maximum number of shared labels of one container. */
+export const MAX_SHARED_LABELS = 512;
+
 /** Maximum number of containers in one command, which must fit into an entry of the log. */
 export const MAX_METADATA_CHANGES = 16;
 

@@ -4,9 +4,11 @@ import {
   LABEL_PREFIX_RULE,
   LISTING_SYNTAX,
   MAX_LABEL_SELECTORS,
+  MAX_METADATA_BYTES,
   MAX_METADATA_CHANGES,
+  MAX_SHARED_LABELS,
 } from "../mod.ts";
-import { id, wholeNumber } from "./parts.ts";
+import { id, lineOfText, listOf, recordOf, wholeNumber } from "./parts.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
 /** The option `shareLabels`. */
@@ -19,24 +21,35 @@ export const labelReaders = z.array(
   z.string().regex(LISTING_SYNTAX.reader, { error: "Specify a node label as KEY=VALUE" }),
 ).max(MAX_LABEL_SELECTORS).readonly();
 
+const MAX_LENGTH = MAX_METADATA_BYTES.container;
+/** A proxy needs each label exactly as it was written, and the agent never prints one. */
+const verbatim = z.string().max(MAX_LENGTH);
+
 const metadata = named(
   "ContainerMetadata",
   modelShape("ContainerMetadata", {
     containerId: z.string().regex(LISTING_SYNTAX.containerId),
-    name: z.string(),
-    image: z.string(),
+    name: lineOfText(1, MAX_LENGTH),
+    image: lineOfText(0, MAX_LENGTH),
     createdAtMs: wholeNumber,
-    ports: z.array(z.string().regex(LISTING_SYNTAX.port)),
-    labels: z.record(z.string(), z.string()),
+    ports: listOf(z.string().regex(LISTING_SYNTAX.port), 0, MAX_LENGTH),
+    labels: recordOf(verbatim, verbatim, {
+      max: MAX_SHARED_LABELS,
+      error: `A container can share at most ${MAX_SHARED_LABELS} labels`,
+    }),
   }),
 );
 
 export const publishRequest = shape({
   containers: [
-    z.array(shape({
-      id: [id, "ID of one of the calling node's endpoints."],
-      metadata: [metadata.nullable(), "The endpoint's container, or null to stop listing it."],
-    })).min(1).max(MAX_METADATA_CHANGES),
+    listOf(
+      shape({
+        id: [id, "ID of one of the calling node's endpoints."],
+        metadata: [metadata.nullable(), "The endpoint's container, or null to stop listing it."],
+      }),
+      1,
+      MAX_METADATA_CHANGES,
+    ),
     "The endpoints whose metadata has changed.",
   ],
 });
