@@ -4,7 +4,7 @@ import { isObject, plainTime } from "../base/mod.ts";
 /** The file in the state directory that exists from a removal until a leader accepts the host again. Users' units watch it. */
 export const REMOVAL_FILE = "removed";
 
-const ADVICE = {
+const ADVICE: Readonly<Record<RemovalCause, string>> = {
   /** The leader has evicted the node. */
   automatic: "The removal was automatic, because this ephemeral host was unreachable. " +
     "Run `agent join` with a valid token to rejoin as a new node",
@@ -18,13 +18,14 @@ const ADVICE = {
   /** No leader has answered, or it is too old to know. */
   unknown: "The leader has not confirmed an automatic removal. If this host should return, and " +
     "`agent join` refuses, run `agent leave --force` first",
-} as const;
+};
 
 /** Why a host is no longer a member. */
-export type RemovalCause = keyof typeof ADVICE;
+export type RemovalCause = "automatic" | "deliberate" | "stale-key" | "unknown";
 
 /** The content of {@linkcode REMOVAL_FILE}. */
 export interface Removal {
+  /** What the leader has confirmed. */
   readonly cause: RemovalCause;
   /** When the host learned of it, by its own clock. Absent if the file is damaged. */
   readonly noticedAtMs?: number;
