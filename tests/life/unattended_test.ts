@@ -145,7 +145,7 @@ async function bootsEarly(
   ], { output: "null" });
   await waitFor(
     "the join to wait",
-    () => host.sh("grep 'Waiting up to 10 minutes' /var/log/cloud-init-output.log"),
+    () => host.sh("grep 'Waiting up to 15 minutes' /var/log/cloud-init-output.log"),
   );
   assert.equal(
     JSON.parse(await second.must("join", leader.address, "--token", token, "--json")).changed,
