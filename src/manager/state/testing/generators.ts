@@ -102,10 +102,12 @@ export const GENERATORS = {
       `place ${host} site=${site}|site=default|relay=yes`,
       {
         id: idOf(host),
-        esp: pick("passed", "blocked"),
+        ...pick(
+          { esp: pick("passed", "blocked") },
+          { site: "default", blockedEsp: { isSiteNamed: true } },
+          { lacksEchoes: true },
+        ),
       },
-      { id: idOf(host), site: "default", blockedEsp: { isSiteNamed: true } },
-      { id: idOf(host), lacksEchoes: true },
     ),
   ],
   "node.publish-key": ({ state, host, fresh }) => [{
