@@ -1,6 +1,6 @@
 import { AgentClient } from "../../api/client.ts";
 import { command, flag } from "../../command.ts";
-import { CommandError, RefusedError } from "../../errors.ts";
+import { CommandError, NotRunningError, RefusedError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { format, runDir, stateDir } from "../../options.ts";
 import type { Ports, Say } from "../../ports.ts";
@@ -8,6 +8,8 @@ import { note, print } from "../../print.ts";
 import { warnOfGroupTokens } from "../cluster/admitting_tokens.ts";
 import { keepRoot, noteDeparture } from "../cluster/ca_text.ts";
 import { ownSourceWarnings } from "../network/route_sources.ts";
+
+const REMOVED = "This host has already been removed from its cluster";
 
 /** `agent leave` */
 export const leave = command("leave", {
@@ -31,9 +33,15 @@ export const leave = command("leave", {
     await lifecycle.checkLeave({ stateDir, runDir });
     const isTold = await tellCluster(new AgentClient(runDir), ports, { keepRoot }).then(
       () => true,
-      (error) => {
+      async (error) => {
+        const isRemoved = error instanceof NotRunningError && await hasNoNode(stateDir);
+        if (!force && isRemoved) {
+          const wayOut = "To clean it up, run `agent leave --force`";
+          throw new CommandError(error.exitCode, `${REMOVED}. ${wayOut}`, { cause: error });
+        }
         if (!force || !(error instanceof CommandError)) throw withWayOut(error);
-        note(ports, `Continuing without notifying the cluster: ${error.message}`);
+        const reason = isRemoved ? REMOVED : error.message;
+        note(ports, `Continuing without notifying the cluster: ${reason}`);
         return false;
       },
     );
@@ -61,6 +69,13 @@ async function tellCluster(
   note(ports, "Notifying the cluster that this node is leaving");
   await agent.removeNode(nodeId, departure);
   if (role === "manager") noteDeparture(ports, hostname, departure);
+}
+
+/** Whether the leader has confirmed that it no longer lists this host, so that `agent node rm` has nothing to remove. */
+async function hasNoNode(stateDir: string): Promise<boolean> {
+  const { removalIn } = await import("../../removal_note.ts");
+  const cause = removalIn(stateDir)?.cause;
+  return cause === "automatic" || cause === "deliberate";
 }
 
 /** Adds to the error how `--force` helps. */

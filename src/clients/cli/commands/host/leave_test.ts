@@ -78,6 +78,32 @@ Deno.test("without an agent, leave needs --force", CLEAN, async () => {
   assert.deepEqual([forced.code, cleaned], [EXIT_CODES.ok, ["/nix"]]);
 });
 
+Deno.test("a removed host is sent to `agent node rm` only if it may be listed", CLEAN, async () => {
+  const stateDir = Deno.makeTempDirSync({ prefix: "leave-test-" });
+  const line = `leave --run-dir /nix --state-dir ${stateDir}`;
+  const record = (cause) =>
+    Deno.writeTextFileSync(`${stateDir}/removed`, JSON.stringify({ cause, noticedAtMs: 0 }));
+  try {
+    for (const cause of ["automatic", "deliberate"]) {
+      record(cause);
+      const { code, stderr } = await runLine(line);
+      assert.equal(code, EXIT_CODES.notRunning);
+      assert.match(stderr, /^agent: This host has already been removed.*`agent leave --force`\n$/);
+      const forced = await runLine(`${line} --force`, {
+        lifecycle: { leave: () => Promise.resolve() },
+      });
+      assert.equal(forced.code, EXIT_CODES.ok);
+      assert.match(forced.stderr, /already been removed from its cluster\n$/);
+    }
+    for (const cause of ["stale-key", "unknown"]) {
+      record(cause);
+      assert.match((await runLine(line)).stderr, /`agent node rm` on a manager/);
+    }
+  } finally {
+    Deno.removeSync(stateDir, { recursive: true });
+  }
+});
+
 Deno.test("a failed cleanup is reported", CLEAN, async () => {
   await using agent = new AgentDouble({ ...SELF, [REMOVE]: null });
   const { code, stderr } = await runLine(`leave --run-dir ${agent.runDir}`, {
