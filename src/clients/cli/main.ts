@@ -19,7 +19,7 @@ export async function main(args: readonly string[], ports: Ports): Promise<numbe
     return await parseCommandLine(args)(ports);
   } catch (error) {
     const hint = error instanceof NotRunningError && mayHaveLogin(ports)
-      ? ". An operator login works only for cluster-wide commands, such as `agent doctor`"
+      ? ". An operator login works only for cluster-wide commands, such as `agent network ls`"
       : "";
     const removal = error instanceof NotRunningError
       ? (await import("./removal_note.ts")).removalBehind(error.socket)

@@ -128,6 +128,7 @@ Deno.test("an operator has to name the node of an endpoint", async () => {
   });
   assert.equal(answer.status, 422);
   assert.equal(answer.json.field, "/node");
+  assert.match(answer.json.detail, /Add --node/);
 });
 
 Deno.test("a network that does not allow a worker's node refuses its endpoints", async () => {

@@ -647,6 +647,18 @@ Deno.test("every command says when no agent runs here", CLEAN, async () => {
   }
 });
 
+Deno.test("a host command suggests one that even a limited login may run", CLEAN, async () => {
+  const config = Deno.makeTempDirSync({ prefix: "cli-test-" });
+  try {
+    Deno.mkdirSync(`${config}/agent`);
+    const environment = { XDG_CONFIG_HOME: config };
+    const { stderr } = await runLine("status --run-dir /nix", { environment });
+    assert.match(stderr, /login works only for .*, such as `agent network ls`\n$/);
+  } finally {
+    Deno.removeSync(config, { recursive: true });
+  }
+});
+
 Deno.test("the end of an agent during a request is reported", CLEAN, async () => {
   const runDir = Deno.makeTempDirSync({ prefix: "cli-test-" });
   const listener = Deno.listen({ transport: "unix", path: `${runDir}/agent.sock` });

@@ -347,7 +347,7 @@ function newEndpoint(
   if (node === undefined && principal.kind !== "node") {
     throw new ApiProblem(
       "invalid-value",
-      "Operators must specify the endpoint's node",
+      "Operators must specify the endpoint's node. Add --node (`node` in the API)",
       {
         field: `${field}/node`,
       },
