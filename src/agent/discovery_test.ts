@@ -283,6 +283,18 @@ Deno.test("oversized labels are omitted whole, and reported", async () => {
   assert.deepEqual([await scene.listed(), faultsOf(scene)], [[], ["container-not-listed web"]]);
 });
 
+Deno.test("a mistyped prefix is reported, and a container without such labels is not", async () => {
+  await using scene = await DiscoveryScene.open();
+  await scene.runLocal("web", WEB);
+  await scene.runLocal("typo", { "treafik.enable": "true" });
+  await scene.runLocal("db", { "maintainer": "ops", "traefikee.key": "x" });
+  await scene.settle();
+  assert.deepEqual(faultsOf(scene), ["label-prefix-mistyped typo"]);
+  await scene.must("network update proxy --share-labels treafik");
+  await scene.settle();
+  assert.deepEqual(faultsOf(scene), ["label-prefix-mistyped web"]);
+});
+
 Deno.test("a container with too many labels is omitted, and holds up no other", async () => {
   await using scene = await DiscoveryScene.open();
   const labels = (length) =>

@@ -222,6 +222,8 @@ export interface FaultArguments {
   "replica-failing": "reason";
   /** The container that is the subject is missing from its network's listing, because its metadata exceeds a limit. */
   "container-not-listed": "network" | "reason";
+  /** The container that is the subject has no label with a shared `prefix`, but has one with nearly that prefix. */
+  "label-prefix-mistyped": "network" | "prefix";
   /** The container that is the subject mounts a listing's socket instead of its `directory`. */
   "listing-socket-mounted": "directory";
   /** The container that is the subject mounts the directory of a listing that its host does not get. */

@@ -232,6 +232,16 @@ export const WORKLOAD_FAULTS = {
       command: `agent network inspect ${network}`,
     }),
   },
+  "label-prefix-mistyped": {
+    notice: ({ host, subject, network, prefix }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `The container ${subject} on ${host} shares no label with the prefix ${prefix}`,
+      text: "It has a label with a very similar prefix, which clients of the discovery socket do " +
+        `not see. Check the spelling of its labels, and of --share-labels on ${network}.`,
+      command: `agent network inspect ${network}`,
+    }),
+  },
   "listing-socket-mounted": {
     notice: ({ host, subject, directory }) => ({
       subject: "workloads",
@@ -247,7 +257,7 @@ export const WORKLOAD_FAULTS = {
       tone: "warn",
       title: `The container ${subject} on ${host} cannot list the containers of ${network}`,
       text: "It mounts that network's discovery directory, which has no socket. The network " +
-        `needs --share-labels, and ${host} must be a hub host that has a workload on the network ` +
+        `must exist and have --share-labels, and ${host} must be a hub host that has a workload on the network ` +
         "and the node labels in --label-readers.",
       command: `agent network inspect ${network}`,
     }),

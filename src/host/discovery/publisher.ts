@@ -9,6 +9,7 @@ import type {
 } from "../../model/mod.ts";
 import {
   BY_NODE,
+  findMistypedPrefix,
   MAX_METADATA_BYTES,
   MAX_METADATA_CHANGES,
   MAX_SHARED_LABELS,
@@ -49,6 +50,7 @@ interface Shared {
   readonly digest: string;
   /** The limit that it exceeds, as a sentence; null: none. */
   readonly excess: string | null;
+  readonly mistypedPrefix: string | undefined;
 }
 
 /** A change that no projection has confirmed. */
@@ -88,7 +90,7 @@ export class Publisher {
     void this.#task.want();
   }
 
-  /** One for each container that exceeds a limit. */
+  /** One for each container that exceeds a limit, or whose labels seem mistyped. */
   faults(): readonly KnownFault[] {
     return this.#faults;
   }
@@ -135,6 +137,12 @@ export class Publisher {
           faults.push(notListed(shared, network, shared.excess));
         } else if (shared !== undefined && !isSame && this.#attempts.get(id)?.isOverQuota) {
           faults.push(notListed(shared, network, OVER_QUOTA));
+        } else if (shared?.mistypedPrefix !== undefined) {
+          faults.push({
+            code: "label-prefix-mistyped",
+            subject: shared.metadata.name,
+            arguments: { network: network.name, prefix: shared.mistypedPrefix },
+          });
         }
         return isSame ? [] : [{ id, wanted }];
       })
@@ -145,7 +153,12 @@ export class Publisher {
     const byPrefixes = this.#shared.getOrInsertComputed(container, () => new Map());
     return byPrefixes.getOrInsertComputed(shareLabels.join(), () => {
       const metadata = withSharedLabels(container, shareLabels);
-      return { metadata, digest: metadataDigest(metadata), excess: excessOf(metadata) };
+      return {
+        metadata,
+        digest: metadataDigest(metadata),
+        excess: excessOf(metadata),
+        mistypedPrefix: findMistypedPrefix(container, shareLabels),
+      };
     });
   }
 

@@ -1,5 +1,5 @@
 /** Which labels a network shares, and how much of them. Hosts and managers both apply these rules. Pure. */
-import { encodeUtf8, jsonDigest } from "../../base/mod.ts";
+import { closestTo, encodeUtf8, jsonDigest } from "../../base/mod.ts";
 import type { ContainerMetadata } from "../../model/mod.ts";
 
 type ContainerLabels = ContainerMetadata["labels"];
@@ -58,6 +58,21 @@ export function withSharedLabels(
     ),
   );
   return { ...metadata, labels };
+}
+
+/** A shared prefix that none of a container's labels has, although one has nearly that prefix. Short prefixes resemble too many words. */
+export function findMistypedPrefix(
+  { labels }: ContainerMetadata,
+  prefixes: readonly string[],
+): string | undefined {
+  const keys = Object.keys(labels).filter((key) => !isComposeLabel(key));
+  if (keys.some((key) => prefixes.some((prefix) => hasPrefix(key, prefix)))) return undefined;
+  return prefixes.find((prefix) => {
+    const words = prefix.split(".").length;
+    const starts = keys.map((key) => key.toLowerCase().split(".", words).join("."))
+      .filter((start) => Math.abs(start.length - prefix.length) <= 1);
+    return prefix.length >= 5 && closestTo(prefix, starts) !== undefined;
+  });
 }
 
 /**
