@@ -377,8 +377,15 @@ const CASES: readonly Case[] = [
     ["--default-relay", { relay: null }],
   ] as const).map(([flags, place]) => ({
     line: `node update host2 ${flags}`,
-    answers: { "PATCH /v1/nodes/host2": HOST2, [`GET /v1/sites${LIST}`]: page() },
+    answers: {
+      "POST /v1/nodes/host2/test-move": { warnings: [] },
+      "PATCH /v1/nodes/host2": HOST2,
+      [`GET /v1/sites${LIST}`]: page(),
+    },
     sends: [
+      ...place.site && !place.newSite
+        ? [{ line: "POST /v1/nodes/host2/test-move", body: { site: place.site } }]
+        : [],
       { line: "PATCH /v1/nodes/host2", body: { labels: {}, ...place } },
       ...place.newSite ? [{ line: `GET /v1/sites${LIST}`, body: null }] : [],
     ],
