@@ -336,7 +336,10 @@ export const updateNode: Decide<"node.update"> = (tables, asked) => {
       const touched = {
         ...(isReroled && { reroledNodes: [node.id] }),
         nodes: [
-          ...(isMoved ? withSharedNetworks(tables, node.id) : []),
+          // A network's hosts answer echoes only while one of them is ephemeral.
+          ...(isMoved || updated.removeAfterMs !== node.removeAfterMs
+            ? withSharedNetworks(tables, node.id)
+            : []),
           ...nodesTrustingLabels(tables, node.id),
           // Its labels decide which listings it reads.
           ...(tables.listings.networkIds.size > 0 ? [node.id] : []),
