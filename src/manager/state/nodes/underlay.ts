@@ -49,7 +49,7 @@ export function requireUsableVtep(
   reject(
     "node-exists",
     `The member ${hostname} has the underlay address ${vtepAddress}. If that host has moved, start its agent. ` +
-      `If it is gone: agent node rm ${hostname}`,
+      `If it's gone: agent node rm ${hostname}`,
     { field, details: { node: holder.id } },
   );
 }
