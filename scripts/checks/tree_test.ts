@@ -17,8 +17,8 @@ const bad: [string, string[], RegExp][] = [
   ["the file that may exit is gone", without("cli/exit.ts"), /privileged .*exit/],
   [
     "a folder is crowded",
-    [...real, ...Array.from({ length: 26 }, (_, n) => `src/host/many/file${n}.ts`)],
-    /src\/host\/many has 26 files/,
+    [...real, ...Array.from({ length: 41 }, (_, n) => `src/host/many/file${n}.ts`)],
+    /src\/host\/many has 41 files/,
   ],
 ];
 

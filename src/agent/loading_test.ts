@@ -99,7 +99,7 @@ Deno.test("a short command loads no module of Node and no large library", async 
     /^src\/lib\/netlink\//,
     /^src\/lib\/sys\//,
     /^src\/protocol\/[^/]+$/,
-    /^src\/protocol\/(border|devices|docker|endpoints|records|services|spokes|switchover|warnings)\//,
+    /^src\/protocol\/(border|devices|docker|endpoints|listings|records|services|spokes|switchover|warnings)\//,
     /^deno\.json$/,
     /parseargs/,
     /ipaddr\.js/,

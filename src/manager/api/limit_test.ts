@@ -66,9 +66,11 @@ Deno.test("a stream and a sign of life do not wait behind requests that fill all
   await Promise.all(writes);
 });
 
-Deno.test("all that a node tells its leader by itself has those places, but for a renewal", () => {
+// Renewals and shared labels can wait, and a flood of them must not delay reports.
+Deno.test("all that a node tells its leader by itself has those places, except renewals and labels", () => {
   const own = CLUSTER_ROUTES.filter(({ path }) => path.startsWith("/v1/self/"));
   assert.deepEqual(own.filter(({ isPrompt }) => !isPrompt).map(({ path }) => path), [
+    "/v1/self/containers",
     "/v1/self/certificate",
   ]);
 });

@@ -111,7 +111,7 @@ const NEWER: Readonly<Record<string, (recording: Recording) => unknown>> = {
   "the file docker": ({ directory }) => {
     const files = new StateFiles(`${directory}/worker`);
     files.write("docker", encodeUtf8("format 2\nshop\n"));
-    const setting = new DockerSetting({ files, overlay: { useDocker() {} } } as unknown as DockerSettingOptions);
+    const setting = new DockerSetting({ files, bridge: {}, overlay: { useDocker() {} } } as unknown as DockerSettingOptions);
     throw new Error(setting.status()?.problems.join());
   },
   "names.json": ({ directory }) => {
