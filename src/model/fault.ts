@@ -116,7 +116,7 @@ export interface FaultArguments {
   "multicast-rate": "network" | "rate";
   /** The workload that is the subject gets `name` of `network`, and not the different one of the network `hidden`. */
   "name-clash": "name" | "network" | "hidden";
-  /** The same for a name that is a DNS record on at least one of the two networks. */
+  /** Like `name-clash`, for a name that is a DNS record on at least one of the two networks. */
   "record-clash": "name" | "network" | "hidden";
   /** A wildcard of the network that is the subject covers a domain that the host's containers search before they try a name as it is. */
   "wildcard-captures": "record" | "domain" | "ndots";
@@ -192,11 +192,11 @@ export interface FaultArguments {
   "connection-limit-reached": "option" | "limit";
   /** Open connections had used up that network's count. The workload had `count` of them, more to `destination` than elsewhere. */
   "connection-limit-held": "workload" | "count" | "destination";
-  /** The same for connection attempts without an answer. */
+  /** Like `connection-limit-held`, for connection attempts without an answer. */
   "connection-limit-unanswered": "workload" | "count" | "destination";
-  /** The same for connections that only the workload had closed. */
+  /** Like `connection-limit-held`, for connections that only the workload had closed. */
   "connection-limit-half-closed": "workload" | "count" | "destination";
-  /** The same for UDP flows. */
+  /** Like `connection-limit-held`, for UDP flows. */
   "connection-limit-datagrams": "workload" | "count" | "destination";
   /** The kernel has rejected the rules for a limit of that network. */
   "connection-limit-unenforced": "option" | "reason";

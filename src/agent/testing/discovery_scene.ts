@@ -161,7 +161,7 @@ function someId(): string {
   return crypto.getRandomValues(new Uint8Array(32)).toHex();
 }
 
-/** Lets promises and sockets go on. */
+/** Lets pending promises and socket callbacks run. */
 export function turn(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve));
 }

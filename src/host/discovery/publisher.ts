@@ -21,7 +21,7 @@ import type { MetadataSource } from "./source.ts";
 
 /** How long to wait before a change is sent again, after a failure or without a confirmation. */
 const RETRY_MS = 2_000;
-/** The same after a quota has refused it. Each try is an entry in the log. */
+/** How long to wait after a quota has refused a change. Each try is an entry in the log. */
 const QUOTA_RETRY_MS = 60_000;
 
 const kib = (bytes: number): string => `${Math.ceil(bytes / 1024)} KiB`;

@@ -49,7 +49,7 @@ export function storageOf(
   };
 }
 
-/** Those of a host's containers that have data of their own, peers, and an address that may change. */
+/** Finds the containers that have data of their own, peers, and an address that may change. */
 export function findClusterMembers(
   containers: readonly StoringContainer[],
 ): readonly StoringContainer[] {

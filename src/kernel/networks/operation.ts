@@ -113,7 +113,7 @@ export type Operation =
   /** Switches IPv6 on for the workload's end of a veth, and gives it its addresses. */
   | {
     readonly kind: "add-ipv6";
-    /** The same, if the interface has a wrong link-local address. */
+    /** The port whose drop count restarts, if the interface has a wrong link-local address. */
     readonly excusedPort?: string;
     readonly target: WorkloadTarget;
     readonly device: Device;

@@ -59,7 +59,7 @@ export class ListingTable {
     return [...this.#byEndpoint.values()];
   }
 
-  /** Those of one network, ordered by id. */
+  /** The containers of one network, ordered by id. */
   on(networkId: Id): readonly StoredContainer[] {
     const hosts = this.#byNetwork.get(networkId)?.hosts.values() ?? [];
     return [...hosts].flatMap(({ containers }) => [...containers.values()]).sort(byId);

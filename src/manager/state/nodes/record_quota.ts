@@ -4,7 +4,7 @@ import { Level } from "../../../protocol/mod.ts";
 
 /** Maximum size of one worker's records, in characters of JSON: about 7,000 new endpoints. */
 const MAX_WORKER_SIZE = 4_000_000;
-/** The same for a limited operator: enough for all of its idempotency keys, unless its responses are unusually large. */
+/** Maximum size of a limited operator's records: enough for all of its idempotency keys, unless its responses are unusually large. */
 const MAX_LIMITED_OPERATOR_SIZE = 16_000_000;
 /** The length that is charged for any rejection's message. */
 const NOMINAL_MESSAGE_LENGTH = 256;
