@@ -63,7 +63,7 @@ Deno.test(
 );
 
 Deno.test(
-  "a host asks for its networks only when the leader announces others",
+  "a host asks for its networks once, and then takes their changes from the stream",
   sanitized,
   async () => {
     await using manager = await JoinableManager.start();
@@ -75,8 +75,8 @@ Deno.test(
     assert.deepEqual([await names(), await names(), asked()], [[], [], 1]);
     await manager.cluster.network("shop");
     await turn(clock, async () => (await names()).length > 0);
-    assert.deepEqual([await names(), asked()], [["shop"], 2]);
-    assert.deepEqual([await names("present"), asked()], [["shop"], 3]);
+    assert.deepEqual([await names(), asked()], [["shop"], 1]);
+    assert.deepEqual([await names("present"), asked()], [["shop"], 2]);
   },
 );
 
