@@ -11,7 +11,7 @@ import {
   NFNLGRP_NFTABLES,
   RTNLGRP_IPV4_NETCONF,
 } from "../lib/netlink/mod.ts";
-import { connected, type Host, observeLinks } from "./access/mod.ts";
+import { connected, type Host, type Namespace, observeLinks } from "./access/mod.ts";
 import { forwardingOf, IP_FORWARD, observeWaysOut, OWN_TABLES } from "./host_namespace/mod.ts";
 
 /** Docker's table with `"firewall-backend": "nftables"`. */
@@ -36,9 +36,10 @@ export function hasDockerMasquerade(host: Host, bridge: string): boolean {
 
 /** Whether IPv4 forwarding is off, for the whole host and for this bridge, if it exists. */
 export function lacksForwarding(host: Host, bridge: string): boolean {
-  using stack = new DisposableStack();
-  const namespace = stack.adopt(host.openHostNamespace(), (one) => one.close());
-  const settings = host.readSysctls(namespace, [IP_FORWARD, forwardingOf(bridge)]);
+  const settings = withHostNamespace(
+    host,
+    (namespace) => host.readSysctls(namespace, [IP_FORWARD, forwardingOf(bridge)]),
+  );
   return (settings.get(forwardingOf(bridge)) ?? settings.get(IP_FORWARD)) === "0";
 }
 
@@ -73,8 +74,10 @@ export function findDroppingChain(host: Host, bridge: string): ForwardChain | un
 
 /** Calls back when forwarding changes, or a table of the host that is usually used for NAT or filtering. */
 export function watchDockerEgress(host: Host, onChange: () => void): Cancel {
-  using stack = new DisposableStack();
-  const namespace = stack.adopt(host.openHostNamespace(), (one) => one.close());
+  return withHostNamespace(host, (namespace) => watchIn(host, namespace, onChange));
+}
+
+function watchIn(host: Host, namespace: Namespace, onChange: () => void): Cancel {
   const names = new TextDecoder("latin1");
   // No process has this port ID.
   const cancelTables = host.watchOthers(namespace, {
@@ -95,6 +98,15 @@ export function watchDockerEgress(host: Host, onChange: () => void): Cancel {
   } catch (error) {
     cancelTables();
     throw error;
+  }
+}
+
+function withHostNamespace<Result>(host: Host, use: (namespace: Namespace) => Result): Result {
+  const namespace = host.openHostNamespace();
+  try {
+    return use(namespace);
+  } finally {
+    namespace.close();
   }
 }
 
