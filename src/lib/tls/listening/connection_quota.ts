@@ -23,13 +23,15 @@ import {
   socketAddress,
 } from "../../../base/mod.ts";
 import { FairPlaces } from "./fair_places.ts";
-import { HandshakeTurns } from "./handshake_turns.ts";
+import { HandshakeTurns, type Priority } from "./handshake_turns.ts";
 import type { ListenerLimits } from "./limits.ts";
 import { SourceBacklog } from "./source_backlog.ts";
 import { WaitTimeouts } from "./wait_timeouts.ts";
 
 /** How long a source waits for each handshake beyond a burst. One takes about 2 ms with its request. */
 const HANDSHAKE_MS = 100;
+/** Maximum number of a source's handshakes with normal priority that prove nothing, and how long each one counts. */
+const UNPROVEN = { burst: 16, ms: 1_000 } as const;
 /** How long a sender waits for each body of its maximum size beyond a burst. To check 1 MiB takes about 50 ms. */
 const FULL_BODY_MS = 500;
 /** Maximum number of such bodies that are handled without waiting. */
@@ -62,6 +64,7 @@ export class ConnectionQuota {
   /** For each source, oldest first: functions that begin a handshake before its turn. */
   readonly #queued = new Map<string, Set<() => void>>();
 
+  readonly #priorityPace: Pace;
   readonly #timeouts: WaitTimeouts;
   readonly #backlog: SourceBacklog;
 
@@ -74,6 +77,7 @@ export class ConnectionQuota {
     this.#timeouts = new WaitTimeouts(clock, limits.handshakeTimeoutMs);
     this.#backlog = new SourceBacklog(this.#timeouts);
     this.#handshakePace = new Pace(clock, (limits.handshakeBurst - 1) * HANDSHAKE_MS);
+    this.#priorityPace = new Pace(clock, (UNPROVEN.burst - 1) * UNPROVEN.ms);
     this.#bodyPace = new Pace(clock, (BODY_BURST - 1) * FULL_BODY_MS);
   }
 
@@ -95,7 +99,7 @@ export class ConnectionQuota {
       if (this.#options.isManagerAddress(source)) return void shakeHands();
       cancel = this.#timeouts.start(source, () => socket.destroy());
       socket.once("close", () => this.#turns.remove(shakeHands));
-      this.#turns.add(shakeHands);
+      this.#turns.add(shakeHands, this.#takePriority(source));
     };
     const takeTurn = () => {
       const waitMs = this.#handshakePace.waitMs(source);
@@ -124,6 +128,7 @@ export class ConnectionQuota {
   noteMember(socket: Socket): void {
     const source = this.#sourceOf(socket);
     this.#handshakePace.charge(source, -HANDSHAKE_MS);
+    this.#priorityPace.charge(source, -UNPROVEN.ms);
     const [next] = this.#queued.get(source) ?? [];
     next?.();
     this.#backlog.advance(source);
@@ -189,6 +194,12 @@ export class ConnectionQuota {
     const cancel = this.#options.clock.schedule(waitMs, go);
     this.#queued.set(source, queue.add(go));
     return leave;
+  }
+
+  #takePriority(source: string): Priority {
+    if (this.#priorityPace.waitMs(source) > 0) return "low";
+    this.#priorityPace.charge(source, UNPROVEN.ms);
+    return "normal";
   }
 
   #handshakeStarts(socket: Socket, source: string): void {

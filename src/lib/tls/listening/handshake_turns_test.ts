@@ -20,3 +20,16 @@ Deno.test("eight handshakes begin in a turn, the newest first, and none for a co
   await nextTurn();
   assert.deepEqual(begun, [9, 8]);
 });
+
+Deno.test("the newer connections of a flood do not overtake another source's", async () => {
+  const turns = new HandshakeTurns();
+  const begun = [];
+  const flood = (count) => {
+    for (let at = 0; at < count; at++) turns.add(() => begun.push("flood") > 0, "low");
+  };
+  flood(8);
+  turns.add(() => begun.push("member") > 0);
+  flood(16);
+  while (begun.length < 25) await setImmediate();
+  assert.equal(begun.indexOf("member"), 8);
+});
