@@ -19,6 +19,7 @@
  * | `machine` | implements the interfaces to the local machine |
  * | `api` | serves root's API on a Unix socket |
  * | `docker` | is Docker's network driver and IPAM driver |
+ * | `discovery` | lists the containers of all hosts for proxies, through a subset of Docker's API |
  * | `kubernetes` | makes the host a node of a pod network |
  * | `names` | answers workloads' DNS queries |
  * | `readiness` | determines which local workloads are ready |
