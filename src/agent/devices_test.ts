@@ -62,6 +62,7 @@ PublicKey = ${devicesOf(scene).gateway.keys.publicKey}
 Endpoint = vpn.example.com:51820
 AllowedIPs = 10.64.0.0/24, 10.200.0.0/15
 PersistentKeepalive = 25
+PresharedKey = ${devicesOf(scene).named("alice").presharedKey}
 `,
   );
   const key = Buffer.concat([
@@ -75,7 +76,7 @@ PersistentKeepalive = 25
   assert.equal(devicesOf(scene).named("alice").publicKey, spki.subarray(-32).toString("base64"));
   await scene.must("device enable pos --public 2001:db8::1");
   const other = await scene.must(`device add pos bob --no-dns --public-key ${KEY} --output -`);
-  assert.doesNotMatch(other, /^(DNS|PrivateKey)/m);
+  assert.doesNotMatch(other, /^(DNS|PrivateKey|PresharedKey)/m);
   assert.match(other, /^Endpoint = \[2001:db8::1\]:51820$/m);
 });
 
@@ -271,7 +272,7 @@ Deno.test("each command that makes a file stale names the device", async () => {
       part ? [part] : [],
     );
     await scene.must("device renew pos alice --new-key --output -");
-    assert.match(await scene.must("device ls"), /current\n$/);
+    assert.match(await scene.must("device ls"), /current +yes\n$/);
   }
   assert.ok(devicesOf(scene).gateway.profiles.length <= 2);
 });

@@ -1,8 +1,8 @@
 import { plainBytes, plainDuration } from "../base/mod.ts";
 import type { HostStatus } from "../model/mod.ts";
 import { siteOf } from "../protocol/mod.ts";
-import { deviceSummary } from "./device_notices.ts";
-import type { HealthSubject, Notice, Observation } from "./notice.ts";
+import { deviceNotes, deviceSummary } from "./device_notices.ts";
+import type { CheckupNote, HealthSubject, Notice, Observation } from "./notice.ts";
 import { noticesOf } from "./notices.ts";
 
 /** The state of one subject. */
@@ -17,6 +17,8 @@ export interface CheckupLine {
   readonly hint?: string;
   /** What needs a look. */
   readonly notices: readonly Notice[];
+  /** Information that does not affect the state. Absent if there is none. */
+  readonly notes?: readonly CheckupNote[];
 }
 
 /** For each subject: what to say when it has no notice; nothing when it was not observed. */
@@ -80,6 +82,7 @@ const SUMMARIES: readonly [HealthSubject, (observation: Observation) => string |
 /** A line for each subject, always in the same order. Spokes and devices have one only where they exist, and access only with a notice. */
 export function checkupOf(observation: Observation): readonly CheckupLine[] {
   const all = noticesOf(observation);
+  const allNotes = [...deviceNotes(observation)];
   // A wrong address hides the host's other notices, so their absence proves nothing.
   const seen = observation.host?.addressFault === undefined
     ? observation
@@ -96,7 +99,15 @@ export function checkupOf(observation: Observation): readonly CheckupLine[] {
       const summary = notices.length === 0 ? summaryOf(seen) ?? null : null;
       const state = notices[0]?.tone ?? (summary === null ? "unknown" : "ok");
       const hint = subject === "peers" && state === "unknown" ? uncheckedHint(seen) : undefined;
-      return { subject, state, summary, notices, ...(hint && { hint }) };
+      const notes = allNotes.filter((note) => note.subject === subject);
+      return {
+        subject,
+        state,
+        summary,
+        notices,
+        ...(hint && { hint }),
+        ...(notes.length > 0 && { notes }),
+      };
     },
   );
 }

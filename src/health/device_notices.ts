@@ -1,7 +1,8 @@
 /** Notices about laptops and phones. A missing module or a taken port is a fault that the device host reports itself. */
 import { plainDuration } from "../base/mod.ts";
+import { isCutOffByOldHost, oldHostAdvice, presharedKeyObstacle } from "../protocol/mod.ts";
 import type { DeviceAccessView, DeviceView } from "../protocol/schema/mod.ts";
-import type { Notice, Observation } from "./notice.ts";
+import type { CheckupNote, Notice, Observation } from "./notice.ts";
 import { listed } from "./wording.ts";
 
 /** Maximum time before and after its expiry during which a device is reported. */
@@ -13,6 +14,7 @@ const EXPIRY_WARNING_SHARE = 0.1;
 export function* deviceNotices(observation: Observation): Iterable<Notice> {
   for (const { access, items } of observation.devices ?? []) {
     yield* deviceHostNotices(access, observation);
+    yield* oldHostNotices(access, items);
     yield* blockNotices(access, items, observation);
     // These notices advise a renewal, which would lift a block.
     const unblocked = items.filter(({ ended }) => ended?.reason !== "blocked");
@@ -25,6 +27,29 @@ export function* deviceNotices(observation: Observation): Iterable<Notice> {
 export function deviceSummary({ devices = [] }: Observation): string {
   const all = devices.flatMap(({ items }) => items);
   return `${all.filter(({ state }) => state !== "expired").length} of ${all.length} unexpired`;
+}
+
+/** For each network, the devices without a pre-shared key. It omits those without access, which a renewal would restore. */
+export function* deviceNotes({ devices = [] }: Observation): Iterable<CheckupNote> {
+  for (const { access, items } of devices) {
+    const lacking = items.filter(({ state, hasPresharedKey }) =>
+      state === "active" && !hasPresharedKey
+    );
+    if (lacking.length === 0) continue;
+    const obstacle = presharedKeyObstacle(access);
+    const remedy = obstacle === null
+      ? "Issue"
+      : `Upgrade ${obstacle} to 0.9.0 or later, then issue`;
+    yield {
+      subject: "devices",
+      title: `The WireGuard file for ${access.networkName} has no pre-shared key on ${
+        namesOf(lacking)
+      }`,
+      text:
+        `A future quantum computer could decrypt recordings of that traffic. ${remedy} and import a new file.`,
+      command: `${renewCommand(access.networkName, lacking)} --new-key --keep-expiry`,
+    };
+  }
 }
 
 function* deviceHostNotices(
@@ -63,6 +88,21 @@ function* deviceHostNotices(
     text: `No device can connect. Fix the problems reported for ${node.hostname}, or move the ` +
       "tunnel to another host.",
     command: move,
+  };
+}
+
+function* oldHostNotices(
+  access: DeviceAccessView,
+  devices: readonly DeviceView[],
+): Iterable<Notice> {
+  const cutOff = devices.filter((one) => one.state === "active" && isCutOffByOldHost(access, one));
+  if (cutOff.length === 0) return;
+  yield {
+    subject: "devices",
+    tone: "bad",
+    title: `${namesOf(cutOff)} cannot connect to ${access.networkName}`,
+    text: `${oldHostAdvice(access.hostname)} Otherwise, issue new files without that key.`,
+    command: `${renewCommand(access.networkName, cutOff)} --new-key --keep-expiry`,
   };
 }
 

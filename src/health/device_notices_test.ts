@@ -62,3 +62,19 @@ Deno.test("doctor has a line for devices only if a network has enabled them", ()
   assert.equal(lineOf([{ access: ACCESS, items: [device("alice")] }]).summary, "1 of 1 unexpired");
   assert.equal(lineOf([{ access: { ...ACCESS, nodeId: null }, items: [] }]).state, "bad");
 });
+
+Deno.test("devices without a pre-shared key get a note, which changes no state and never advises lifting a block", () => {
+  const lineOf = (presharedKeySupport, ...items) =>
+    checkupOf({ nowMs: NOW_MS, devices: [{ access: { ...ACCESS, presharedKeySupport }, items }] })
+      .find(({ subject }) => subject === "devices");
+  const [alice, keyed] = [device("alice"), device("bob", { hasPresharedKey: true })];
+  const { state, notices, notes: [note] } = lineOf("available", alice, keyed);
+  assert.deepEqual([state, notices], ["ok", []]);
+  assert.match(note.title, /no pre-shared key on alice$/);
+  assert.equal(note.command, "agent device renew pos alice --new-key --keep-expiry");
+  assert.match(lineOf("host-outdated", alice).notes[0].text, /Upgrade the device host gate/);
+  assert.match(lineOf(undefined, alice).notes[0].text, /Upgrade all managers/);
+  const blocked = device("carol", { state: "expired", ended: { reason: "blocked" } });
+  assert.equal(lineOf("available", keyed, blocked).notes, undefined);
+  assert.equal(lineOf("available", alice, blocked).notes.length, 1, "it is shown beside a notice");
+});

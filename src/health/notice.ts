@@ -104,3 +104,6 @@ export interface Notice {
   /** The command that helps, if there is one. */
   readonly command?: string;
 }
+
+/** Something that could be better although nothing is wrong. Only `agent doctor` shows it, and it changes no state or exit status. */
+export type CheckupNote = Omit<Notice, "tone">;

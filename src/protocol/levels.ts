@@ -152,6 +152,7 @@ export const Level = {
    * - A move into a site tests ESP, and the node stores the result.
    * - The node stream has the changes of the list of networks that a host may join.
    * - The state remembers which nodes the leader has evicted, and a host can ask about its own.
+   * - A device can have a pre-shared key. An older device host takes such a device for an expired one.
    * - A network can share the labels of its containers. Hosts publish their metadata, and readers get the listing.
    */
   applications: 15,

@@ -1,5 +1,6 @@
 import { type Clock, type Id, messageOf } from "../../base/mod.ts";
 import type { ProjectedDevice } from "../../model/mod.ts";
+import { deviceExpiryOf } from "../../protocol/mod.ts";
 import { type LastUse, readLastUses } from "./last_use.ts";
 
 /** Maximum error of the time on disk. An expiry is written at once. */
@@ -77,10 +78,10 @@ export class DeviceLedger {
   admitted(devices: readonly ProjectedDevice[]): readonly ProjectedDevice[] {
     if (this.#damage !== null) return [];
     const nowMs = this.nowMs();
-    this.#isDirty ||= devices.some(({ expiresAtMs }) =>
+    this.#isDirty ||= devices.map(deviceExpiryOf).some((expiresAtMs) =>
       this.#savedMs < expiresAtMs && expiresAtMs <= nowMs
     );
-    return devices.filter((one) => one.expiresAtMs > nowMs && !this.isBlocked(one));
+    return devices.filter((one) => deviceExpiryOf(one) > nowMs && !this.isBlocked(one));
   }
 
   /** Only a renewal made after a block lifts it. An earlier one may arrive late, or return with a restore. */

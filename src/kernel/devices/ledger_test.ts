@@ -129,3 +129,19 @@ Deno.test("the last use of a device outlasts a boot, but not its key, its remova
   file.text = file.text.replace('"sentBytes":9', '"sentBytes":"x"');
   assert.deepEqual([boot().lastUseOf(alice), boot().admitted([alice])], [undefined, [alice]]);
 });
+
+Deno.test("a device with a pre-shared key has access until the expiry that comes with that key", () => {
+  const { clock, alice, boot, ledger } = start();
+  const keyed = {
+    ...alice,
+    expiresAtMs: 0,
+    preshared: { key: "", expiresAtMs: alice.expiresAtMs },
+  };
+  assert.deepEqual(ledger.admitted([keyed]), [keyed]);
+  ledger.save();
+  clock.pass(60_000);
+  assert.deepEqual(ledger.admitted([keyed]), []);
+  ledger.save();
+  clock.jump(-DAY_MS);
+  assert.deepEqual(boot().admitted([keyed]), []);
+});

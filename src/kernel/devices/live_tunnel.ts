@@ -33,6 +33,7 @@ import {
   type WireGuardState,
 } from "../../lib/wireguard/mod.ts";
 import type { ProjectedDevice } from "../../model/mod.ts";
+import { deviceExpiryOf } from "../../protocol/mod.ts";
 import {
   deleteOwnLinks,
   formatStep,
@@ -258,9 +259,9 @@ export class LiveTunnel {
     await this.#apply(this.#planDevices(devices, found), {
       note: (where, count) => log.note(where, count, []),
     });
-    for (const { id, expiresAtMs } of devices) {
-      this.#admitted.add(id);
-      this.#nextExpiryMs = Math.min(this.#nextExpiryMs, expiresAtMs);
+    for (const device of devices) {
+      this.#admitted.add(device.id);
+      this.#nextExpiryMs = Math.min(this.#nextExpiryMs, deviceExpiryOf(device));
     }
   }
 
@@ -341,6 +342,7 @@ export class LiveTunnel {
     );
     return {
       peers: new Map(peers.map(({ publicKey, allowed }) => [publicKey, allowed.join()])),
+      presharedKeys: new Map(peers.map(({ publicKey, presharedKey }) => [publicKey, presharedKey])),
       expiries: new Map(
         elements.flat().map(({ key, remainingMs = Infinity }) => [key.join(), nowMs + remainingMs]),
       ),

@@ -39,3 +39,18 @@ Deno.test("a widened peer and an endless element are repaired, but a rounded tim
   const peers = new Map([[alice.publicKey, "10.63.1.1/32,10.63.1.2/32"]]);
   assert.deepEqual(plan([alice], { ...found(), peers }), [`set peer ${keyOf(1)}`]);
 });
+
+Deno.test("a peer is replaced when its pre-shared key is set, changed or removed, so that the old session ends", () => {
+  const keyed = (byte) => ({
+    ...bob,
+    expiresAtMs: 0,
+    preshared: { key: keyOf(byte), expiresAtMs: 60_000 },
+  });
+  const replaced = [`delete peer ${keyOf(2)}`, `set peer ${keyOf(2)}`];
+  for (const [before, after] of [[bob, keyed(8)], [keyed(8), keyed(9)], [keyed(8), bob]]) {
+    assert.deepEqual(plan([alice, after], installedAs([alice, before])), replaced);
+  }
+  assert.deepEqual(plan([keyed(8)], installedAs([keyed(8)])), []);
+  const [{ payload }] = planPeers({ familyId: 30, name: "wg" }, [keyed(8)], installedAs([]));
+  assert.ok(Buffer.from(payload).includes(Buffer.from(keyOf(8), "base64")));
+});

@@ -22,6 +22,7 @@ export const WGPEER_F_REMOVE_ME = 1;
 export const WGPEER_F_REPLACE_ALLOWEDIPS = 2;
 
 export const WGPEER_A_PUBLIC_KEY = 1;
+export const WGPEER_A_PRESHARED_KEY = 2;
 export const WGPEER_A_FLAGS = 3;
 export const WGPEER_A_LAST_HANDSHAKE_TIME = 6;
 export const WGPEER_A_RX_BYTES = 7;

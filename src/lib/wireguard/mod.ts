@@ -4,7 +4,7 @@
  * Guarantees:
  * - Requests go over a `Connection` whose generic netlink socket is in the link's namespace.
  * - Peers are changed one at a time. No request replaces the whole list, because that would end every session.
- * - Public keys are in base64, as `wg` prints them. A private key can be set, but is never decoded.
+ * - Public keys are in base64, as `wg` prints them. A private key can be set, but is never decoded. A pre-shared key is `SecretBytes`.
  *
  * ```ts
  * import type { Connection } from "../netlink/mod.ts";

@@ -49,13 +49,24 @@ export function setListener(link: WireGuardLink, privateKey: SecretBytes, port: 
   );
 }
 
-/** Adds a peer, or replaces its allowed addresses. An existing peer keeps its session. @throws {RangeError} */
-export function setPeer(link: WireGuardLink, publicKey: string, allowed: Cidr): Request {
+/**
+ * Adds a peer, or replaces its allowed addresses. An existing peer keeps its session, even with a different pre-shared key.
+ * Without `presharedKey`, it also keeps the one that it has.
+ *
+ * @throws {RangeError}
+ */
+export function setPeer(
+  link: WireGuardLink,
+  publicKey: string,
+  allowed: Cidr,
+  presharedKey?: SecretBytes,
+): Request {
   return changePeer(
     link,
     "set",
     publicKey,
-    (writer) =>
+    (writer) => {
+      if (presharedKey) writer.bytes(c.WGPEER_A_PRESHARED_KEY, checkKey(presharedKey.reveal()));
       writer.u32(c.WGPEER_A_FLAGS, c.WGPEER_F_REPLACE_ALLOWEDIPS)
         .flaggedNest(c.WGPEER_A_ALLOWEDIPS, () =>
           writer.flaggedNest(
@@ -64,7 +75,8 @@ export function setPeer(link: WireGuardLink, publicKey: string, allowed: Cidr): 
               writer.u16(c.WGALLOWEDIP_A_FAMILY, addressFamily(allowed.family))
                 .ip(c.WGALLOWEDIP_A_IPADDR, allowed.address)
                 .u8(c.WGALLOWEDIP_A_CIDR_MASK, allowed.prefixLength),
-          )),
+          ));
+    },
   );
 }
 
@@ -114,7 +126,7 @@ function change({ familyId, name }: WireGuardLink, what: string, write: Write): 
     flags: NLM_F_REQUEST | NLM_F_ACK,
     payload: writer.finish(),
   };
-  // The payload may contain a private key, so a request that is printed must not show it.
+  // The payload may contain a secret key, so a request that is printed must not show it.
   return Object.defineProperty(request, "payload", { enumerable: false });
 }
 

@@ -1,7 +1,8 @@
+import { SecretBytes } from "../../base/mod.ts";
 import { AttributeReader, type Filling, type Message } from "../netlink/mod.ts";
 import * as c from "./constants.ts";
 
-/** A WireGuard link as the kernel reports it, without its secrets. */
+/** A WireGuard link as the kernel reports it, without its private key. */
 export interface WireGuardState {
   /** Null until the link has a private key. */
   readonly publicKey: string | null;
@@ -15,6 +16,8 @@ export interface WireGuardState {
 export interface WireGuardPeer {
   /** Identifies the peer. */
   readonly publicKey: string;
+  /** Absent if it has none. */
+  readonly presharedKey?: SecretBytes;
   /** The prefixes that it may send from, such as `10.63.1.1/32`. */
   readonly allowed: readonly string[];
   /** In ms since 1970, to the second; null if there was none. */
@@ -67,6 +70,10 @@ function readPeer(reader: AttributeReader): WireGuardPeer {
     else if (type === c.WGPEER_A_LAST_HANDSHAKE_TIME) {
       // `struct __kernel_timespec` begins with the seconds.
       peer.lastHandshakeMs = Number(reader.u64()) * 1000 || null;
+    } else if (type === c.WGPEER_A_PRESHARED_KEY) {
+      // The kernel reports a missing key as all zeros.
+      const key = reader.bytes();
+      if (key.some((byte) => byte !== 0)) peer.presharedKey = new SecretBytes(key);
     }
   }
   return peer;

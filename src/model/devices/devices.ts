@@ -14,7 +14,20 @@ export interface ProjectedDevice {
   readonly renewedAtMs: number;
   /** State time at which its access ends. A host receives 0 once the cluster has stored the end, which holds under any clock. */
   readonly expiresAtMs: number;
+  /**
+   * Present if its file has a pre-shared key. The `expiresAtMs` above is then 0, so that a program before 0.9.0 refuses the
+   * device instead of admitting it without the key. That also holds for a projection that such a program finds on disk.
+   */
+  readonly preshared?: {
+    /** In padded base64. It must not appear in any view, plan or log. */
+    readonly key: string;
+    /** State time at which its access really ends. */
+    readonly expiresAtMs: number;
+  };
 }
+
+/** Whether a new file can have a pre-shared key, or which programs are too old for that. */
+export type PresharedKeySupport = "available" | "managers-outdated" | "host-outdated";
 
 /** The WireGuard tunnel of one network. Only its device host receives it. */
 export interface ProjectedTunnel {

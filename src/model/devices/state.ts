@@ -70,7 +70,7 @@ export interface DeviceEnd {
 }
 
 /** A laptop or phone. */
-export interface StoredDevice extends ProjectedDevice {
+export interface StoredDevice extends Omit<ProjectedDevice, "preshared"> {
   /** The network that it connects to. */
   readonly networkId: Id;
   /** Name of its group. */
@@ -89,6 +89,14 @@ export interface StoredDevice extends ProjectedDevice {
   readonly createdAtMs: number;
   /** The operator that supplied its key, or null for root on a manager. */
   readonly operatorId: Id | null;
+  /** The `PresharedKey` of its file, in padded base64. It must not appear in any outcome, event, view or log. */
+  readonly presharedKey?: string;
+}
+
+/** A device in the outcome of a command. */
+export interface GrantedDevice extends Omit<StoredDevice, "presharedKey"> {
+  /** Stands in for the key. */
+  readonly hasPresharedKey?: true;
 }
 
 /** The commands for devices. `ifRevision` refers to the gateway. */
@@ -112,13 +120,28 @@ export interface DeviceCommands {
   /** Also creates the group, if that is new. */
   readonly "device.add": Pick<
     StoredDevice,
-    "id" | "networkId" | "name" | "group" | "publicKey" | "dns" | "lifetimeMs" | "operatorId"
+    | "id"
+    | "networkId"
+    | "name"
+    | "group"
+    | "publicKey"
+    | "dns"
+    | "lifetimeMs"
+    | "operatorId"
+    | "presharedKey"
   >;
-  /** With `publicKey`, the device is issued a new file. With `keepExpiry`, its lifetime does not restart. */
+  /**
+   * With `publicKey`, the device is issued a new file, and `presharedKey` sets or removes that file's pre-shared key. With
+   * `keepExpiry`, its lifetime does not restart.
+   */
   readonly "device.renew":
     & Pick<StoredDevice, "networkId" | "name" | "operatorId">
     & Partial<Pick<StoredDevice, "publicKey" | "lifetimeMs">>
-    & { readonly keepExpiry?: boolean; readonly ifRevision?: number };
+    & {
+      readonly presharedKey?: string | null;
+      readonly keepExpiry?: boolean;
+      readonly ifRevision?: number;
+    };
   /** Written by the leader. It changes nothing if the device was renewed or removed in the meantime. */
   readonly "device.end": Pick<StoredDevice, "id" | "networkId" | "name" | "renewedAtMs"> & {
     readonly reason: "expired" | "blocked";

@@ -60,6 +60,22 @@ export function withPrivateKey(file: string, privateKey: string): string {
   return file.replace(KEY_PLACEHOLDER, `PrivateKey = ${privateKey}`);
 }
 
+/** Adds a pre-shared key to the result of {@linkcode formatDeviceFile}, which ends with its only `[Peer]` section. */
+export function withPresharedKey(file: string, presharedKey: string): string {
+  return `${file.trimEnd()}\nPresharedKey = ${presharedKey}\n`;
+}
+
+/** Lists some devices of a network in a message. */
+export function namesOfDevices(
+  network: string,
+  devices: readonly { readonly name: string }[],
+): string {
+  const names = devices.map(({ name }) => name).sort().slice(0, MAX_NAMED).join(", ");
+  return devices.length > MAX_NAMED
+    ? `${names} and ${devices.length - MAX_NAMED} more (see \`agent device ls ${network}\`)`
+    : names;
+}
+
 /** The warning for a change that leaves these devices with stale files. It omits those whose access has ended, because a renewal would restore it. */
 export function staleFileWarnings(
   network: string,
@@ -67,12 +83,8 @@ export function staleFileWarnings(
 ): string[] {
   const devices = stale.filter(({ ended }) => ended === undefined);
   if (devices.length === 0) return [];
-  const names = devices.map(({ name }) => name).sort().slice(0, MAX_NAMED).join(", ");
-  const more = devices.length > MAX_NAMED
-    ? ` and ${devices.length - MAX_NAMED} more (see \`agent device ls ${network}\`)`
-    : "";
   return [
-    `These devices have stale files: ${names}${more}. ` +
+    `These devices have stale files: ${namesOfDevices(network, devices)}. ` +
     `To issue a new file, run: agent device renew ${network} NAME --new-key --keep-expiry`,
   ];
 }

@@ -1,5 +1,10 @@
 import type { Id } from "../../base/mod.ts";
-import type { ProjectedEndpoint, ProjectedNetwork, ProjectedRules } from "../../model/mod.ts";
+import type {
+  PresharedKeySupport,
+  ProjectedEndpoint,
+  ProjectedNetwork,
+  ProjectedRules,
+} from "../../model/mod.ts";
 import type { ReadinessOf } from "../mod.ts";
 
 /** An endpoint, as far as a trace needs it. */
@@ -40,6 +45,7 @@ export interface TracedDevice {
     readonly group: string;
     readonly ip: string;
     readonly state: "active" | "expired" | "blocked";
+    readonly hasPresharedKey?: boolean | undefined;
     readonly expiresAt: string;
     readonly grantedUntil?: string | undefined;
     readonly ended?: { readonly reason: "expired" | "blocked" | "recovered" } | undefined;
@@ -52,6 +58,7 @@ export interface TracedDevice {
     readonly hostname: string | null;
     readonly publicHost: string;
     readonly port: number;
+    readonly presharedKeySupport?: PresharedKeySupport | undefined;
   };
   /** The leader's clock. */
   readonly nowMs: number;

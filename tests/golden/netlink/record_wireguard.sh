@@ -20,6 +20,8 @@ record() {
 
 # Alice's private key and Bob's public key from RFC 7748, section 6.1.
 echo dwdtCnMYpX08FsFyUbJmRd9ML4frwJkqsXf7pR25LCo= >key
+# The shared secret of that section.
+echo Sl2dW6TOLeFyjjv0gDUPJeB+IclH0Z4zdvCbPB4WF0I= >psk
 peer=3p7bfXt9wbTTW2HC7OQ1Nz+DQ8hbeGdNrfx+FG+IK08=
 NEWLINK=16 GENL_ID_CTRL=16 BATCH_BEGIN=16 GETSETELEM=2573
 {
@@ -31,6 +33,8 @@ NEWLINK=16 GENL_ID_CTRL=16 BATCH_BEGIN=16 GETSETELEM=2573
   record $family wg set wg0 private-key key listen-port 51820
   record $family wg set wg0 peer $peer allowed-ips 10.63.1.1/32
   record $family wg show wg0
+  record $family wg set wg0 peer $peer preshared-key psk allowed-ips 10.63.1.1/32
+  record $family wg show wg0 preshared-keys
   record $family wg set wg0 peer $peer remove
   record $BATCH_BEGIN nft 'table ip laptops { set valid { type ipv4_addr; flags timeout; }; }'
   record $BATCH_BEGIN nft 'add element ip laptops valid { 10.63.1.1 timeout 90d }'

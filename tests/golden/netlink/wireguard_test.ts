@@ -10,6 +10,7 @@ import { readRecording, ReplayTransport } from "./replay.ts";
 const PRIVATE = new SecretBytes(Uint8Array.fromBase64("dwdtCnMYpX08FsFyUbJmRd9ML4frwJkqsXf7pR25LCo="));
 const PUBLIC = "hSDwCYkwp1R0i33ctD73Wg2/Og0mOBr066SpjqqbTmo=";
 const PEER = "3p7bfXt9wbTTW2HC7OQ1Nz+DQ8hbeGdNrfx+FG+IK08=";
+const PRESHARED = new SecretBytes(Uint8Array.fromBase64("Sl2dW6TOLeFyjjv0gDUPJeB+IclH0Z4zdvCbPB4WF0I="));
 
 // wg also asks for an ack, which the answer makes unnecessary.
 const familyId = replayQuery("wireguard", "wg show wg0 peers", getWireGuardFamily(), (sent) => sent.setUint16(6, 1, true));
@@ -22,6 +23,10 @@ testRequests("wireguard", [
   },
   { command: "wg set wg0 private-key key listen-port 51820", request: setListener(link, PRIVATE, 51820) },
   { command: `wg set wg0 peer ${PEER} allowed-ips 10.63.1.1/32`, request: setPeer(link, PEER, Cidr.parse("10.63.1.1/32")) },
+  {
+    command: `wg set wg0 peer ${PEER} preshared-key psk allowed-ips 10.63.1.1/32`,
+    request: setPeer(link, PEER, Cidr.parse("10.63.1.1/32"), PRESHARED),
+  },
   { command: `wg set wg0 peer ${PEER} remove`, request: deletePeer(link, PEER) },
 ]);
 
@@ -31,6 +36,12 @@ Deno.test("golden: wg show, without the private key", () => {
   assert.deepEqual(joinWireGuardDump(parts), { publicKey: PUBLIC, port: 51820, peers: [peer] });
   const continued = { publicKey: null, port: 0, peers: [{ ...peer, allowed: ["10.0.0.0/8"] }] };
   assert.deepEqual(joinWireGuardDump([...parts, continued]).peers, [{ ...peer, allowed: ["10.63.1.1/32", "10.0.0.0/8"] }]);
+});
+
+Deno.test("golden: a peer's pre-shared key is decoded, and cannot be printed", () => {
+  const [{ presharedKey }] = joinWireGuardDump(replayDump("wireguard", "wg show wg0 preshared-keys", dumpWireGuard(link))).peers;
+  assert.ok(presharedKey.equals(PRESHARED));
+  assert.equal(JSON.stringify(presharedKey), '"[secret]"');
 });
 
 Deno.test("a printed WireGuard request shows no key, and a short key is refused", () => {

@@ -1,7 +1,7 @@
 import type { Id } from "../../../base/mod.ts";
-import type { Network, StoredDevice } from "../../../model/mod.ts";
+import type { GrantedDevice, Network, StoredDevice } from "../../../model/mod.ts";
 import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
-import { DEVICES } from "../../../protocol/mod.ts";
+import { DEVICES, isCutOffByOldHost, oldHostAdvice } from "../../../protocol/mod.ts";
 import {
   allDevicesQuery,
   deviceNameQuery,
@@ -24,6 +24,7 @@ import {
 import type { LeaderControl, View } from "../control.ts";
 import { pageOf, type PageQuery } from "../page.ts";
 import { adviseBlock, confirmTunnel } from "./confirmation.ts";
+import { omittedKeyWarnings } from "./preshared_keys.ts";
 import { statusesOf } from "./statuses.ts";
 import { DeviceViews, NETWORK_IN_PATH } from "./views.ts";
 
@@ -46,6 +47,7 @@ const add = clusterRoute({
     const {
       name,
       publicKey,
+      presharedKey,
       group = DEVICES.defaultGroup,
       lifetimeMs = DEVICES.defaultLifetimeMs,
       dns = true,
@@ -57,7 +59,15 @@ const add = clusterRoute({
     };
     const value = await submit(call, {
       kind: "device.add",
-      body: { ...ids, name, group, publicKey, lifetimeMs, dns },
+      body: {
+        ...ids,
+        name,
+        group,
+        publicKey,
+        lifetimeMs,
+        dns,
+        ...(presharedKey !== undefined && { presharedKey }),
+      },
     });
     return { body: await viewOfGrant(leader, valueOf("device.add", value)) };
   },
@@ -79,8 +89,8 @@ const renew = clusterRoute({
   reply: deviceView,
   handle: async (call) => {
     const { leader, found, network } = await open(call);
-    const { name, publicKey, lifetimeMs, keepExpiry } = call.body;
-    const ended = found.view.state.devices.get(network.id)?.named(name)?.ended;
+    const { name, publicKey, presharedKey, lifetimeMs, keepExpiry } = call.body;
+    const before = found.view.state.devices.get(network.id)?.named(name);
     const value = await submit(call, {
       kind: "device.renew",
       body: {
@@ -88,6 +98,7 @@ const renew = clusterRoute({
         name,
         operatorId: operatorOf(call.context),
         ...(publicKey !== undefined && { publicKey }),
+        ...(presharedKey !== undefined && { presharedKey }),
         ...(lifetimeMs !== undefined && { lifetimeMs }),
         ...(keepExpiry && { keepExpiry }),
         ...found.revisionAsked(),
@@ -95,12 +106,12 @@ const renew = clusterRoute({
     });
     const meanwhile = "Until it does, the device's previous key and expiry apply there.";
     const view = await viewOfGrant(leader, valueOf("device.renew", value), meanwhile);
-    const warnings = [...view.warnings ?? []];
+    const warnings = [...view.warnings ?? [], ...omittedKeyWarnings(before, call.body, view)];
     if (view.state === "expired") {
       warnings.push(
         `${name} has expired. To extend its access, run: agent device renew ${network.name} ${name}`,
       );
-    } else if (ended?.reason === "blocked") {
+    } else if (before?.ended?.reason === "blocked") {
       warnings.push(`${name} was blocked, and now has access again.`);
     }
     return { body: { ...view, warnings } };
@@ -221,7 +232,7 @@ function operatorOf({ principal }: ClusterContext): Id | null {
 /** Waits for the device host, so that the file works at once. A failure is only a warning: an error would lose the caller's key. */
 async function viewOfGrant(
   leader: LeaderControl,
-  device: StoredDevice,
+  device: GrantedDevice,
   meanwhile = "",
 ): Promise<DeviceView> {
   const views = new DeviceViews(leader.peek(), device.networkId);
@@ -233,6 +244,11 @@ async function viewOfGrant(
     warnings.push(
       `${name} has no device host. To choose one, run: agent device enable ${name} --node NODE`,
     );
+  }
+  const { presharedKeySupport, host } = views;
+  const hostname = host?.facts.hostname ?? null;
+  if (isCutOffByOldHost({ hostname, presharedKeySupport }, view)) {
+    warnings.push(`${device.name} cannot connect. ${oldHostAdvice(hostname)}`);
   }
   return { ...view, warnings };
 }

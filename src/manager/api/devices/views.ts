@@ -1,10 +1,12 @@
-/** Gateways and devices as clients see them. Fields are picked one by one, so that the private key stays out. */
+/** Gateways and devices as clients see them. Fields are picked one by one, so that secret keys stay out. */
 import { Cidr, type Id } from "../../../base/mod.ts";
 import type {
   DeviceProfile,
   DeviceStatus,
+  GrantedDevice,
   Network,
   Node,
+  PresharedKeySupport,
   StoredDevice,
 } from "../../../model/mod.ts";
 import { ApiProblem } from "../../../protocol/http/mod.ts";
@@ -16,6 +18,7 @@ import {
   devicesNotEnabled,
   isPastDeadline,
   type NetworkDevices,
+  presharedKeySupportOf,
   type StalePart,
   stalePartsOf,
 } from "../../state/mod.ts";
@@ -61,7 +64,12 @@ export class DeviceViews {
       allowedIps: this.#profile().allowedIps,
       nameServer: this.#nameServer(),
       deviceCount: this.devices.size,
+      presharedKeySupport: this.presharedKeySupport,
     };
+  }
+
+  get presharedKeySupport(): PresharedKeySupport {
+    return presharedKeySupportOf(this.#view.state.level, this.host);
   }
 
   summary(): NonNullable<NetworkView["devices"]> {
@@ -77,7 +85,7 @@ export class DeviceViews {
     };
   }
 
-  device(device: StoredDevice, status?: DeviceStatus): DeviceView {
+  device(device: StoredDevice & GrantedDevice, status?: DeviceStatus): DeviceView {
     const { id, networkId, name, group, ip, publicKey, dns, operatorId, profileId } = device;
     const { expiresAtMs, ended } = device;
     return {
@@ -87,6 +95,7 @@ export class DeviceViews {
       group,
       ip,
       publicKey,
+      hasPresharedKey: device.hasPresharedKey ?? device.presharedKey !== undefined,
       dns,
       state: this.#stateOf(device, status),
       createdAt: formatTime(device.createdAtMs),
@@ -108,7 +117,7 @@ export class DeviceViews {
     };
   }
 
-  /** The file that the device would be issued now, without its private key. */
+  /** The file that the device would be issued now, without its secret keys. */
   config(device: Pick<StoredDevice, "ip" | "dns">): string {
     return formatDeviceFile(device, this.#profile(), this.#nameServer());
   }
@@ -116,6 +125,13 @@ export class DeviceViews {
   /** The devices that need a new file. */
   stale(): StoredDevice[] {
     return this.devices.all().filter((one) => this.#stalePartsOf(one).length > 0);
+  }
+
+  /** The devices with access that this node would not admit, because it is too old for their pre-shared keys. */
+  cutOffOn(node: Node): StoredDevice[] {
+    if (presharedKeySupportOf(this.#view.state.level, node) !== "host-outdated") return [];
+    return this.devices.all()
+      .filter((one) => one.presharedKey !== undefined && this.#stateOf(one) === "active");
   }
 
   #stalePartsOf({ profileId }: StoredDevice): readonly StalePart[] {

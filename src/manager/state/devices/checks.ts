@@ -18,9 +18,11 @@ import { rejectValue } from "../rejected.ts";
 import { id, name, overlayAddress, prefix, revision, time } from "../validate.ts";
 
 /** Only the canonical encoding, so that equal keys are equal strings. WireGuard reads all zeros as "no key". */
-const key = pattern(
-  /^(?!A{43})[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/,
-  "a WireGuard key: 44 characters of base64, as `wg pubkey` prints them",
+const KEY = /^(?!A{43})[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/;
+const key = pattern(KEY, "a WireGuard key: 44 characters of base64, as `wg pubkey` prints them");
+const presharedKey = pattern(
+  KEY,
+  "a pre-shared key: 44 characters of base64, as `wg genpsk` prints them",
 );
 const keys = object({ privateKey: key, publicKey: key }, {});
 const lifetimeMs = integer(DEVICES.minLifetimeMs, DEVICES.maxLifetimeMs);
@@ -87,10 +89,11 @@ export const deviceBodies: {
     expire: array(named.name, 1, Infinity),
   }),
   "devices.disable": object({ networkId: id }, { ...condition, force: flag }),
-  "device.add": object(added, {}),
+  "device.add": object(added, { presharedKey }),
   "device.renew": object({ ...named, operatorId }, {
     ...condition,
     publicKey: key,
+    presharedKey: nullable(presharedKey),
     lifetimeMs,
     keepExpiry: flag,
   }),
@@ -129,4 +132,5 @@ export const savedDevice: Check<StoredDevice> = object({
 }, {
   expiresSteadyMs: time,
   ended: object({ reason: oneOf("expired", "blocked", "recovered"), atMs: time }, {}),
+  presharedKey,
 });

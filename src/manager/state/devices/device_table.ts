@@ -25,9 +25,7 @@ export class DeviceTable {
     this.#projected ??= new LiveList<StoredDevice>({
       ofGroup: (name) => [this.named(name) ?? []].flat(),
       idOf: ({ id }) => id,
-      show: ({ id, name, publicKey, ip, renewedAtMs, expiresAtMs, ended }): ProjectedDevice => (
-        { id, name, publicKey, ip, renewedAtMs, expiresAtMs: ended ? 0 : expiresAtMs }
-      ),
+      show: projectDevice,
     }, this.#byName.keys());
     return this.#projected.pieces;
   }
@@ -73,6 +71,15 @@ export class DeviceTable {
     this.#byKey.delete(publicKey);
     this.#projected?.touch(name);
   }
+}
+
+function projectDevice(device: StoredDevice): ProjectedDevice {
+  const { id, name, publicKey, ip, renewedAtMs, expiresAtMs, ended, presharedKey: key } = device;
+  const refused = { id, name, publicKey, ip, renewedAtMs, expiresAtMs: 0 };
+  if (ended) return refused;
+  return key === undefined
+    ? { ...refused, expiresAtMs }
+    : { ...refused, preshared: { key, expiresAtMs } };
 }
 
 /** The device ranges of all networks. */

@@ -11,6 +11,11 @@ import type { DeviceTable } from "./device_table.ts";
 import { findDevices } from "./gateways.ts";
 import { expiryAfter, isPastDeadline, withEnd } from "./lifetimes.ts";
 import { deviceHostOf } from "./placement.ts";
+import {
+  renewedPresharedKey,
+  requirePresharedKeySupport,
+  withoutPresharedKey,
+} from "./preshared_keys.ts";
 import { currentProfile, requireNoLoop } from "./profiles.ts";
 import { updateSelectors } from "./selectors.ts";
 
@@ -23,6 +28,7 @@ export const addDevice: Decide<"device.add"> = (tables, body) => {
   const rules = tables.rules.of(networkId);
   requireFreeNames(devices, body, rules);
   requireUnusedKey(devices, body.publicKey);
+  if (body.presharedKey) requirePresharedKeySupport(tables, devices.gateway);
   const { ip, groups } = assignAddress(devices, group, rules);
   const { profileId, profiles } = issueProfile(tables, devices);
   const { timeMs } = tables;
@@ -42,26 +48,30 @@ export const addDevice: Decide<"device.add"> = (tables, body) => {
         ...updateGateway(tables, devices, { groups, profiles, revision }),
         ...updateSelectors(tables, networkId, selectors, "resolve"),
       ];
-      return { value: device, touched: { nodes } };
+      return { value: withoutPresharedKey(device), touched: { nodes } };
     },
   };
 };
 
 export const renewDevice: Decide<"device.renew"> = (tables, body) => {
   const devices = findDevices(tables, body);
-  const { ended, ...before } = devices.named(body.name) ?? rejectUnknown(tables, body);
+  const stored = devices.named(body.name) ?? rejectUnknown(tables, body);
+  const { ended, presharedKey: _, ...before } = stored;
   if (body.keepExpiry && body.lifetimeMs !== undefined) {
     rejectValue("/keepExpiry", "A renewal cannot both keep the expiry and set a new lifetime");
   }
   const { lifetimeMs = before.lifetimeMs, publicKey = before.publicKey, operatorId } = body;
   const hasNewKey = publicKey !== before.publicKey;
   if (hasNewKey) requireUnusedKey(devices, publicKey);
+  const presharedKey = renewedPresharedKey(stored, body);
+  if (body.presharedKey) requirePresharedKeySupport(tables, devices.gateway);
   const { profileId, profiles } = body.publicKey === undefined
     ? { profileId: before.profileId, profiles: devices.gateway.profiles }
     : issueProfile(tables, devices);
   const renewed = {
     ...before,
     ...(hasNewKey && { publicKey, operatorId }),
+    ...(presharedKey !== undefined && { presharedKey }),
     profileId,
     lifetimeMs,
     // A host lifts only an earlier block, and the clock may have gone back since.
@@ -75,7 +85,7 @@ export const renewDevice: Decide<"device.renew"> = (tables, body) => {
     commit: (revision) => {
       devices.put(device);
       return {
-        value: device,
+        value: withoutPresharedKey(device),
         touched: { nodes: updateGateway(tables, devices, { profiles, revision }) },
       };
     },

@@ -34,6 +34,7 @@ export function showDevice(
     expires: new Date(device.expiresAtMs).toISOString(),
     ended: device.ended?.reason,
     publicKey: abbreviated(device.publicKey),
+    hasPresharedKey: device.presharedKey === undefined ? undefined : true,
   };
   return { kind: "device", id: device.id, name, fields };
 }

@@ -3,7 +3,7 @@ import type { Node } from "../../../model/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
 import type { Tables } from "../tables.ts";
 
-/** The tunnels that a node runs for these networks. This is the only place where a gateway's private key leaves the managers. */
+/** The tunnels that a node runs for these networks. This is the only place where a gateway's private key and its devices' pre-shared keys leave the managers. */
 export function projectTunnels(tables: Tables, node: Node, networkIds: readonly Id[]): Piece[] {
   if (node.facts.featureLevel < Level.unattended) return [];
   return networkIds.flatMap((networkId) => {

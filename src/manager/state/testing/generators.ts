@@ -316,6 +316,7 @@ export const GENERATORS = {
       dns: true,
       lifetimeMs: 60_000,
       operatorId: null,
+      ...pick({}, { presharedKey: keyOf(`preshared ${fresh}`) }),
     },
   ],
   "device.renew": ({ pick, networkId, endpoint }) => [
@@ -324,7 +325,10 @@ export const GENERATORS = {
       networkId,
       name: endpoint,
       operatorId: null,
-      ...pick({}, { publicKey: keyOf("next") }, { keepExpiry: true }),
+      ...pick({}, { publicKey: keyOf("next") }, { keepExpiry: true }, {
+        publicKey: keyOf("next"),
+        presharedKey: pick(keyOf("preshared"), null),
+      }),
     },
   ],
   "device.end": ({ state, pick, networkId, endpoint: name }) => [

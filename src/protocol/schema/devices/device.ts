@@ -17,6 +17,7 @@ import { modelShape, named, shape } from "../shape.ts";
 
 const port = z.int().min(1).max(65535);
 const publicKey = lineOfText(1, 64);
+const presharedKey = lineOfText(1, 64);
 const lifetimeMs = z.int().min(DEVICES.minLifetimeMs).max(DEVICES.maxLifetimeMs);
 const prefixes = z.array(addressText);
 
@@ -28,6 +29,8 @@ const warnings = [
 const PUBLIC_HOST = "DNS name or IP address at which devices reach the device host.";
 const COVER = "Extra prefixes that device files send into the tunnel, to cover future routes.";
 const PUBLIC_KEY = "The device's WireGuard public key, as `wg pubkey` prints it.";
+const PRESHARED_KEY =
+  "The `PresharedKey` of the device's file, as `wg genpsk` prints it. No response contains it, so add it to `config` yourself.";
 const DNS = "Whether the device's file sets the network's name server.";
 
 export const deviceAccessRequest = named(
@@ -74,6 +77,10 @@ export const deviceAccessView = named(
     ],
     nameServer: [addressText, "`DNS` of a device's file."],
     deviceCount: [wholeNumber, "Number of devices, including expired ones."],
+    presharedKeySupport: [
+      z.enum(["available", "managers-outdated", "host-outdated"]).optional(),
+      "Whether a device can be given a `presharedKey`, or which programs predate 0.9.0. An outdated host admits no device that has one.",
+    ],
     warnings,
   }),
 );
@@ -87,6 +94,7 @@ export const deviceRequest = named(
     publicKey: [publicKey, PUBLIC_KEY],
     lifetimeMs: [lifetimeMs.optional(), "Time until the device expires (default: 90 days)."],
     dns: [z.boolean().optional(), `${DNS} True by default.`],
+    presharedKey: [presharedKey.optional(), PRESHARED_KEY],
   }),
 );
 export type DeviceRequest = z.output<typeof deviceRequest>;
@@ -107,6 +115,10 @@ export const deviceRenewal = named(
       publicKey.optional(),
       "Public key of a newly issued file, which clears `stale`. It may be the current key.",
     ],
+    presharedKey: [
+      presharedKey.nullable().optional(),
+      `${PRESHARED_KEY} Requires \`publicKey\`. Null removes the key. If omitted, the key is kept unless \`publicKey\` changes.`,
+    ],
   }),
 );
 export type DeviceRenewal = z.output<typeof deviceRenewal>;
@@ -120,6 +132,7 @@ export const deviceView = named(
     group: [name, "Rules match it as `device:GROUP`."],
     ip: [addressText, "Its address inside the tunnel."],
     publicKey: [publicKey, PUBLIC_KEY],
+    hasPresharedKey: [z.boolean().optional(), "Whether its file has a `PresharedKey`."],
     dns: [z.boolean(), DNS],
     state: [
       z.enum(["active", "expired", "blocked"]),
@@ -163,7 +176,7 @@ export const deviceView = named(
     ],
     config: [
       z.string().optional(),
-      "Its file as it would be issued now, without `PrivateKey`. Only in responses about a single device.",
+      "Its file as it would be issued now, without `PrivateKey` and `PresharedKey`. Only in responses about a single device.",
     ],
     warnings,
   }),

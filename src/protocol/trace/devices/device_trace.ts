@@ -4,7 +4,13 @@
  */
 import { Cidr, IpAddress, plainDuration, plainTime, quote } from "../../../base/mod.ts";
 import type { Trace, TraceRequest, TraceStep } from "../../../model/mod.ts";
-import { DEVICES, findServicePort, formatTraceCommand } from "../../mod.ts";
+import {
+  DEVICES,
+  findServicePort,
+  formatTraceCommand,
+  isCutOffByOldHost,
+  oldHostAdvice,
+} from "../../mod.ts";
 import { addressIn, type End, findEnds } from "../ends.ts";
 import { bad, endedBy, ok, onManager, type TraceFinding, unknown, warn } from "../finding.ts";
 import { obstacleOf, type ProbeEnd, serviceOf, withAddress, wrongName } from "../plan.ts";
@@ -157,6 +163,13 @@ function judgeAccess({ network, device, access, nowMs }: Source): TraceStep | Tr
       step: bad("device", `${network.name} has no device host`),
       summary: "The device host was removed, so no device can connect.",
       remedy: onManager(`agent device enable ${network.name} --node HOST`),
+    };
+  }
+  if (state === "active" && isCutOffByOldHost(access, device)) {
+    return {
+      cause: "key",
+      step: bad("device", `${access.hostname} is too old for its pre-shared key`),
+      summary: oldHostAdvice(access.hostname),
     };
   }
   if (state === "active") {

@@ -39,9 +39,13 @@ const RULES = ["web", "api"].map((id) => ({
   ports: [{ first: 80, last: 80 }],
 }));
 
-async function traced(words, device = {}, { hostname = "host1", ...more } = {}) {
+async function traced(
+  words,
+  device = {},
+  { hostname = "host1", presharedKeySupport, ...more } = {},
+) {
   const [from, to, port] = words.split(" ");
-  const access = { hostname, publicHost: "vpn.example.com", port: 51820 };
+  const access = { hostname, publicHost: "vpn.example.com", port: 51820, presharedKeySupport };
   const world = worldOf({
     networks: [NETWORK],
     rules: { defaultAction: "deny", rules: RULES },
@@ -105,4 +109,14 @@ Deno.test("a trace says why a device has no tunnel", async () => {
 Deno.test("other routed addresses are left to a probe", async () => {
   const world = worldOf({ networks: [NETWORK] });
   assert.equal(await traceDevice({ from: "web", to: "192.168.7.9" }, world), null);
+});
+
+Deno.test("a trace says that the device host is too old for a pre-shared key", async () => {
+  const onOldHost = (device) =>
+    traced("device:alice web 80", device, { presharedKeySupport: "host-outdated" });
+  assert.match(
+    await onOldHost({ hasPresharedKey: true }),
+    /^failed key.*host1 runs a release before 0.9.0/,
+  );
+  assert.match(await onOldHost({ hasPresharedKey: false }), /^unknown unseen/);
 });

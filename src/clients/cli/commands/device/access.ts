@@ -43,7 +43,10 @@ export const enable = command("enable", {
         "no new files. Replaces the current list; `none` clears it.",
     ),
     newKey: flag("--new-key", "Replace the device host's key. Every device then needs a new file."),
-    force: flag("--force", "Continue even if hosts lose access to addresses in the range."),
+    force: flag(
+      "--force",
+      "Continue even if hosts lose access to addresses in the range, or the new host is too old for the devices' pre-shared keys.",
+    ),
   },
   run: async (ports, { runDir, format, network, cover, force, ...request }) => {
     const agent = await clusterClient(ports, runDir);

@@ -25,7 +25,7 @@ const name = argument(text("NAME"), "Device name.");
 const add = command("add", {
   brief: "Add a device, and write its WireGuard file or QR code.",
   description:
-    "Generates a key pair and sends only the public key to the cluster, so the file cannot be " +
+    "Generates a key pair and a pre-shared key. The cluster never sees the private key, so the file cannot be " +
     "shown again. It is readable only by you, and never overwrites an existing file.\n\n" +
     "Rules match the device with --from device:NAME, device:GROUP or device:any.",
   examples: [
@@ -54,7 +54,15 @@ const add = command("add", {
       ports,
       await agent.deviceAccess(network),
       options,
-      (publicKey) => agent.addDevice(network, { name, group, lifetimeMs, dns: !noDns, publicKey }),
+      (publicKey, presharedKey) =>
+        agent.addDevice(network, {
+          name,
+          group,
+          lifetimeMs,
+          dns: !noDns,
+          publicKey,
+          presharedKey: presharedKey ?? undefined,
+        }),
     );
     return EXIT_CODES.ok;
   },
@@ -102,6 +110,12 @@ const renew = command("renew", {
         "The old file cannot be shown again, because its private key is not stored.\nAdd --new-key --keep-expiry to issue a new one",
       );
     }
+    if (!issuesFile && (options.presharedKey || options.noPresharedKey)) {
+      throw new CommandError(
+        EXIT_CODES.usage,
+        "A pre-shared key changes only with a new file.\nAdd --new-key or --public-key, and --keep-expiry to keep the end date",
+      );
+    }
     const agent = await clusterClient(ports, runDir);
     // Managers of 0.7.0 refuse the field even when it is false.
     const renewal = { name, lifetimeMs, ...(keepExpiry && { keepExpiry }) };
@@ -110,7 +124,8 @@ const renew = command("renew", {
         ports,
         await agent.deviceAccess(network),
         options,
-        (publicKey) => agent.renewDevice(network, { ...renewal, publicKey }),
+        (publicKey, presharedKey) =>
+          agent.renewDevice(network, { ...renewal, publicKey, presharedKey }),
       );
       return EXIT_CODES.ok;
     }
@@ -139,7 +154,7 @@ const ls = command("ls", {
 });
 
 const inspect = command("inspect", {
-  brief: "Show a device and its file, without the private key.",
+  brief: "Show a device and its file, without its secret keys.",
   description:
     "Shows the file as it would be issued now. Without NAME, shows the network's tunnel.",
   examples: ["agent device inspect pos alice", "agent device inspect pos"],

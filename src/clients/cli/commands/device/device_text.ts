@@ -10,7 +10,7 @@ export function formatDevices(
 ): string {
   const names = new Map(networks.map(({ networkId, networkName }) => [networkId, networkName]));
   return formatTable(
-    ["NETWORK", "NAME", "GROUP", "ADDRESS", "STATE", "EXPIRES", "HANDSHAKE", "FILE"],
+    ["NETWORK", "NAME", "GROUP", "ADDRESS", "STATE", "EXPIRES", "HANDSHAKE", "FILE", "PSK"],
     devices.map((device) => [
       names.get(device.networkId) ?? device.networkId,
       device.name,
@@ -20,6 +20,7 @@ export function formatDevices(
       formatExpiry(device),
       formatHandshake(device),
       formatStaleness(device),
+      formatPresharedKey(device),
     ]).sort(),
   );
 }
@@ -42,6 +43,7 @@ export function formatDevice(device: DeviceView): string {
         `${plainBytes(status.receivedBytes)} received, ${plainBytes(status.sentBytes)} sent`,
       ],
     ] as const,
+    ["PSK", formatPresharedKey(device)],
   ]);
 }
 
@@ -74,6 +76,10 @@ function formatExpiry({ expiresAt, grantedUntil }: DeviceView): string {
 function formatHandshake({ status }: DeviceView): string {
   if (status === null) return "unknown";
   return status.lastHandshakeAt === null ? "never" : plainTime(Date.parse(status.lastHandshakeAt));
+}
+
+function formatPresharedKey({ hasPresharedKey }: DeviceView): string {
+  return hasPresharedKey ? "yes" : "no";
 }
 
 function formatStaleness({ stale }: DeviceView): string {

@@ -1,7 +1,12 @@
-/** Hands a device its configuration. The private key is generated here, and goes only into the file or the QR code. */
+/** Hands a device its configuration. The private key is generated here, and goes only into the file or the QR code. The pre-shared key also goes to the cluster. */
 import { encodeUtf8, messageOf, quote } from "../../../../base/mod.ts";
 import type { WireGuardKeys } from "../../../../model/mod.ts";
-import { deviceEndpointOf, formatDeviceFile, withPrivateKey } from "../../../../protocol/mod.ts";
+import {
+  deviceEndpointOf,
+  formatDeviceFile,
+  withPresharedKey,
+  withPrivateKey,
+} from "../../../../protocol/mod.ts";
 import type { DeviceAccessView, DeviceView } from "../../../../protocol/schema/mod.ts";
 import { flag, option, type Results } from "../../command.ts";
 import { CommandError } from "../../errors.ts";
@@ -10,6 +15,11 @@ import { type Format, text } from "../../options.ts";
 import type { Ports } from "../../ports.ts";
 import { note, print } from "../../print.ts";
 import { formatDevice } from "./device_text.ts";
+import {
+  choosePresharedKey,
+  type PresharedKeyChoice,
+  presharedKeyOptions,
+} from "./preshared_key.ts";
 import { formatQrCode } from "./qr_code.ts";
 
 /** WireGuard names the interface after the file, so the name has the kernel's limit. */
@@ -29,35 +39,41 @@ export const fileOptions = {
     text("KEY"),
     "Use a key that was generated on the device. The file then has no private key.",
   ),
+  ...presharedKeyOptions,
 };
 
 type FileOptions = Results<typeof fileOptions> & { readonly format: Format };
 
-/** Checks that the file can be delivered, has `register` store its public key, and then delivers it. */
+/** Checks that the file can be delivered, has `register` store its public and pre-shared keys, and then delivers it. */
 export async function issueFile(
   ports: Ports,
   access: DeviceAccessView,
   options: FileOptions,
-  register: (publicKey: string) => Promise<DeviceView>,
+  register: (publicKey: string, presharedKey: PresharedKeyChoice["key"]) => Promise<DeviceView>,
 ): Promise<void> {
   const { qr, format, publicKey } = options;
   const { stdout } = ports.process;
   const path = options.output ?? (qr ? null : defaultPath(access));
   requireCompatible(options);
-  if (qr) await formatQrCode(longestFile(access), stdout.columns);
+  const preshared = choosePresharedKey(access, options);
+  const complete = (text: string): string =>
+    preshared.key ? withPresharedKey(text, preshared.key) : text;
+  if (qr) await formatQrCode(complete(longestFile(access)), stdout.columns);
   const file = path === "-" ? null : path;
   if (file !== null) requireCreatable(ports, file);
 
   const keys = publicKey === undefined ? await generateKeys() : { publicKey, privateKey: null };
-  const device = await register(keys.publicKey);
+  const device = await register(keys.publicKey, preshared.key);
   const { config: template = "" } = device;
-  const config = keys.privateKey === null ? template : withPrivateKey(template, keys.privateKey);
+  const config = complete(
+    keys.privateKey === null ? template : withPrivateKey(template, keys.privateKey),
+  );
 
   if (file !== null) writeFile(ports, file, config, `${access.networkName} ${device.name}`);
   if (qr) stdout.write(await formatQrCode(config), "black-on-white");
   else if (file === null) print(ports, format, { ...device, config }, () => config);
   else print(ports, format, { ...device, file }, () => formatDevice(device));
-  for (const line of adviceFor(device, file, options)) note(ports, line);
+  for (const line of adviceFor(device, file, options, preshared)) note(ports, line);
 }
 
 /** The name comes from the manager, which must not choose the directory. */
@@ -127,6 +143,7 @@ function* adviceFor(
   device: DeviceView,
   file: string | null,
   { qr, publicKey }: FileOptions,
+  preshared: PresharedKeyChoice,
 ): Iterable<string> {
   if (qr) {
     yield "Scan the code with the WireGuard app, then clear the screen: it contains the private key.";
@@ -140,11 +157,13 @@ function* adviceFor(
   }
   if (publicKey !== undefined) {
     yield "Before you use the file, remove the # from its PrivateKey line, and fill in the device's key.";
+    if (preshared.key) yield "The file contains a pre-shared key, so keep it secret.";
   }
   yield "Use it on one device only: two devices with the same key disconnect each other.";
   if (device.dns) {
     yield "The device sends all DNS queries through the tunnel. If its access ends or the device host's agent " +
       "stops, no names resolve until the tunnel is turned off.";
   }
+  if (preshared.warning !== undefined) yield preshared.warning;
   yield* device.warnings ?? [];
 }

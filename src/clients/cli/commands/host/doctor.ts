@@ -14,8 +14,10 @@ import { print } from "../../print.ts";
 import { formatFacts } from "../../table.ts";
 import { formatNotice, MARKS } from "./notice_text.ts";
 
-/** Maximum number of notices of one subject in the text. */
+/** Maximum number of notices and notes of one subject in the text. */
 const MAX_SHOWN = 10;
+/** The sign before a line that is only information. */
+const NOTE_MARK = "i";
 
 /** `agent doctor` */
 export const doctor = command("doctor", {
@@ -54,15 +56,18 @@ async function lookAhead(agent: AgentClient): Promise<readonly CheckupLine[]> {
 
 function formatCheckup(items: readonly CheckupLine[], columns?: number): string {
   const width = Math.max(...items.map(({ subject }) => subject.length));
-  return items.flatMap(({ subject, state, summary, hint, notices }) => {
+  return items.flatMap(({ subject, state, summary, hint, notices, notes = [] }) => {
     const label = (mark: string) => `${mark} ${subject.padEnd(width)}`;
-    if (notices.length === 0) {
-      return formatFacts([[label(MARKS[state]), summary ?? hint ?? "Not known"]], columns);
-    }
-    const shown = notices.slice(0, MAX_SHOWN)
-      .map((one) => formatNotice(`${label(MARKS[one.tone])}  `, one, columns));
-    const more = notices.length - shown.length;
-    if (more === 0) return shown;
+    const found = notices.length === 0
+      ? [formatFacts([[label(MARKS[state]), summary ?? hint ?? "Not known"]], columns)]
+      : [];
+    const all = [
+      ...notices.map((one) => formatNotice(`${label(MARKS[one.tone])}  `, one, columns)),
+      ...notes.map((one) => formatNotice(`${label(NOTE_MARK)}  `, one, columns)),
+    ];
+    const shown = [...found, ...all.slice(0, MAX_SHOWN)];
+    const more = all.length - MAX_SHOWN;
+    if (more <= 0) return shown;
     return [...shown, `  ${" ".repeat(width)}  and ${more} more: use --json to see them all\n`];
   }).join("");
 }

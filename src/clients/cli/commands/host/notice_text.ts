@@ -18,7 +18,7 @@ export const MARKS: Readonly<Record<CheckupLine["state"], string>> = {
  */
 export function formatNotice(
   heading: string,
-  { title, text, command }: Notice,
+  { title, text, command }: Omit<Notice, "tone">,
   columns?: number,
 ): string {
   const fix = command === undefined ? [] : [`→ ${command}`];

@@ -1,0 +1,53 @@
+/** Decides whether a new file gets a pre-shared key, and generates it. */
+import { presharedKeyObstacle } from "../../../../protocol/mod.ts";
+import type { DeviceAccessView } from "../../../../protocol/schema/mod.ts";
+import { flag, type Results } from "../../command.ts";
+import { CommandError } from "../../errors.ts";
+import { EXIT_CODES } from "../../exit.ts";
+
+/** Options of the commands that issue a file. */
+export const presharedKeyOptions = {
+  presharedKey: flag(
+    "--preshared-key",
+    "Generate a pre-shared key, and put it in the file (default, except with --public-key).",
+  ),
+  noPresharedKey: flag("--no-preshared-key", "Issue a file without a pre-shared key."),
+};
+
+/** The pre-shared key of a new file. */
+export interface PresharedKeyChoice {
+  /** Null removes the device's present key. Undefined leaves the field out, which older managers require. */
+  readonly key: string | null | undefined;
+  /** Why the file lacks a key that it should have. */
+  readonly warning?: string;
+}
+
+/**
+ * With `--public-key`, the key is opt-in: such a file has no secret otherwise, and may be sent in the clear.
+ *
+ * @throws {CommandError}
+ */
+export function choosePresharedKey(
+  access: DeviceAccessView,
+  options: Results<typeof presharedKeyOptions> & { readonly publicKey: string | undefined },
+): PresharedKeyChoice {
+  const { presharedKey, noPresharedKey, publicKey } = options;
+  if (presharedKey && noPresharedKey) {
+    throw new CommandError(
+      EXIT_CODES.usage,
+      "--preshared-key cannot be combined with --no-preshared-key",
+    );
+  }
+  if (noPresharedKey) {
+    const { presharedKeySupport = "managers-outdated" } = access;
+    return { key: presharedKeySupport === "managers-outdated" ? undefined : null };
+  }
+  if (publicKey !== undefined && !presharedKey) return { key: undefined };
+  const obstacle = presharedKeyObstacle(access);
+  if (obstacle === null) return { key: crypto.getRandomValues(new Uint8Array(32)).toBase64() };
+  return {
+    key: undefined,
+    warning:
+      `The file has no pre-shared key. To get one, upgrade ${obstacle} to 0.9.0 or later, and issue a new file.`,
+  };
+}
