@@ -107,6 +107,21 @@ Deno.test("a short command loads no module of Node and no large library", async 
   assert.deepEqual(loaded.filter((specifier) => !light.includes(specifier)), []);
 });
 
+Deno.test("a short command parses no IPv6 address while it loads", async () => {
+  // The first address compiles the library's regular expressions, for about a tenth of the time of `--version`.
+  const script = `import ipaddr from "ipaddr.js";
+    ipaddr.parse = (text) => { throw new Error("parsed " + text); };
+    await import("${root}src/agent.ts");
+    await import("${root}src/clients/cni/mod.ts");
+    console.log("loaded");
+    (await import("${root}src/base/mod.ts")).IpAddress.parse("2001:db8::1");`;
+  const args = ["eval", `--config=${new URL("deno.json", root).pathname}`, script];
+  const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args }).output();
+  const [output, errors] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes));
+  assert.equal(output, "loaded\n", errors);
+  assert.match(errors, /parsed 2001:db8::1/);
+});
+
 Deno.test("a pattern that matches no module is refused", async () => {
   await assert.rejects(matching([], [/^src\/api\/app\.ts/]), /no module matches/);
 });

@@ -23,16 +23,29 @@ const NOT_INTERNET: readonly string[] = [
   ...["0.0.0.0/8", "192.0.0.0/24", "198.18.0.0/15", "224.0.0.0/3", "64:ff9b:1::/48", "ff00::/8"],
 ];
 
-/** The addresses of which `outside:public` leaves out only some TCP ports. */
-export const NOT_PUBLIC_PORTS: readonly MetadataService[] = metadataServices().blocked
-  .filter(({ tcpPorts }) => tcpPorts !== undefined);
+let excludedPorts: readonly MetadataService[] | undefined;
+let excludedPrefixes: readonly string[] | undefined;
 
-/** What `outside:public` leaves out on every host. Each prefix costs a rule, so none lies inside another. */
-export const NOT_PUBLIC: readonly string[] = [
-  ...NOT_INTERNET,
-  ...without(metadataPrefixes(), NOT_INTERNET.map((one) => Cidr.parse(one)))
-    .filter((prefix) => !NOT_PUBLIC_PORTS.some(({ address }) => prefix.startsWith(`${address}/`))),
-];
+/** The addresses of which `outside:public` leaves out only some TCP ports. */
+export function notPublicPorts(): readonly MetadataService[] {
+  return excludedPorts ??= metadataServices().blocked.filter(({ tcpPorts }) =>
+    tcpPorts !== undefined
+  );
+}
+
+/**
+ * What `outside:public` leaves out on every host. Each prefix costs a rule, so none lies inside another.
+ * The list is computed on first use, because parsing IPv6 addresses on load would slow down every command.
+ */
+export function notPublic(): readonly string[] {
+  return excludedPrefixes ??= [
+    ...NOT_INTERNET,
+    ...without(metadataPrefixes(), NOT_INTERNET.map((one) => Cidr.parse(one)))
+      .filter((prefix) =>
+        !notPublicPorts().some(({ address }) => prefix.startsWith(`${address}/`))
+      ),
+  ];
+}
 
 function without(prefixes: readonly string[], covering: readonly Cidr[]): readonly string[] {
   return prefixes.filter((text) => {

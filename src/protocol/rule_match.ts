@@ -1,7 +1,7 @@
 /** Whether a rule fits a connection. The kernel decides that by itself: this is for telling people. */
 import { Cidr, type Id, type IpAddress } from "../base/mod.ts";
 import type { RuleEnd, RuleTerms } from "../model/mod.ts";
-import { NOT_PUBLIC, NOT_PUBLIC_PORTS } from "./address_scope.ts";
+import { notPublic, notPublicPorts } from "./address_scope.ts";
 import { coversName, PUBLIC, UNKNOWN_ADDRESS } from "./border/ends.ts";
 
 /** One end of a connection, as rules see it. */
@@ -31,7 +31,7 @@ export function matcherOf(rule: Omit<RuleTerms, "trusted">): RuleMatcher {
   const hasPort = (port: number | null) =>
     rule.ports.length === 0 ||
     (port !== null && rule.ports.some(({ first, last }) => first <= port && port <= last));
-  const excluded = rule.to.kind === "outside" && rule.to.name === PUBLIC ? NOT_PUBLIC_PORTS : [];
+  const excluded = rule.to.kind === "outside" && rule.to.name === PUBLIC ? notPublicPorts() : [];
   return ({ protocol, port }, from, to) =>
     isFrom(from) && isTo(to) && hasPort(port) &&
     !excluded.some(({ address, tcpPorts = [] }) =>
@@ -61,7 +61,7 @@ function sideMatcherOf(end: RuleEnd): (party: RuleParty) => boolean {
     case "outside": {
       const { name, prefix } = end;
       if (name === PUBLIC) {
-        const others = NOT_PUBLIC.map(Cidr.parse);
+        const others = notPublic().map(Cidr.parse);
         return ({ address, isOnLan }) =>
           `${address}` === UNKNOWN_ADDRESS ||
           !(isOnLan || others.some((one) => one.contains(address)));

@@ -1,6 +1,6 @@
 import { type Cancel, Cidr } from "../../base/mod.ts";
 import { dumpAddresses, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_IFADDR } from "../../lib/netlink/mod.ts";
-import { NOT_PUBLIC, PUBLIC } from "../../protocol/mod.ts";
+import { notPublic, PUBLIC } from "../../protocol/mod.ts";
 import { connected, type Host, type Namespace } from "../access/mod.ts";
 import type { DesiredBorder } from "../round/mod.ts";
 
@@ -43,7 +43,7 @@ export class HostLans {
 
 /** The prefixes of the host's links that look public, ordered. */
 export function readPublicLans(host: Host): readonly Cidr[] {
-  const known = NOT_PUBLIC.map(Cidr.parse);
+  const known = notPublic().map(Cidr.parse);
   const texts = connected(host, (connection) => connection.dump(dumpAddresses()))
     .filter(({ address }) => !known.some((one) => one.contains(address)))
     .map(({ address, prefixLength }) =>

@@ -34,8 +34,8 @@ import type { BorderDirection } from "../../model/mod.ts";
 import {
   BORDER_DIRECTIONS,
   coversName,
-  NOT_PUBLIC,
-  NOT_PUBLIC_PORTS,
+  notPublic,
+  notPublicPorts,
   PUBLIC,
 } from "../../protocol/mod.ts";
 import { Numbers, serviceFieldsOf, type ServiceMap, servicesOf } from "../rules/mod.ts";
@@ -175,8 +175,8 @@ export class BorderLookups {
         ...anywhere.flatMap(allow),
         ...direction === "ingress" ? proxies.map(skip) : [],
         ...prefixes.flatMap(allow),
-        ...internet.length === 0 ? [] : [...NOT_PUBLIC.map(Cidr.parse), ...lans].map(skip),
-        ...(internet.length === 0 ? [] : NOT_PUBLIC_PORTS).flatMap(({ address, tcpPorts = [] }) =>
+        ...internet.length === 0 ? [] : [...notPublic().map(Cidr.parse), ...lans].map(skip),
+        ...(internet.length === 0 ? [] : notPublicPorts()).flatMap(({ address, tcpPorts = [] }) =>
           tcpPorts.map((is): NftRule => [
             { field: packetField.l4proto, is: IPPROTO.tcp },
             { field: ENDS[direction].port, is },
