@@ -219,8 +219,14 @@ const steps = {
       host.sh(`grep -rlF -D skip --exclude-dir='runtime*' '${text}' ${STATE_DIR} ${RUN_DIR}; true`);
     assert.notEqual(await filesWith(cloud, publicKey), "");
     assert.equal(await filesWith(cloud, key), "");
+    const [, presharedKey] = /^PresharedKey = (.*)/m.exec(alice.file);
+    const copies = (await filesWith(cloud, presharedKey)).trim().split("\n");
+    assert.match(copies.join(), /projection\.json/);
+    assert.equal(await cloud.sh(`find ${copies.join(" ")} -perm /077`), "");
     for (const { box } of shops) {
-      assert.equal(await filesWith(box, "alice") + await filesWith(box, publicKey), "");
+      for (const text of ["alice", publicKey, presharedKey]) {
+        assert.equal(await filesWith(box, text), "");
+      }
     }
   },
 };
