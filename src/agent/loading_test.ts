@@ -60,7 +60,6 @@ Deno.test("a worker's agent loads no code of the manager's part", async () => {
     /node-server/,
     /yaml/,
     /smol-toml/,
-    /parseargs/,
   ];
   assert.deepEqual(await matching(await loadedBy("src/agent/daemon.ts"), others), []);
 });
@@ -101,7 +100,6 @@ Deno.test("a short command loads no module of Node and no large library", async 
     /^src\/protocol\/[^/]+$/,
     /^src\/protocol\/(border|devices|docker|endpoints|listings|records|services|spokes|switchover|warnings)\//,
     /^deno\.json$/,
-    /parseargs/,
     /ipaddr\.js/,
   ]);
   assert.deepEqual(loaded.filter((specifier) => !light.includes(specifier)), []);
