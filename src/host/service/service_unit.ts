@@ -32,6 +32,22 @@ export const CAPABILITIES = [
   "CAP_NET_BIND_SERVICE",
 ] as const;
 
+/**
+ * The seccomp filters of the agent and of the programs that it runs. A forbidden call fails, and does not kill the caller.
+ *
+ * A process keeps its filters across an exec. So a release must pass its trial under the filters of the release before it, and
+ * after a withdrawal that one runs under these. Allow a call at least one release before the agent depends on it.
+ *
+ * `NoNewPrivileges` is left out. It blocks every SELinux transition that the policy does not exempt, so the agent could be left in
+ * systemd's own domain, and a manager has no fallback. It would gain little, because no program can exceed the bounding set.
+ */
+const FILTERS = `# A drop-in lifts one of these filters by assigning it an empty value.
+SystemCallArchitectures=native
+SystemCallFilter=~@clock @cpu-emulation @debug @module @obsolete @raw-io @reboot @swap
+SystemCallErrorNumber=EPERM
+RestrictAddressFamilies=AF_UNIX AF_INET AF_INET6 AF_NETLINK AF_PACKET
+RestrictNamespaces=net mnt`;
+
 /** Maximum number of the agent's open files. systemd's default of 1,024 is enough for only 150 workloads. */
 const MAX_OPEN_FILES = 524_288;
 
@@ -99,6 +115,7 @@ OOMPolicy=continue
 TimeoutStopSec=20
 LimitNOFILE=${MAX_OPEN_FILES}
 CapabilityBoundingSet=${CAPABILITIES.join(" ")}
+${FILTERS}
 
 [Install]
 WantedBy=multi-user.target
