@@ -27,8 +27,10 @@ function manualBytes() {
 /**
  * A manager, and a box with the real 0.6.0 and a small disk behind a NAT. Both have systemd, and share an encrypted network.
  * The functions that the test gets run no command on the box.
+ *
+ * @param release the commit of a release that both run instead
  */
-export async function withRemoteBox(test) {
+export async function withRemoteBox(test, release) {
   const [directory, cpus, signer] = [Deno.makeTempDirSync(), availableCpus(), new Signer()];
   await using lab = await TestLab.start();
   const cloud = await Server.install(lab, { number: 1, cpu: cpus[0], directory });
@@ -48,7 +50,8 @@ export async function withRemoteBox(test) {
     return result;
   };
   try {
-    for (const [server, program] of [[cloud, AGENT], [box, await releasedProgram("9322af8d")]]) {
+    const old = await releasedProgram(release ?? "9322af8d");
+    for (const [server, program] of [[cloud, release ? old : AGENT], [box, old]]) {
       await server.start();
       await server.copy(program, "/root/agent");
       await server.write("/root/key", signer.publicKey);

@@ -183,6 +183,12 @@ export class Server {
     );
   }
 
+  /** Whether the kernel applies a seccomp filter to the main process of its agent's service. */
+  async isAgentFiltered(): Promise<boolean> {
+    const status = await this.sh("cat /proc/$(systemctl show -P MainPID agent)/status");
+    return /^Seccomp:\s+2$/m.test(status);
+  }
+
   /** The last lines of its console and of its agent's log. */
   async log(): Promise<string> {
     const console = Deno.readTextFileSync(this.#console).slice(-1500);

@@ -38,6 +38,8 @@ const STEPS: readonly (readonly [name: string, test: (scene: Scene) => Promise<v
   ["after a power cut amid writes, a worker boots without a leader", bootsAlone],
   ["after `poweroff`, a worker boots without a leader, and its service is back", opensAlone],
   ["each capability of the unit is needed", needsCapabilities],
+  ["the agent makes no system call that the unit forbids", staysWithinFilters],
+  ["the drop-in of docs/start/install.md lifts the unit's filters", liftsFilters],
   ["`agent leave` leaves nothing", leaves],
 ];
 
@@ -80,6 +82,7 @@ async function installsService({ one, two }: Scene): Promise<void> {
     const state = await server.sh("systemctl is-active agent; systemctl is-enabled agent");
     assert.equal(state, "active\nenabled\n");
     await server.sh("agent status");
+    assert(await server.isAgentFiltered());
   }
 }
 
@@ -270,6 +273,34 @@ async function needsCapabilities({ one }: Scene): Promise<void> {
   }
   assert.deepEqual(needless, []);
   await one.sh(`rm -r ${directory} && systemctl daemon-reload && systemctl restart agent`);
+}
+
+/** Runs `test` while the unit has a drop-in, which takes effect at the next restart. */
+async function withDropIn(server: Server, text: string, test: () => Promise<void>): Promise<void> {
+  const directory = "/run/systemd/system/agent.service.d";
+  await server.write(`${directory}/test.conf`, text);
+  await server.sh("systemctl daemon-reload");
+  await test();
+  await server.sh(`rm -r ${directory} && systemctl daemon-reload && systemctl restart agent`);
+}
+
+/** The agent might ignore an EPERM. Without that setting, a forbidden call kills the caller. */
+function staysWithinFilters({ one }: Scene): Promise<void> {
+  return withDropIn(one, "[Service]\nSystemCallErrorNumber=\n", async () => {
+    await one.sh(USES);
+    await waitFor("a new key", () => one.sh("agent network rotate vault --wait"));
+    assert.match(await one.sh(`agent node logs ${one.name}`), /version=/);
+    assert.equal(await one.sh("systemctl show -P NRestarts agent"), "0\n");
+  });
+}
+
+function liftsFilters({ one }: Scene): Promise<void> {
+  const page = Deno.readTextFileSync(new URL("../../docs/start/install.md", import.meta.url));
+  const [dropIn = ""] = /^\[Service\]\n[^`]+/m.exec(page) ?? [];
+  return withDropIn(one, dropIn, async () => {
+    await one.sh("systemctl restart agent");
+    assert.equal(await one.isAgentFiltered(), false);
+  });
 }
 
 async function leaves({ two, untouched }: Scene): Promise<void> {

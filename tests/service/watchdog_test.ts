@@ -22,7 +22,7 @@ async function addAgent(server, name, number, setUp) {
   const said = await server.sh(`${inside} agent ${setUp} ${flags} --no-service 2>&1`);
   await server.sh(`set -e; kill $(cat /var/lib/${name}/lock); flock /var/lib/${name}/lock true
     sed 's,/var/lib/agent,/var/lib/${name},g; s,/run/agent,/run/${name},
-      s,^ExecStart=,&${inside} ,' /root/unit >/etc/systemd/system/${name}.service`);
+      s,^RestrictNamespaces=,&uts ,; s,^ExecStart=,&${inside} ,' /root/unit >/etc/systemd/system/${name}.service`);
   return said;
 }
 
