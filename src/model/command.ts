@@ -287,6 +287,8 @@ export interface CommandBodies
   readonly "transit.rotate": CommandBodies["network.rotate"];
   /** As `network.retire`. */
   readonly "transit.retire": CommandBodies["network.retire"];
+  /** Stores the seed from which all loan secrets are derived. Does nothing if the cluster already has one. */
+  readonly "loans.seed": { readonly id: Id; readonly secret: string };
   /** The node's host has a new boot key. `incarnation` is that in which it was reported. */
   readonly "node.publish-key": {
     readonly id: Id;

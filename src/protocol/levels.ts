@@ -153,6 +153,7 @@ export const Level = {
    * - The node stream has the changes of the list of networks that a host may join.
    * - The state remembers which nodes the leader has evicted, and a host can ask about its own.
    * - A device can have a pre-shared key. An older device host takes such a device for an expired one.
+   * - The cluster has a loan seed. Hosts get a loan secret for each encrypted network, and mix it into the epochs that they lend.
    * - A network can share the labels of its containers. Hosts publish their metadata, and readers get the listing.
    */
   applications: 15,

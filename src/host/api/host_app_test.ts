@@ -454,6 +454,7 @@ Deno.test("status, plan, projection and health are the host's own", async () => 
     retained: [],
     installed: [],
     goneUpTo: 0,
+    loanSecrets: { seedId: "a".repeat(26), secrets: [{ id: "b", secret: hashOf("the secret") }] },
     tunnels: [{ privateKey: hashOf("the secret"), devices: [] }],
     listings: [{ containers: [{ metadata: { labels: { auth: hashOf("the secret") } } }] }],
     digest: hashOf("projection"),

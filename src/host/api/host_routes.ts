@@ -184,8 +184,9 @@ const getHealth = hostRoute({
 
 /** Removes all secrets. Only the kernel needs them, so not even this host's root sees them here. */
 function shownOf(
-  { transit, tunnels: _, listings: __, publishedContainers: ___, ...projection }: Projection,
+  { transit, tunnels: _, listings: __, publishedContainers: ___, ...rest }: Projection,
 ): ProjectionView {
+  const { loanSecrets: _loanSecrets, ...projection } = rest;
   const networks = projection.networks.map(({ encryption, ...network }) => ({
     ...network,
     endpoints: walk(network.endpoints),

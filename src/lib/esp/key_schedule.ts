@@ -16,7 +16,9 @@ export const NETWORK_SECRET_BYTES = 32;
 /** Length of an SA's key: 32 bytes for the cipher, then 4 of salt, as in RFC 4106 and RFC 7634. */
 export const SA_KEY_BYTES = 36;
 
-const AGREED_BYTES = 32;
+/** Length of the secret that two boot keys agree on. */
+export const AGREED_BYTES = 32;
+
 const ID_BYTES = 16;
 /** None begins with a different one, so no key serves two sides or two ciphers. */
 const LABELS: Readonly<Record<Cipher, Readonly<Record<KeySide, Bytes>>>> = {
@@ -26,7 +28,6 @@ const LABELS: Readonly<Record<Cipher, Readonly<Record<KeySide, Bytes>>>> = {
     far: encodeUtf8("agent/esp/chacha/far/1"),
   },
 };
-const LOAN_LABEL = encodeUtf8("agent/loan/1");
 const PARTY_BYTES = ID_BYTES + PUBLIC_KEY_BYTES;
 
 /**
@@ -175,24 +176,6 @@ export function deriveSaKey(
   );
 }
 
-/**
- * Hides a network's secret from all but the receiver of a context. The same call reveals it there. The pad is used for one
- * text only, because the context names the network and the epoch. It proves nothing: sign the result.
- *
- * @param agreed of the two hosts, by `agreeKey`
- * @throws {RangeError} when a secret is not 32 bytes long
- */
-export function maskSecret(
-  secret: Uint8Array,
-  agreed: SecretBytes,
-  { salt, info }: KeyContext,
-): Bytes {
-  const text = fixed("secret of the network", secret, NETWORK_SECRET_BYTES);
-  const material = fixed("agreed secret", agreed.reveal(), AGREED_BYTES);
-  const pad = hkdfSync("sha256", material, salt, concatBytes(LOAN_LABEL, info), text.length);
-  return new Uint8Array(pad).map((byte, at) => byte ^ (text[at] ?? 0));
-}
-
 /** Identifies a context without revealing a secret: SHA-256 of salt and info as base64url, 43 characters. */
 export function contextDigest({ salt, info }: KeyContext): string {
   return hash("sha256", concatBytes(salt, info), "base64url");
@@ -211,7 +194,8 @@ function idBytes(id: Id): Uint8Array {
   return fixed("id", decodeBase32(id), ID_BYTES);
 }
 
-function fixed(what: string, bytes: Uint8Array, length: number): Uint8Array {
+/** Returns the bytes. @throws {RangeError} when they have a different length */
+export function fixed(what: string, bytes: Uint8Array, length: number): Uint8Array {
   if (bytes.length !== length) {
     throw new RangeError(`Cannot derive key: ${what} has ${bytes.length} bytes, not ${length}`);
   }

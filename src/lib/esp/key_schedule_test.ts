@@ -143,15 +143,19 @@ Deno.test("secrets and keys are not shown in texts", () => {
   }
 });
 
-Deno.test("a masked secret opens only with the same agreement and context", () => {
-  const [text, agreed] = [new Uint8Array(32).fill(9), secret("22".repeat(32))];
-  const sealed = maskSecret(text, agreed, keyContext(inputs));
-  assert.deepEqual(maskSecret(sealed, agreed, keyContext(inputs)), text);
-  assert.notDeepEqual(maskSecret(sealed, secret("33".repeat(32)), keyContext(inputs)), text);
+Deno.test("a masked secret opens only with the same agreement, loan secret and context", () => {
+  const text = new Uint8Array(32).fill(9);
+  const keys = { agreed: secret("22".repeat(32)), loanSecret: secret("44".repeat(32)) };
+  const sealed = maskSecret(text, keys, keyContext(inputs));
+  assert.deepEqual(maskSecret(sealed, keys, keyContext(inputs)), text);
+  const wrong = secret("33".repeat(32));
+  for (const other of [{ agreed: wrong }, { loanSecret: wrong }, { loanSecret: null }]) {
+    assert.notDeepEqual(maskSecret(sealed, { ...keys, ...other }, keyContext(inputs)), text);
+  }
   const { sender, receiver } = inputs;
   for (
     const other of [{ epoch: 2 }, { networkId: id(8) }, { sender: receiver, receiver: sender }]
   ) {
-    assert.notDeepEqual(maskSecret(sealed, agreed, keyContext({ ...inputs, ...other })), text);
+    assert.notDeepEqual(maskSecret(sealed, keys, keyContext({ ...inputs, ...other })), text);
   }
 });

@@ -86,11 +86,11 @@ export {
   type KeyInputs,
   keySalt,
   type KeySide,
-  maskSecret,
   NETWORK_SECRET_BYTES,
   type Party,
   SA_KEY_BYTES,
 } from "./key_schedule.ts";
+export { deriveLoanSecret, maskSecret } from "./loan_mask.ts";
 export {
   decodeSpi,
   encodeSpi,

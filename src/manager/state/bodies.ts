@@ -187,6 +187,7 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
   "network.put": withTag(networkPut),
   "network.rotate": rotation,
   "network.retire": retirement,
+  "loans.seed": object({ id, secret: key32 }, {}),
   "transit.open": object({ id, secret: key32 }, {}),
   "transit.close": object({ id }, {}),
   "transit.rotate": rotation,

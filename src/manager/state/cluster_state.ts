@@ -45,6 +45,7 @@ import { networkMtuBytes, refusalOfVtep, type SizedNetwork } from "./nodes/under
 import type { Applied } from "./applied.ts";
 import { applyEntry, wouldChange } from "./apply_entry.ts";
 import { automaticPrefix, type PrefixNeed } from "./automatic_prefix.ts";
+import { needsLoanSeed } from "./keys/loan_seed.ts";
 import { needsTransit } from "./keys/transit.ts";
 import { withheldNetworks } from "./restrictions.ts";
 import { type NameClaim, nameHolders } from "./networks/endpoint_names.ts";
@@ -205,6 +206,11 @@ export class ClusterState {
   /** Revision of a holder's last change that its peers' SAs depend on. */
   revisionOf(holder: KeyHolder): number {
     return revisionOf(this.#tables, holder);
+  }
+
+  /** Whether the cluster has keys, and no loan seed yet although its format level allows one. */
+  get needsLoanSeed(): boolean {
+    return needsLoanSeed(this.#tables);
   }
 
   /** The transit keys; null while they are closed. */

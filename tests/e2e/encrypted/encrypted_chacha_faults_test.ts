@@ -61,7 +61,7 @@ Deno.test("a till without AES that has missed the change finds its back office a
       );
       // First with a borrowed epoch, then with the one on its disk.
       await bootAlone();
-      assert(await wire.contains('"lends"'));
+      assert(await wire.contains('"hybridLends"'));
       await onDisk([front], "wanted");
       await ledger.outlast(front.lab, () => powerCycle(lab, front).then(() => front.lab));
       await bootAlone();

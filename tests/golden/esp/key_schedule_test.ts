@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { decodeHex, encodeHex, SecretBytes } from "../../../src/base/mod.ts";
-import { agreeKey, bootKeyPair, contextDigest, deriveSaKey, keyContext } from "../../../src/lib/esp/mod.ts";
+import { agreeKey, bootKeyPair, contextDigest, deriveLoanSecret, deriveSaKey, keyContext, maskSecret } from "../../../src/lib/esp/mod.ts";
 
 /** The blocks of vectors.txt: a name and a value a line. */
 function readVectors(): Map<string, string>[] {
@@ -25,7 +25,7 @@ for (const vector of vectors) {
   };
   const secret = (name: string) => new SecretBytes(decodeHex(get(name)));
 
-  Deno.test(`golden: openssl derives the same key, ${get("vector")}`, () => {
+  Deno.test(`golden: openssl derives the same key and loan masks, ${get("vector")}`, () => {
     const sender = bootKeyPair(secret("sender-private"));
     const receiver = bootKeyPair(secret("receiver-private"));
     assert.equal(encodeHex(sender.publicKey), get("sender-public"));
@@ -47,6 +47,11 @@ for (const vector of vectors) {
     assert.equal(contextDigest(context), get("context"));
     const key = deriveSaKey(secret("secret"), agreed, context);
     assert.equal(encodeHex(key.reveal()), get("key"));
+    const loanSecret = new SecretBytes(deriveLoanSecret(decodeHex(get("loan-seed")), context.salt));
+    assert.equal(encodeHex(loanSecret.reveal()), get("loan-secret"));
+    const maskOf = (keys) => encodeHex(maskSecret(new Uint8Array(32), keys, context));
+    assert.equal(maskOf({ agreed, loanSecret }), get("hybrid-mask"));
+    assert.equal(maskOf({ agreed, loanSecret: null }), get("classical-mask"));
   });
 }
 

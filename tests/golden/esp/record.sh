@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Derives keys of SAs a second time, with openssl and coreutils alone, as vectors.txt beside this.
+# Derives keys of SAs and masks of loans a second time, with openssl and coreutils alone, as vectors.txt beside this.
 # Usage: tests/golden/esp/record.sh
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -13,6 +13,10 @@ id() { echo -n "$1======" | tr a-z A-Z | base32 -d | hex; }
 # An X25519 key as PKCS #8 and SubjectPublicKeyInfo (RFC 8410).
 private() { unhex "302e020100300506032b656e04220420$1" >"$work/$2.key"; }
 public() { openssl pkey -inform der -in "$work/$1.key" -pubout -outform der | tail -c 32 | hex; }
+# hkdf KEY SALT INFO prints 32 bytes.
+hkdf() {
+  openssl kdf -keylen 32 -kdfopt digest:SHA2-256 -kdfopt hexkey:"$1" -kdfopt hexsalt:"$2" -kdfopt hexinfo:"$3" -binary HKDF | hex
+}
 
 # vector NAME SECRET CLUSTER INCARNATION NETWORK EPOCH SENDER RECEIVER SENDER-PRIVATE RECEIVER-PRIVATE [LABEL]
 vector() {
@@ -20,12 +24,13 @@ vector() {
   private "$9" sender
   private "${10}" receiver
   openssl pkey -inform der -in "$work/receiver.key" -pubout -outform der >"$work/receiver.pub"
-  local agreed salt info
+  local agreed salt info loan
   agreed=$(openssl pkeyutl -derive -keyform der -inkey "$work/sender.key" -peerform der \
     -peerkey "$work/receiver.pub" | hex)
   salt=$(id "$cluster")$(id "$incarnation")$(id "$network")
   info=$(echo -n "${11:-agent/esp/1}" | hex)$(printf %016x "$epoch")$(id "$sender")$(id "$receiver")
   info+=$(public sender)$(public receiver)
+  loan=$(hkdf "$seed" "$salt" "$(echo -n agent/loan-secret/1 | hex)")
   cat <<END
 vector $name
 secret $secret
@@ -45,6 +50,10 @@ info $info
 context $({ unhex "$salt"; unhex "$info"; } | openssl dgst -sha256 -binary | base64 | tr +/ -_ | tr -d =)
 key $(openssl kdf -keylen 36 -kdfopt digest:SHA2-256 -kdfopt hexkey:"$secret$agreed" \
     -kdfopt hexsalt:"$salt" -kdfopt hexinfo:"$info" -binary HKDF | hex)
+loan-seed $seed
+loan-secret $loan
+classical-mask $(hkdf "$agreed" "$salt" "$(echo -n agent/loan/1 | hex)$info")
+hybrid-mask $(hkdf "$loan$agreed" "$salt" "$(echo -n agent/loan/2 | hex)$info")
 
 END
 }
@@ -55,6 +64,7 @@ three=5dab087e624a8a4b79e17f8b83800ee66f3bb1292618b6fd1c2f8b27ff88e0eb
 zeros=0000000000000000000000000000000000000000000000000000000000000000
 ones=ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff
 mixed=00112233445566778899aabbccddeeff0f1e2d3c4b5a69788796a5b4c3d2e1f0
+seed=f0e1d2c3b4a5968778695a4b3c2d1e0f000102030405060708090a0b0c0d0e0f
 cluster=mfrggzdfmztwq2lknnwg23tpoa incarnation=ovqxezlxnbsxezjamnqw4zdpoe network=77777777777777777777777774
 a=aaaaaaaaaaaaaaaaaaaaaaaaai b=aaaaaaaaaaaaaaaaaaaaaaaaae c=pmzwey3ejbxw2zlqn5ugs43ume
 

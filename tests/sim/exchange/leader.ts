@@ -15,6 +15,8 @@ export interface Member {
   report: EncryptionStatus | null;
   /** Absent: `attached`. */
   state?: "left";
+  /** True while it runs release 0.8.0, and so gets no loan secrets. */
+  isOld?: boolean;
 }
 
 /** The managers of a cluster with one encrypted network. */
@@ -23,6 +25,10 @@ export class Leader {
   incarnation: Id = "i".repeat(25) + "a";
   /** Newest first. */
   epochs: { epoch: number; secret: string; supersededMs: number | null }[] = [];
+  loanSecrets = {
+    seedId: "s".repeat(25) + "a",
+    secrets: [{ id: NETWORK, secret: "L".repeat(42) + "A" }],
+  };
   readonly #random: Random;
   #revision = 0;
 
@@ -75,7 +81,7 @@ export class Leader {
     if (own === undefined) return null;
     const all = [...this.members.values()].sort((one, other) => one.nodeId < other.nodeId ? -1 : 1);
     const epochs = this.epochs.map(({ epoch, secret }) => ({ epoch, secret }));
-    const holders = all.map(({ report: _, ...member }) => ({
+    const holders = all.map(({ report: _, isOld: __, ...member }) => ({
       ...member,
       state: member.state ?? "attached" as const,
     }));
@@ -109,6 +115,7 @@ export class Leader {
       }],
       ...{ ingress: [], ingressHosts: [], retained: [], goneUpTo: 0, digest: "" },
       installed: [{ networkId: NETWORK, members }],
+      ...(!own.isOld && { loanSecrets: this.loanSecrets }),
     };
   }
 }

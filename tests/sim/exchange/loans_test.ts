@@ -1,57 +1,21 @@
 /** Single scenes of a till that has missed epochs, and borrows the newest one from its back office. */
 import assert from "node:assert/strict";
 import { decodeUtf8, encodeBase64url, present } from "../../../src/base/mod.ts";
-import {
-  decodeMessage,
-  encodeMessage,
-  type KeyMessage,
-} from "../../../src/host/offline/keys/message.ts";
+import { decodeMessage, encodeMessage } from "../../../src/host/offline/keys/message.ts";
 import { isStatement } from "../../../src/host/offline/keys/statements.ts";
 import { Journal } from "../../../src/lib/esp/mod.ts";
 import type { Host, Memory } from "./host.ts";
 import { NETWORK } from "./leader.ts";
-import { type Datagram, Site } from "./site.ts";
-
-interface Scene {
-  readonly site: Site;
-  readonly till: Host;
-  readonly office: Host;
-  /** It has missed the same epochs as the till. */
-  readonly scale: Host;
-}
-
-/** Only the office has followed the rotations. No host has a leader, and none has booted yet. */
-function afterWeekend(rotations: number, before: (scene: Scene) => void = () => {}): Scene {
-  const site = new Site(1, 3);
-  const [till, office, scale] = site.hosts as [Host, Host, Host];
-  const scene = { site, till, office, scale };
-  site.cut(till, scale);
-  before(scene);
-  for (let left = rotations; left > 0; left--) {
-    site.leader.rotate();
-    site.retire({ isTimeUp: true });
-    site.run(200);
-  }
-  site.cut(office);
-  return scene;
-}
-
-const messageOf = ({ bytes }: Datagram): KeyMessage =>
-  present(decodeMessage(bytes), "a message").message;
-const loansIn = ({ recording }: Site): readonly Datagram[] =>
-  recording.filter((one) => messageOf(one).lends !== undefined);
-const epochTo = (from: Host, to: Host): number | undefined =>
-  from.memory.sending.get(to.nodeId)?.epoch;
-
-/** From now on, the messages of a host are changed before it signs them. */
-function rewrite(site: Site, host: Host, change: (message: KeyMessage) => KeyMessage): void {
-  const send = site.send.bind(site);
-  site.send = (bytes, from, to) => {
-    if (from !== host.vtepAddress) return send(bytes, from, to);
-    const message = change(messageOf({ bytes, from, to }));
-    send(encodeMessage(message, present(host.projection, "a projection"), host.signer), from, to);
-  };
-}
+import { Site } from "./site.ts";
+import {
+  afterWeekend,
+  epochTo,
+  lendsOf,
+  loansIn,
+  messageOf,
+  rewrite,
+  type Scene,
+} from "./weekend.ts";
 
 function snapshotOf({ memory }: Host): Memory {
   const journal = new Journal();
@@ -100,7 +64,7 @@ Deno.test("loans: no datagram shows a secret, and none is lent to a host that ha
   const secret = present(site.leader.epochs[0], "an epoch").secret;
   assert(!site.recording.some(({ bytes }) => decodeUtf8(bytes).includes(secret)));
   assert.deepEqual(new Set(loansIn(site).map(({ from }) => from)), new Set([office.vtepAddress]));
-  const sealed = new Set(loansIn(site).map((one) => messageOf(one).lends?.[NETWORK]?.secret));
+  const sealed = new Set(loansIn(site).map((one) => lendsOf(one)?.[NETWORK]?.secret));
   assert.equal(sealed.size, 2, "one for each borrower");
 });
 
@@ -169,6 +133,7 @@ Deno.test("loans: a peer lends once for two keys, however many epochs it offers"
   rewrite(site, office, (message) => ({
     ...message,
     receives: {},
+    hybridLends: undefined,
     lends: { [NETWORK]: { epoch: ++epoch, secret: "A".repeat(43) } },
   }));
   site.reboot(till);
@@ -183,7 +148,7 @@ Deno.test("loans: a till that was set back borrows no epoch that it has used", (
   for (const moment of ["before the peer's key", "before the loan"]) {
     const { site, till, office } = afterWeekend(2);
     site.reboot(till);
-    site.isBlocked = (one) => moment !== "before the loan" || messageOf(one).lends !== undefined;
+    site.isBlocked = (one) => moment !== "before the loan" || lendsOf(one) !== undefined;
     site.run(4_000);
     const snapshot = snapshotOf(till);
     site.isBlocked = () => false;
@@ -240,6 +205,8 @@ Deno.test("loans: a message with a malformed loan is none", () => {
     { lends: { [NETWORK]: { epoch: 2 ** 53, secret } } },
     { lends: { [NETWORK]: { epoch: 2, secret: "AAAA" } } },
     { lends: { shop: { epoch: 2, secret } } },
+    { hybridLends: { [NETWORK]: { epoch: 2, secret: "AAAA" } } },
+    { seedId: 1 },
     { newest: { [NETWORK]: "1" } },
   ];
   for (const fault of faults) {

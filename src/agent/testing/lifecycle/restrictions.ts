@@ -551,6 +551,7 @@ export const EXEMPTIONS: Readonly<Record<string, readonly CommandKind[]>> = {
       "transit.close",
       "transit.rotate",
       "transit.retire",
+      "loans.seed",
     ],
   "A restore or a recovery cancels all rollouts": [
     "rollout.start",

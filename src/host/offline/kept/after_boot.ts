@@ -21,7 +21,7 @@ const keylessHosts = new WeakMap<SiteHost, SiteHost>();
  * do that. Drains and verdicts stay. A peer that boots or falls silent leaves the result as it is, and so costs no write. Pure.
  */
 export function afterBoot(projection: Projection): Projection {
-  const { node, networks, transit, sites } = projection;
+  const { node, networks, transit, sites, loanSecrets } = projection;
   const { absent: all = [], ...rest } = projection;
   const absent = all.flatMap((one) =>
     absenceOf(one.id, { ...readinessRecordOf(one), isSilent: false }) ?? []
@@ -44,6 +44,12 @@ export function afterBoot(projection: Projection): Projection {
       encryption: network.encryption && kept(network.id, network.encryption),
     })),
     ...(transit && { transit: { ...transit, encryption: kept(transit.id, transit.encryption) } }),
+    ...(loanSecrets && {
+      loanSecrets: {
+        ...loanSecrets,
+        secrets: loanSecrets.secrets.filter(({ id }) => exchanged.has(id)),
+      },
+    }),
     ...(sites &&
       {
         sites: {

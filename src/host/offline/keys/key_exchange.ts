@@ -13,6 +13,7 @@
  *
  * 1. A message counts only if it echoes the present challenge. So it was signed after that was drawn.
  * 2. The challenge is drawn anew whenever this host learns of a different key of the peer, from the peer or from the leader.
+ *    It is also drawn anew when a borrower names different loan secrets.
  * 3. A key from the leader does not replace what the peer has said: it may be one that the peer had in between. The peer is asked.
  *
  * Further rules:
@@ -43,7 +44,14 @@ import type { NodeSigner } from "../../../lib/ca/mod.ts";
 import { type BootKeyPair, isWeakKey } from "../../../lib/esp/mod.ts";
 import type { EncryptionStatus, Projection } from "../../../model/mod.ts";
 import { BOOT_KEY_PACE, receivedFrom } from "../../../protocol/mod.ts";
-import { type LoanParties, loansTo, newestEpochs, withLoans } from "./loans.ts";
+import {
+  awaitsRequest,
+  type LoanParties,
+  loansTo,
+  newestEpochs,
+  withLoans,
+  withNamedSecrets,
+} from "./loans.ts";
 import { decodeMessage, encodeMessage, type EpochsByNetwork, type KeyMessage } from "./message.ts";
 import {
   encryptionIn,
@@ -125,7 +133,7 @@ export interface ClosedPair {
 /** What a process remembers of its talk with one peer. */
 interface Talk {
   challenge: Id;
-  /** The peer's keys that were known when the challenge was drawn. */
+  /** The peer's keys and the name of its loan secrets, as they were known when the challenge was drawn. */
   drawnFor: string;
   /** The peer's challenge in its last fresh message. */
   echo: Id | null;
@@ -225,7 +233,9 @@ export class KeyExchange {
     if (!this.#senders.isSignedBy(peer, unverified, projection, origin)) return;
     const { challenge, echo } = this.#talkWith(peer);
     if (message.echo !== challenge) {
-      if (message.asks) this.#send(peer, message.nonce, { asks: this.#lacks(peer) });
+      if (message.asks) {
+        this.#send(peer, message.nonce, { asks: this.#lacks(peer), stale: message });
+      }
       return;
     }
     const isNewKey = message.bootKey !== this.#keyOf(peer);
@@ -370,7 +380,8 @@ export class KeyExchange {
   }
 
   #talkWith(peer: ExchangePeer): Talk {
-    const drawnFor = `${peer.projectedKey} ${this.#keyOf(peer)}`;
+    const seedId = this.#statements.get(peer.nodeId)?.seedId ?? null;
+    const drawnFor = `${peer.projectedKey} ${this.#keyOf(peer)} ${seedId}`;
     const known = this.#talks.get(peer.nodeId);
     if (known?.drawnFor === drawnFor) return known;
     const talk: Talk = {
@@ -405,7 +416,8 @@ export class KeyExchange {
     const said = withMessage(before, message, peer, ownKey);
     const sameKeys = withMessage(before, { ...message, receives: {} }, peer, ownKey);
     const parties = this.#isPaired(peer, sameKeys) ? null : this.#loanParties(peer);
-    const statement = parties === null ? said : withLoans(said, message, parties);
+    const loaned = parties === null ? said : withLoans(said, message, parties);
+    const statement = withNamedSecrets(loaned, message);
     const next = new Map(this.#statements).set(peer.nodeId, statement);
     if (this.#isOutdated(peer, statement)) next.delete(peer.nodeId);
     if (!isSameJson(before ?? null, next.get(peer.nodeId) ?? null)) {
@@ -459,7 +471,9 @@ export class KeyExchange {
 
   /** A peer that waits for these need not ask again. */
   #hasNewSas(peer: ExchangePeer, { sent, echo }: Talk): boolean {
-    if (sent === null || echo === null || !this.#statements.has(peer.nodeId)) return false;
+    const statement = this.#statements.get(peer.nodeId);
+    if (sent === null || echo === null || statement === undefined) return false;
+    if (awaitsRequest(statement)) return false;
     return !isSameJson(sent.message.receives, this.#receivesFrom(peer));
   }
 
@@ -480,22 +494,28 @@ export class KeyExchange {
     }));
   }
 
-  #send(peer: ExchangePeer, echo: Id | null, { asks }: Pick<KeyMessage, "asks">): void {
+  /** `stale` is the message that this one answers, if that was not fresh. */
+  #send(
+    peer: ExchangePeer,
+    echo: Id | null,
+    { asks, stale }: { readonly asks: boolean; readonly stale?: KeyMessage },
+  ): void {
     const { projection, ownKey } = this.#situation;
     const talk = this.#talkWith(peer);
     const statement = this.#statements.get(peer.nodeId);
-    const receives = this.#receivesFrom(peer);
+    const isWaiting = awaitsRequest(statement, stale);
+    const receives = isWaiting ? {} : this.#receivesFrom(peer);
     const isPaired = this.#isPaired(peer, statement);
     const parties = statement?.behind && statement.ownKey === ownKey && this.#loanParties(peer);
-    const lends = parties && loansTo(statement, parties);
+    const seedId = projection.loanSecrets?.seedId;
     const message: KeyMessage = {
       from: projection.node.id,
       to: peer.nodeId,
       bootKey: ownKey,
       peerKey: this.#keyOf(peer),
       receives,
-      ...(!isPaired && { newest: newestEpochs(peer, receives) }),
-      ...(lends && { lends }),
+      ...(!isPaired && { newest: newestEpochs(peer, receives), ...(seedId && { seedId }) }),
+      ...(parties && !isWaiting && loansTo(statement, parties)),
       isPaired,
       nonce: talk.challenge,
       echo,

@@ -9,8 +9,19 @@
  *
  * Both hosts agree to a loan only when two boot keys meet: before either has heard of an SA of the other under them. A machine
  * that was set back to a snapshot would otherwise borrow an epoch again, and install keys that it has used.
+ *
+ * The borrower's request names its loan secrets. If the lender has the same ones, the loan is hybrid: its mask depends on them,
+ * and so resists a quantum computer. Otherwise the mask depends on X25519 alone, so that an older host still reconnects.
+ * Nobody on the wire can force that weaker form. A request is signed and must be fresh, and the lender draws a new challenge
+ * when the name changes, which makes all earlier requests stale.
  */
-import { decodeBase64url, encodeBase64url, type Id } from "../../../base/mod.ts";
+import {
+  decodeBase64url,
+  encodeBase64url,
+  findOrdered,
+  type Id,
+  SecretBytes,
+} from "../../../base/mod.ts";
 import {
   agreeKey,
   type BootKeyPair,
@@ -41,21 +52,27 @@ export function newestEpochs({ shared }: ExchangePeer, receives: EpochsByNetwork
   );
 }
 
+/** The fields of a message that offer loans. */
+type Offer = Pick<KeyMessage, "lends" | "hybridLends" | "seedId">;
+
 /** The statement with the loans that a fresh message asks for and brings. The two keys have just met. The first loan stays. */
 export function withLoans(
   statement: Statement,
-  { newest, receives, lends = {}, peerKey }: KeyMessage,
+  { newest, receives, lends = {}, hybridLends, seedId, peerKey }: KeyMessage,
   parties: LoanParties,
 ): Statement {
+  const isHybrid = hybridLends !== undefined && hasSecrets(parties.projection, seedId);
+  const loans = isHybrid ? hybridLends : lends;
   const behind: Record<Id, number> = {};
   const offered: Record<Id, SecretByNetwork[Id]> = {};
   for (const { id, epochs: [own = 0] } of parties.peer.shared) {
     const theirs = newest && Math.max(newest[id] ?? 0, ...receives[id] ?? []);
     if (theirs && theirs < own) behind[id] = theirs;
-    const loan = peerKey === statement.ownKey ? lends[id] : undefined;
+    const loan = peerKey === statement.ownKey ? loans[id] : undefined;
     if (loan !== undefined && loan.epoch > own) offered[id] = loan;
   }
-  const borrowed = statement.borrowed ?? masked(offered, "from-peer", statement, parties);
+  const borrowed = statement.borrowed ??
+    masked(offered, { way: "from-peer", isHybrid }, statement, parties);
   return {
     ...statement,
     ...(Object.keys(behind).length > 0 && { behind }),
@@ -63,8 +80,30 @@ export function withLoans(
   };
 }
 
-/** {@linkcode KeyMessage.lends}: an offer stands until the peer says that it has a newer epoch. */
-export function loansTo(statement: Statement, parties: LoanParties): SecretByNetwork | undefined {
+/** The statement with the loan secrets that a fresh message names, if the peer is due a loan. */
+export function withNamedSecrets(statement: Statement, { newest, seedId }: KeyMessage): Statement {
+  const { behind, ...rest } = statement;
+  if (behind === undefined) return statement;
+  if (newest !== undefined) return { ...statement, seedId: seedId ?? null };
+  // This message is no request: the peer accepts no further loan under these two keys.
+  return awaitsRequest(statement) ? rest : statement;
+}
+
+/**
+ * Whether this host needs a fresh request to know which form of loan the peer wants. Until then it offers none. It also keeps
+ * quiet about its SAs, because a peer that has heard of them accepts no loan.
+ *
+ * That happens after an upgrade, because the older program has ignored the name in the request. It also happens if a stale request
+ * has a different name than the last fresh one, for instance because the peer has fallen back to 0.8.0.
+ */
+export function awaitsRequest(statement: Statement | undefined, stale?: KeyMessage): boolean {
+  if (statement?.behind === undefined) return false;
+  if (stale?.newest === undefined) return statement.seedId === undefined;
+  return statement.seedId !== (stale.seedId ?? null);
+}
+
+/** The loans for a peer. An offer stands until the peer says that it has a newer epoch. */
+export function loansTo(statement: Statement, parties: LoanParties): Offer {
   const due: Record<Id, SecretByNetwork[Id]> = {};
   for (const { id } of parties.peer.shared) {
     const theirs = statement.behind?.[id];
@@ -81,26 +120,40 @@ export function loansTo(statement: Statement, parties: LoanParties): SecretByNet
     );
     due[id] = { ...newest, ...(cipher !== "aes-gcm" && { cipher }) };
   }
-  return masked(due, "to-peer", statement, parties);
+  const { seedId } = statement;
+  const isHybrid = hasSecrets(parties.projection, seedId);
+  const loans = masked(due, { way: "to-peer", isHybrid }, statement, parties);
+  if (loans === undefined) return {};
+  return isHybrid ? { seedId, hybridLends: loans } : { lends: loans };
 }
 
-/** Seals secrets, or opens them. Undefined: there are none. */
+/** Whether this host has the loan secrets that a peer has named. */
+function hasSecrets({ loanSecrets }: Projection, seedId: Id | null | undefined): seedId is Id {
+  return loanSecrets !== undefined && loanSecrets.seedId === seedId;
+}
+
+/** Masks or unmasks secrets, and returns undefined if there are none. A hybrid loan leaves out a network without a loan secret. */
 function masked(
   secrets: SecretByNetwork,
-  way: "to-peer" | "from-peer",
+  { way, isHybrid }: { readonly way: "to-peer" | "from-peer"; readonly isHybrid: boolean },
   { bootKey }: Statement,
-  { projection: { clusterId, incarnation, node }, own, peer }: LoanParties,
+  { projection: { clusterId, incarnation, node, loanSecrets }, own, peer }: LoanParties,
 ): SecretByNetwork | undefined {
   if (Object.keys(secrets).length === 0) return undefined;
   const here = { id: node.id, bootPublicKey: own.publicKey };
   const there = { id: peer.nodeId, bootPublicKey: decodeBase64url(bootKey) };
   const [sender, receiver] = way === "to-peer" ? [here, there] : [there, here];
   const agreed = agreeKey(own, there.bootPublicKey);
-  return Object.fromEntries(
-    Object.entries(secrets).map(([networkId, { epoch, secret, cipher }]) => {
-      const context = keyContext({ clusterId, incarnation, networkId, epoch, sender, receiver });
-      const bytes = maskSecret(decodeBase64url(secret), agreed, context);
-      return [networkId, { epoch, secret: encodeBase64url(bytes), ...(cipher && { cipher }) }];
-    }),
-  );
+  const result: Record<Id, SecretByNetwork[Id]> = {};
+  for (const [networkId, { epoch, secret, cipher }] of Object.entries(secrets)) {
+    const lasting = findOrdered(loanSecrets?.secrets ?? [], ({ id }) => id, networkId);
+    if (isHybrid && lasting === null) continue;
+    const loanSecret = isHybrid && lasting
+      ? new SecretBytes(decodeBase64url(lasting.secret))
+      : null;
+    const context = keyContext({ clusterId, incarnation, networkId, epoch, sender, receiver });
+    const bytes = maskSecret(decodeBase64url(secret), { agreed, loanSecret }, context);
+    result[networkId] = { epoch, secret: encodeBase64url(bytes), ...(cipher && { cipher }) };
+  }
+  return result;
 }

@@ -37,8 +37,15 @@ export interface KeyMessage extends Divisible {
   readonly asks: boolean;
   /** Present while the sender would borrow epochs: its newest one of each network of which `receives` has none. */
   readonly newest?: EpochByNetwork;
-  /** The epochs that the sender lends. Their secrets are sealed to the two keys. */
+  /** Names the sender's loan secrets, if it has any. It accompanies `newest` and `hybridLends`. */
+  readonly seedId?: Id;
+  /** The epochs that the sender lends, masked with the two boot keys alone. */
   readonly lends?: SecretByNetwork;
+  /**
+   * The epochs that the sender lends, masked with the two boot keys and the loan secrets. They have their own field because a
+   * borrower may have just fallen back to 0.8.0, which would unmask them to wrong secrets.
+   */
+  readonly hybridLends?: SecretByNetwork;
 }
 
 /** The datagram of a message. */
@@ -90,10 +97,10 @@ function is32Bytes(value: unknown): value is string {
 function isMessage(value: unknown): value is KeyMessage {
   if (!isObject(value)) return false;
   const { from, to, bootKey, peerKey, receives, isPaired, nonce, echo, asks } = value;
-  const { newest = {}, lends = {} } = value;
-  return [from, to, nonce, echo === null ? nonce : echo].every((id) =>
+  const { newest = {}, lends = {}, hybridLends = {}, seedId = nonce } = value;
+  return [from, to, nonce, seedId, echo === null ? nonce : echo].every((id) =>
     typeof id === "string" && isId(id)
   ) && isBootKey(bootKey) && (peerKey === null || isBootKey(peerKey)) &&
     isEpochsByNetwork(receives) && typeof isPaired === "boolean" && typeof asks === "boolean" &&
-    isEpochByNetwork(newest) && isSecretByNetwork(lends);
+    isEpochByNetwork(newest) && isSecretByNetwork(lends) && isSecretByNetwork(hybridLends);
 }

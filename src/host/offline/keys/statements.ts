@@ -38,6 +38,11 @@ export interface Statement {
   readonly receives: EpochsByNetwork;
   /** The peer's newest epochs when these two keys met, where this host had newer ones. Absent: none. */
   readonly behind?: EpochByNetwork;
+  /**
+   * The loan secrets that the peer named in its last request for a loan; null if it named none. It accompanies `behind`, except
+   * in a statement that a program before 0.9.0 has stored.
+   */
+  readonly seedId?: Id | null;
   /** What the peer has lent for these two keys. Absent: nothing. */
   readonly borrowed?: SecretByNetwork;
 }
@@ -57,6 +62,7 @@ export function isStatement(value: unknown): value is Statement {
     (value.projectedKey === null || typeof value.projectedKey === "string") &&
     isEpochsByNetwork(value.receives) &&
     (value.behind === undefined || isEpochByNetwork(value.behind)) &&
+    (value.seedId === undefined || value.seedId === null || typeof value.seedId === "string") &&
     (value.borrowed === undefined || isSecretByNetwork(value.borrowed));
 }
 

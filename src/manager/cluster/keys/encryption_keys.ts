@@ -21,6 +21,7 @@ import { BootKeyPublisher } from "./boot_key_publisher.ts";
 import { EpochReports } from "./epoch_reports.ts";
 import { FreedNumbers } from "./freed_numbers.ts";
 import { KeyRotation } from "./key_rotation.ts";
+import { LoanSeeder } from "./loan_seeder.ts";
 import { ProjectionRefresher } from "./projection_refresher.ts";
 import { Reencryption } from "./reencryption.ts";
 import { TransitKeeper } from "./transit_keeper.ts";
@@ -36,6 +37,7 @@ export class EncryptionKeys {
   readonly #refresher: ProjectionRefresher;
   readonly #transit: TransitKeeper;
   readonly #reencryption: Reencryption;
+  readonly #loanSeeder: LoanSeeder;
 
   /** `refresh` makes new projections for these nodes; it resolves when that is done. */
   constructor(
@@ -55,10 +57,9 @@ export class EncryptionKeys {
     this.#rotation = new KeyRotation(log, this.#epochs, this.#freed, ports);
     this.#rotation.begin();
     this.#transit = new TransitKeeper(log, () => this.#rotation.newSecret(), ports);
-    this.#reencryption = new Reencryption(log, {
-      ...ports,
-      newSecret: () => this.#rotation.newSecret(),
-    });
+    const withSecrets = { ...ports, newSecret: () => this.#rotation.newSecret() };
+    this.#reencryption = new Reencryption(log, withSecrets);
+    this.#loanSeeder = new LoanSeeder(log, withSecrets);
   }
 
   /** Resolves when the transit keys are open, if they are needed and nothing fails. */
@@ -127,6 +128,7 @@ export class EncryptionKeys {
     if (isDue) this.#rotation.checkSoon();
     else this.#rotation.begin();
     void this.#transit.look();
+    this.#loanSeeder.check();
   }
 
   /** Makes a network. Its first secret is drawn here and never shown. */
@@ -190,5 +192,6 @@ export class EncryptionKeys {
     this.#rotation.close();
     this.#refresher.close();
     this.#transit.close();
+    this.#loanSeeder.close();
   }
 }

@@ -9,6 +9,12 @@ const INDEXES = 65535;
 /** A slot or an index that is in use. */
 export type UsedNumber = Pick<WaitingNumber, "kind" | "number">;
 
+/** The random value from which all loan secrets are derived, with its public id. See `loan_seed.ts`. */
+export interface LoanSeed {
+  readonly id: Id;
+  readonly secret: string;
+}
+
 /**
  * Data of encrypted networks that is kept apart from the objects that people see: secrets, which no outcome
  * and no answer may contain, and the numbers in SPIs.
@@ -16,6 +22,9 @@ export type UsedNumber = Pick<WaitingNumber, "kind" | "number">;
 export class KeyTables {
   readonly slots: RoundRobin = new RoundRobin(0, SLOTS - 1, SLOTS);
   readonly indexes: RoundRobin = new RoundRobin(1, INDEXES, INDEXES);
+  /** The loan secrets that have been derived so far, by network. This is a cache, and is not replicated. */
+  readonly loanSecrets: Map<Id, string> = new Map();
+  #loanSeed: LoanSeed | null = null;
   readonly #secrets = new Map<Id, ReadonlyMap<number, string>>();
   /** Slots and indexes that are no longer in use, but may still be in SAs. */
   readonly #waiting = new Map<string, WaitingNumber>();
@@ -39,6 +48,17 @@ export class KeyTables {
 
   forgetSecrets(networkId: Id): void {
     this.#secrets.delete(networkId);
+    this.loanSecrets.delete(networkId);
+  }
+
+  /** Null until the leader has created it. */
+  get loanSeed(): LoanSeed | null {
+    return this.#loanSeed;
+  }
+
+  setLoanSeed(seed: LoanSeed | null): void {
+    this.#loanSeed = seed;
+    this.loanSecrets.clear();
   }
 
   /** Networks of which a node is a holder, or was one and may have SAs. */

@@ -2,6 +2,7 @@ import { type Id, makePiece, namePieces, type Piece, present } from "../../../ba
 import type { Endpoint, Projection } from "../../../model/mod.ts";
 import { Level, siteOf, type Spoke, spokeOf } from "../../../protocol/mod.ts";
 import { type ClusterState, internalsOf } from "../cluster_state.ts";
+import { projectLoanSecrets } from "../keys/loan_seed.ts";
 import { projectListings } from "../listings/listings.ts";
 import { enforces, networksWithSourceOn } from "../restrictions.ts";
 import { keepsPlaces } from "../networks/kept_places.ts";
@@ -59,9 +60,11 @@ export function project(
   const far = basic.filter(({ isFar, isRouted }) => isFar && !isRouted);
   const routed = basic.filter(({ isRouted }) => isRouted);
   const retained = projectRetained(tables, nodeId).map((network) => makePiece([network]));
-  const installed = [...networks, transit].flatMap((one) => one?.keyed ?? [])
-    .sort((one, other) => one.networkId < other.networkId ? -1 : 1)
+  const keyed = [...networks, transit].flatMap((one) => one?.keyed ?? [])
+    .sort((one, other) => one.networkId < other.networkId ? -1 : 1);
+  const installed = keyed
     .flatMap((known) => source.installed(known.networkId, node.isSpoke ? known : undefined) ?? []);
+  const loanSecrets = projectLoanSecrets(tables, node, keyed.map(({ networkId }) => networkId));
   const tunnels = projectTunnels(tables, node, ids);
   const listings = projectListings(tables, node, ids);
   const ingress = projectIngress(tables, node, serving);
@@ -106,6 +109,7 @@ export function project(
     ingressHosts: namePieces(ingress.hosts),
     ...(sites !== null && { sites: sites.value }),
     ...(transit !== null && { transits: namePieces([transit]) }),
+    ...(loanSecrets !== null && { loanSecrets: loanSecrets.value }),
     retained: namePieces(retained),
     installed: namePieces(installed),
     ...(absent.length > 0 && { absent: namePieces(absent) }),
@@ -118,6 +122,7 @@ export function project(
     ingress.ports,
     ...ingress.ports6,
     ...ingress.hosts,
+    ...loanSecrets?.pieces ?? [],
     ...retained,
     ...installed,
   ];

@@ -115,6 +115,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     ...(events.gaps.length > 0 && { eventGaps: events.gaps }),
     secrets: secretsOf(tables),
     ...(tables.transit !== null && { transit: saveTransit(tables, tables.transit) }),
+    ...(tables.keys.loanSeed !== null && { loanSeed: tables.keys.loanSeed }),
     waiting: [...tables.keys.waiting],
     nodeIndexes: tables.keys.indexes.save(),
     slots: tables.keys.slots.save(),
@@ -305,6 +306,7 @@ function restoreHead(tables: Tables, from: Head): void {
   if (from.rollout !== undefined) tables.rollouts.restoreNewest(from.rollout);
   tables.setCluster(from.cluster);
   if (from.transit !== undefined) restoreTransit(tables, from.transit);
+  tables.keys.setLoanSeed(from.loanSeed ?? null);
   restoreNumbers(tables, from);
   tables.vnis.restore(from.vnis, tables.networks.values().map(({ vni }) => vni));
 }

@@ -50,7 +50,7 @@ import {
   site,
   time,
 } from "../validate.ts";
-import { bootKey, keys, savedTransit } from "./snapshot_keys.ts";
+import { bootKey, keys, loanSeed, savedTransit } from "./snapshot_keys.ts";
 
 const ANY = Number.MAX_SAFE_INTEGER;
 
@@ -212,4 +212,4 @@ export const head = object({
   nodeIndexes: roundRobin(1, 65535),
   slots: roundRobin(0, SLOTS - 1),
   vnis: roundRobin(4096, 2 ** 24 - 1),
-}, { transit: savedTransit, rollout: savedRollout });
+}, { transit: savedTransit, loanSeed, rollout: savedRollout });

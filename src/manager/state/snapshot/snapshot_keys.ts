@@ -2,6 +2,7 @@ import { assert, type Id } from "../../../base/mod.ts";
 import { SLOTS } from "../../../lib/esp/mod.ts";
 import type { BootKey, NetworkKeys, Transit, WaitingNumber } from "../../../model/mod.ts";
 import { array, type Check, integer, nullable, object, oneOf, text } from "../check.ts";
+import type { LoanSeed } from "../keys/key_tables.ts";
 import type { RoundRobinState } from "../networks/round_robin.ts";
 import { rotationIntervalMs } from "../settings.ts";
 import type { Tables } from "../tables.ts";
@@ -47,6 +48,8 @@ export const keys: Check<NetworkKeys> = object({
 export const networkSecrets: Check<NetworkSecrets> = object({ networkId: id, epochs: secrets }, {});
 
 export const savedTransit: Check<SavedTransit> = object({ id, keys, secrets }, {});
+
+export const loanSeed: Check<LoanSeed> = object({ id, secret: key32 }, {});
 
 export const waitingNumber: Check<WaitingNumber> = object({
   kind: oneOf("slot", "index"),

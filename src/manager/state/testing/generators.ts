@@ -246,6 +246,8 @@ export const GENERATORS = {
   "network.rotate": ({ state }) => [`rotate e ${epochOf(state, "e") + 1}`],
   "network.retire": ({ state }) => [["network.rotate"], `retire e ${epochOf(state, "e")}`],
 
+  "loans.seed": ({ pick }) => [{ id: idOf(pick("seed1", "seed2")), secret: hashOf("seed") }],
+
   "transit.open": ({ host, site }) => [`place ${host} site=${site}`, "transit open transit"],
   "transit.close": (
     { host },
