@@ -4,6 +4,7 @@ import { siteOf } from "../protocol/mod.ts";
 import { deviceNotes, deviceSummary } from "./device_notices.ts";
 import type { CheckupNote, HealthSubject, Notice, Observation } from "./notice.ts";
 import { noticesOf } from "./notices.ts";
+import { oldHostNotes } from "./quantum_notes.ts";
 
 /** The state of one subject. */
 export interface CheckupLine {
@@ -82,7 +83,7 @@ const SUMMARIES: readonly [HealthSubject, (observation: Observation) => string |
 /** A line for each subject, always in the same order. Spokes and devices have one only where they exist, and access only with a notice. */
 export function checkupOf(observation: Observation): readonly CheckupLine[] {
   const all = noticesOf(observation);
-  const allNotes = [...deviceNotes(observation)];
+  const allNotes = [...oldHostNotes(observation), ...deviceNotes(observation)];
   // A wrong address hides the host's other notices, so their absence proves nothing.
   const seen = observation.host?.addressFault === undefined
     ? observation
