@@ -5,6 +5,7 @@ const root = new URL("../../", import.meta.url);
 const read = (path: string) => Deno.readTextFileSync(new URL(path, root));
 const documents = ["README.md", "CONTRIBUTING.md", "CHANGELOG.md", "tests/README.md"].concat(
   "tests/automatic-actions.md",
+  "tests/security-claims.md",
   "tests/kernels/README.md",
   "tests/walk/README.md",
   filesIn("docs/"),
@@ -13,7 +14,7 @@ const documents = ["README.md", "CONTRIBUTING.md", "CHANGELOG.md", "tests/README
 /** A file of tests, and the quoted name of one of them. */
 const NAMED_TEST = /`((?:src|tests)\/\S+\.ts)`[^"`]{0,40}"([^"]+)"/g;
 /** These pages describe the source, in which a projection is one input of the desired state. */
-const ABOUT_PROJECTIONS = /^docs\/develop\//;
+const ABOUT_PROJECTIONS = /^(docs\/develop\/|tests\/security-claims)/;
 /** Maximum length of the pages that are not generated, as `wc -w` counts. */
 const MAX_WORDS = 85_000;
 
