@@ -115,9 +115,11 @@ Deno.test("hybrid loans: the disk has new loan secrets at once", () => {
 Deno.test("hybrid loans: replaying requests from before an upgrade does not force the old form", () => {
   const scene = afterWeekend(2);
   const { site, till, office } = scene;
-  const upgrade = fallBack(site, till);
   site.isBlocked = (one) => one.to === till.vtepAddress && lendsOf(one) !== undefined;
   site.reboot(till);
+  site.run(4_000);
+  site.recording.length = 0;
+  const upgrade = fallBack(site, till);
   site.run(8_000);
   const requests = site.recording.filter((one) =>
     one.from === till.vtepAddress && one.to === office.vtepAddress
