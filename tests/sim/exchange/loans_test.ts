@@ -218,3 +218,18 @@ Deno.test("loans: a message with a malformed loan is none", () => {
     assert.equal(decodeMessage(bytes), null, JSON.stringify(fault));
   }
 });
+
+Deno.test("loans: a lender that has booted names no SA before it has heard the borrower's request", () => {
+  const { site, till, office } = afterWeekend(2);
+  site.run(4_000);
+  // The office's answers are lost until it has SAs, so the till would learn of its key and its SAs at once.
+  site.isBlocked = (one) => {
+    const { echo, receives } = messageOf(one);
+    return one.from === office.vtepAddress && echo !== null && receives[NETWORK] === undefined;
+  };
+  site.reboot(office);
+  site.run(8_000);
+  site.isBlocked = () => false;
+  site.run(8_000);
+  assert(site.talk(till, office));
+});

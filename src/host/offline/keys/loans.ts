@@ -90,14 +90,15 @@ export function withNamedSecrets(statement: Statement, { newest, seedId }: KeyMe
 }
 
 /**
- * Whether this host needs a fresh request to know which form of loan the peer wants. Until then it offers none. It also keeps
- * quiet about its SAs, because a peer that has heard of them accepts no loan.
+ * Whether this host needs a fresh request to know if the peer wants a loan, and in which form. Until then it offers none. It also
+ * keeps quiet about its SAs, because a peer that has heard of them accepts no loan. The request is missing in these cases:
  *
- * That happens after an upgrade, because the older program has ignored the name in the request. It also happens if a stale request
- * has a different name than the last fresh one, for instance because the peer has fallen back to 0.8.0.
+ * - The peer has only spoken of an earlier key of this host.
+ * - This host was upgraded, and its older program has ignored the name in the request.
+ * - A stale request has a different name than the last fresh one, for instance because the peer has fallen back to 0.8.0.
  */
 export function awaitsRequest(statement: Statement | undefined, stale?: KeyMessage): boolean {
-  if (statement?.behind === undefined) return false;
+  if (statement?.behind === undefined) return statement?.isOneSided === true;
   if (stale?.newest === undefined) return statement.seedId === undefined;
   return statement.seedId !== (stale.seedId ?? null);
 }

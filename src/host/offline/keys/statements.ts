@@ -36,6 +36,8 @@ export interface Statement {
   readonly ownKey: string;
   /** All epochs that the peer has said to receive under these two keys. They only grow, so a late message undoes nothing. */
   readonly receives: EpochsByNetwork;
+  /** True until the peer has sent a message for `ownKey`. Before that, it is not known whether the peer needs a loan. */
+  readonly isOneSided?: boolean;
   /** The peer's newest epochs when these two keys met, where this host had newer ones. Absent: none. */
   readonly behind?: EpochByNetwork;
   /**
@@ -77,7 +79,15 @@ export function withMessage(
   const known = same?.receives ?? {};
   const added = peerKey === ownKey ? said : {};
   const receives = shared.map(({ id }) => [id, union(known[id], added[id])] as const);
-  return { ...same, bootKey, projectedKey, ownKey, receives: Object.fromEntries(receives) };
+  const { isOneSided = same === undefined, ...kept } = same ?? {};
+  return {
+    ...kept,
+    ...(isOneSided && peerKey !== ownKey && { isOneSided }),
+    bootKey,
+    projectedKey,
+    ownKey,
+    receives: Object.fromEntries(receives),
+  };
 }
 
 /** Whether the leader has named a third key since the statement. Only the peer knows which of the two is the newer. */
