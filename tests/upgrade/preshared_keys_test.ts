@@ -148,6 +148,18 @@ const steps = {
     await hasKeys(gate, undefined, keyIn(file));
   },
 
+  async "a fallback to 0.8.0 cuts off only the device with a key, until the host is upgraded again"(
+    scene,
+  ) {
+    const { old, cluster, manager, gate, file } = scene;
+    await cluster.install(gate, old);
+    await hasKeys(gate, undefined);
+    await assertRefused(scene, withoutKey(file));
+    await prints(manager, "doctor", /✗ devices bob cannot connect to pos/);
+    await cluster.install(gate, AGENT);
+    await assertConnects(scene, file);
+  },
+
   async "an offline boot restores the key, and one into 0.8.0 does not admit the device without it"(
     scene,
   ) {
