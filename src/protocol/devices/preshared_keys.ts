@@ -1,9 +1,11 @@
 /** What managers, hosts and clients share about the pre-shared keys of devices. */
 import type { PresharedKeySupport, ProjectedDevice } from "../../model/mod.ts";
 
-/** The part of a network's device access that decides about pre-shared keys. A leader before 0.9.0 names no support. */
-interface Access {
+/** The part of a network's device access that decides about pre-shared keys. */
+export interface PresharedKeyAccess {
+  /** The device host, or null if that node was removed. */
   readonly hostname: string | null;
+  /** Absent from the response of a leader before 0.9.0. */
   readonly presharedKeySupport?: PresharedKeySupport | undefined;
 }
 
@@ -13,14 +15,16 @@ export function deviceExpiryOf({ preshared, expiresAtMs }: ProjectedDevice): num
 }
 
 /** What must be upgraded before a new file can have a pre-shared key, or null if nothing must. */
-export function presharedKeyObstacle({ hostname, presharedKeySupport }: Access): string | null {
+export function presharedKeyObstacle(
+  { hostname, presharedKeySupport }: PresharedKeyAccess,
+): string | null {
   if (presharedKeySupport === "available") return null;
   return presharedKeySupport === "host-outdated" ? `the device host ${hostname}` : "all managers";
 }
 
 /** Whether a device has a pre-shared key that its host is too old for. Such a host does not admit it. */
 export function isCutOffByOldHost(
-  { presharedKeySupport }: Access,
+  { presharedKeySupport }: PresharedKeyAccess,
   { hasPresharedKey }: { readonly hasPresharedKey?: boolean | undefined },
 ): boolean {
   return hasPresharedKey === true && presharedKeySupport === "host-outdated";
