@@ -67,7 +67,7 @@ Deno.test("a recorded loan falls to a broken X25519 with 0.8.0, and no longer do
       await setLine(cloud, "down");
       await alone(back);
       const wire = await Capture.start({ host: lab.underlay, device: "any" });
-      await cluster.restart(front, program);
+      cluster.boot(front, program);
       await alone(front);
       await reaches(await addNamed(front, "till", "vault"), "stock");
       await wire.sees(/ESP/);

@@ -82,6 +82,11 @@ export class MixedCluster {
   /** Restarts a host's agent with this program. Does not wait for a leader. */
   async restart(host: ClusterHost, program: string): Promise<void> {
     await host.killAgent("TERM");
+    this.boot(host, program);
+  }
+
+  /** Starts a stopped agent with this program. Does not wait for a leader. */
+  boot(host: ClusterHost, program: string): void {
     this.#programs.set(host, program);
     this.#start(host);
   }

@@ -65,7 +65,7 @@ export async function unmask(loan, { clusterId, incarnation }, label, material) 
     "digest:SHA2-256",
     `hexkey:${material}`,
     `hexsalt:${hexOf(...[clusterId, incarnation, loan.networkId].map(decodeBase32))}`,
-    `hexinfo:${hexOf(label, epoch, ...parties)}`,
+    `hexinfo:${hexOf(label, "agent/esp/1", epoch, ...parties)}`,
   ].flatMap((option) => ["-kdfopt", option]);
   const printed = await opensslOk("/", "kdf", "-keylen", "32", ...options, "HKDF");
   const mask = Buffer.from(printed.trim().replaceAll(":", ""), "hex");
