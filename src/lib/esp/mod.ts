@@ -90,7 +90,7 @@ export {
   type Party,
   SA_KEY_BYTES,
 } from "./key_schedule.ts";
-export { deriveLoanSecret, maskSecret } from "./loan_mask.ts";
+export { deriveLoanSecret, type MaskKeys, maskSecret } from "./loan_mask.ts";
 export {
   decodeSpi,
   encodeSpi,

@@ -2,14 +2,13 @@ import assert from "node:assert/strict";
 import { eventually, HandClock } from "../../../base/testing/clock.ts";
 import { keepingLogger } from "../../../base/testing/logger.ts";
 import { Level } from "../../../protocol/mod.ts";
-import { internalsOf } from "../../state/cluster_state.ts";
-import { hashOf } from "../../state/testing/conversation.ts";
-import { after } from "../../state/testing/projection.ts";
+import { hashOf, StateConversation } from "../../state/testing/conversation.ts";
+import { sayAll } from "../../state/testing/sites.ts";
 import { LoanSeeder } from "./loan_seeder.ts";
 
 function leaderAt(level, ...lines) {
-  const talk = after(...lines);
-  internalsOf(talk.state).tables.level = level;
+  const talk = new StateConversation();
+  sayAll(talk, `init host1 level=${level}`, ...lines);
   const [clock, logged, written] = [new HandClock(), [], []];
   const log = {
     state: talk.state,
