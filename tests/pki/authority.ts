@@ -5,6 +5,7 @@
  * @module
  */
 import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
 import type { AuthorityView } from "../../src/protocol/schema/mod.ts";
 import { type ClusterHost, STATE_DIR } from "../lab/cluster/cluster.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
@@ -14,6 +15,12 @@ export const ROOTS = `${STATE_DIR}/tls/roots.pem`;
 
 export function readFile(host: ClusterHost, path: string): string {
   return Deno.readTextFileSync(host.lab.path(path));
+}
+
+/** When the host's certificate expires. */
+export function notAfterMs(host: ClusterHost): number {
+  const pem = readFile(host, IDENTITY);
+  return Date.parse(new X509Certificate(pem.slice(pem.indexOf("-----BEGIN CERT"))).validTo);
 }
 
 export function authorityOf(manager: ClusterHost): Promise<AuthorityView> {

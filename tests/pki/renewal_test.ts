@@ -1,17 +1,11 @@
 // needs: root vxlan
 import assert from "node:assert/strict";
-import { X509Certificate } from "node:crypto";
-import { type ClusterHost, withCluster } from "../lab/cluster/cluster.ts";
+import { withCluster } from "../lab/cluster/cluster.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
-import { assertProfile, IDENTITY, readFile, statusWith } from "./authority.ts";
+import { assertProfile, IDENTITY, notAfterMs, readFile, statusWith } from "./authority.ts";
 import { SteadyRequests } from "./steady_requests.ts";
 
 const VALIDITY_MS = 30_000;
-
-function notAfterMs(host: ClusterHost): number {
-  const pem = readFile(host, IDENTITY);
-  return Date.parse(new X509Certificate(pem.slice(pem.indexOf("-----BEGIN CERT"))).validTo);
-}
 
 Deno.test(
   "a renewal on demand ends the old keys, and certificates of 30 s are renewed under load",

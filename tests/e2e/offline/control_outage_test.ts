@@ -4,7 +4,6 @@
  * leader considers both workers silent and their certificates have expired. No automatic action may stop their traffic.
  */
 import assert from "node:assert/strict";
-import { X509Certificate } from "node:crypto";
 import { agentCommand, Cluster, withHosts } from "../../lab/cluster/cluster.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 import {
@@ -17,7 +16,7 @@ import {
   underLoad,
 } from "../../lab/services/replicas.ts";
 import { serveEcho, Stream } from "../../lab/traffic/stream.ts";
-import { IDENTITY, readFile } from "../../pki/authority.ts";
+import { notAfterMs } from "../../pki/authority.ts";
 
 const CLOSED_PORT = `table inet outage { chain in { type filter hook input priority 0;
   iifname eth0 tcp dport 7443 drop; }; }`;
@@ -27,11 +26,6 @@ const SERVICE_MANAGER = `import os, socket, subprocess, sys
 listener = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM); listener.bind("/run/notify")
 subprocess.Popen(sys.argv[1:], env={**os.environ, "NOTIFY_SOCKET": "/run/notify"})
 while True: print(listener.recv(4096).decode(), file=open("/run/notified", "a"), flush=True)`;
-
-function expiryMs(host) {
-  const pem = readFile(host, IDENTITY);
-  return Date.parse(new X509Certificate(pem.slice(pem.indexOf("-----BEGIN CERT"))).validTo);
-}
 
 Deno.test("an outage of the control plane alone stops no traffic", () =>
   withHosts(4, async (_lab, [manager, one, two, outside]) => {
@@ -68,7 +62,7 @@ Deno.test("an outage of the control plane alone stops no traffic", () =>
       for (const { name } of replicas) await hasState(manager, name, "silent");
       await waitFor(
         "the workers' certificates to expire",
-        () => workers.every((host) => expiryMs(host) < Date.now()),
+        () => workers.every((host) => notAfterMs(host) < Date.now()),
       );
       await assertAllWorks();
 

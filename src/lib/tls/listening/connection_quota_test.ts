@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import { connect, createServer } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
+import { HandClock } from "../../../base/testing/clock.ts";
 import type { Listener } from "../mod.ts";
 import { clock, eventually, GET, listen, RawClient, TestCluster } from "../testing/cluster.ts";
+import { ConnectionQuota } from "./connection_quota.ts";
 
 const cluster = await TestCluster.create();
 const manager = await cluster.card("manager");
@@ -142,4 +144,36 @@ Deno.test("new roots end all connections of the old one, and verify only some of
   listener.setTrust((await TestCluster.create()).trust);
   await eventually(() => clients.every(({ socket }) => socket.destroyed));
   await listener.close();
+});
+
+Deno.test("a source loses its priority after 16 handshakes that prove nothing, and a member's source does not", async () => {
+  const quota = new ConnectionQuota({
+    limits: { ...PATIENT, waiting: 999, handshakes: 999, strangers: 999, handshakeBurst: 999 },
+    clock: new HandClock(),
+    isMemberAddress: () => false,
+    isManagerAddress: () => false,
+    memberCount: () => 0,
+  });
+  const [FLOOD, MEMBER] = ["192.0.2.66", "192.0.2.2"];
+  const started = [];
+  const arrive = (remoteAddress, remotePort) => {
+    const fields = { remoteAddress, remotePort, readableLength: 1 };
+    const socket = Object.assign(new EventEmitter(), fields);
+    quota.accept(socket, () => {
+      started.push(remoteAddress);
+      if (remoteAddress === MEMBER) quota.noteMember(socket);
+    });
+    socket.emit("readable");
+  };
+  for (const source of [FLOOD, MEMBER]) for (let port = 1; port <= 16; port++) arrive(source, port);
+  await eventually(() => started.length === 32);
+  // The first eight use up this turn of the event loop. Of the rest, the newest would go first.
+  for (let port = 17; port <= 24; port++) arrive(FLOOD, port);
+  arrive(MEMBER, 17);
+  for (let port = 25; port <= 64; port++) arrive(FLOOD, port);
+  await eventually(() => started.length === 81);
+  assert(
+    started.lastIndexOf(MEMBER) <= 40,
+    "the member overtakes every waiting handshake of the flood",
+  );
 });
