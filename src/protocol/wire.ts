@@ -67,6 +67,8 @@ export const Header = {
    * and packed reports, and keeps the managers of an earlier frame. An older leader ignores it, and sends everything.
    */
   pieces: "agent-pieces",
+  /** In the request for a stream, since 0.9.0: the node's format level. After a downgrade, the stored one is too high until the node reports. */
+  level: "agent-level",
 } as const;
 
 /**

@@ -1,6 +1,12 @@
 import { concatBytes, type Frame, isObject, PieceReader } from "../../base/mod.ts";
 import type { ManagerRecord, Projection, ProjectionHeader } from "../../model/mod.ts";
-import { formatPiecesHeader, Header, isManagerList, readProjection } from "../../protocol/mod.ts";
+import {
+  formatPiecesHeader,
+  Header,
+  isManagerList,
+  OWN_LEVEL,
+  readProjection,
+} from "../../protocol/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
 
 /** A projection that was received over a stream. */
@@ -35,7 +41,10 @@ export class ProjectionAssembly {
 
   /** For the request that opens the stream: they tell the leader what it need not send. */
   requestHeaders(): Record<string, string> {
-    return { [Header.pieces]: formatPiecesHeader(this.#reader.names()) };
+    return {
+      [Header.pieces]: formatPiecesHeader(this.#reader.names()),
+      [Header.level]: `${OWN_LEVEL}`,
+    };
   }
 
   /**

@@ -188,11 +188,13 @@ export interface LeaderControl {
    * newer stream of that node replaces it, or when this manager no longer leads.
    *
    * @param pieces the names of the pieces that the node has; null or absent: it is of a release that names none
+   * @param level the format level that the node's program has named; 0 or absent if it has named none
    */
   openStream(
     nodeId: Id,
     signal: AbortSignal,
     pieces?: string | null,
+    level?: number,
   ): Promise<ReadableStream<Uint8Array>>;
 }
 

@@ -58,6 +58,7 @@ const openStream = clusterRoute({
       nodeOf(context.principal).id,
       request.signal,
       parsePiecesHeader(request.headers.get(Header.pieces)),
+      Number(request.headers.get(Header.level)) || 0,
     );
     return new Response(stream, {
       headers: { "content-type": STREAM_TYPE, "cache-control": "no-store" },

@@ -4,6 +4,8 @@ import { keepingLogger } from "../../../base/testing/logger.ts";
 import { Level } from "../../../protocol/mod.ts";
 import { hashOf, StateConversation } from "../../state/testing/conversation.ts";
 import { sayAll } from "../../state/testing/sites.ts";
+import { factsOf, TestPlane } from "../testing/plane.ts";
+import { TestReader } from "../testing/reader.ts";
 import { LoanSeeder } from "./loan_seeder.ts";
 
 function leaderAt(level, ...lines) {
@@ -53,4 +55,19 @@ Deno.test("a new leader writes a missing seed, and retries a failed write after 
   clock.pass(5_000);
   await eventually(() => !talk.state.needsLoanSeed);
   assert(!JSON.stringify(logged).includes(hashOf("seed")));
+});
+
+Deno.test("a host that has just been downgraded gets no loan secrets, although its stored level allows them", async () => {
+  const facts = { encryption: "ok", featureLevel: Level.applications };
+  await using cluster = await TestPlane.found({ facts: factsOf("first", facts) });
+  const member = await cluster.member("host1", "worker", facts, { site: "home" });
+  await eventually(() =>
+    cluster.plane.state.transit !== null && !cluster.plane.state.needsLoanSeed
+  );
+  const projectionOf = async (earlier) =>
+    (await TestReader.open(cluster, member.id, earlier)).projection();
+  assert.equal((await projectionOf()).loanSecrets.secrets.length, 1);
+  const { transit, loanSecrets } = await projectionOf("older");
+  assert(transit);
+  assert.equal(loanSecrets, undefined);
 });

@@ -49,6 +49,8 @@ export class NodeStream {
   readonly #options: NodeStreamsOptions;
   /** Whether the node has named its pieces: then it reads the shorter formats. */
   readonly #readsEdits: boolean;
+  /** The format level that the program on this stream has named, or 0. */
+  readonly #level: number;
   /** Until the first projection is sent. */
   #pieces: string;
   readonly #about: () => AboutManagers;
@@ -78,8 +80,9 @@ export class NodeStream {
   constructor(
     nodeId: Id,
     options: NodeStreamsOptions,
-    { pieces, about, onSent, onClose }: {
+    { pieces, level, about, onSent, onClose }: {
       readonly pieces: string | null;
+      readonly level: number;
       /** Returns the same object until it changes. */
       readonly about: () => AboutManagers;
       readonly onSent: (projection: PiecedProjection) => void;
@@ -89,6 +92,7 @@ export class NodeStream {
     this.#nodeId = nodeId;
     this.#options = options;
     this.#readsEdits = pieces !== null;
+    this.#level = level;
     this.#pieces = pieces ?? "";
     this.#about = about;
     this.#onSent = onSent;
@@ -158,7 +162,7 @@ export class NodeStream {
     const state = this.#options.state();
     const { installed, serving, absent } = this.#options;
     const reports = installed(this.#readsEdits ? "packed" : "listed");
-    const projection = project(state, this.#nodeId, reports, serving(), absent);
+    const projection = project(state, this.#nodeId, reports, serving(), absent, this.#level);
     if (projection === null) return this.close();
     this.#options.onMade?.(this.#nodeId, projection.digest);
     const about = this.#about();

@@ -89,10 +89,17 @@ export class NodeStreams {
    * one is closed, so that a renewed certificate leaves no gap.
    *
    * @param pieces the names of the pieces that the node has; null: it is of a release that names none
+   * @param level the format level that its program has named, or 0
    */
-  open(nodeId: Id, signal: AbortSignal, pieces: string | null = null): ReadableStream<Bytes> {
+  open(
+    nodeId: Id,
+    signal: AbortSignal,
+    pieces: string | null = null,
+    level: number = 0,
+  ): ReadableStream<Bytes> {
     const stream: NodeStream = new NodeStream(nodeId, this.#options, {
       pieces,
+      level,
       about: () => this.#aboutManagers(),
       onSent: (projection) => this.#noteSend(nodeId, stream, projection),
       onClose: () => this.#forget(nodeId, stream),

@@ -9,7 +9,7 @@ import {
   PieceReader,
 } from "../../../base/mod.ts";
 import type { Projection } from "../../../model/mod.ts";
-import { readProjection, StreamFrame } from "../../../protocol/mod.ts";
+import { OWN_LEVEL, readProjection, StreamFrame } from "../../../protocol/mod.ts";
 import type { PiecedProjection } from "../../state/mod.ts";
 import type { TestPlane } from "./plane.ts";
 
@@ -52,7 +52,12 @@ export class TestReader {
     const pieces = earlier instanceof TestReader ? earlier.#pieces.fork() : new PieceReader();
     const names = earlier === "older" ? null : pieces.names();
     return new TestReader(
-      await cluster.plane.leader().openStream(id, client.signal, names),
+      await cluster.plane.leader().openStream(
+        id,
+        client.signal,
+        names,
+        names === null ? 0 : OWN_LEVEL,
+      ),
       client,
       pieces,
     );

@@ -12,10 +12,8 @@ import {
   namePieces,
 } from "../../../base/mod.ts";
 import { deriveLoanSecret, keySalt } from "../../../lib/esp/mod.ts";
-import type { Node } from "../../../model/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
-import { levelOf } from "../levels.ts";
 import type { Pieced } from "../projection/project_keys.ts";
 import type { Tables } from "../tables.ts";
 
@@ -40,16 +38,17 @@ export const seedLoans: Decide<"loans.seed"> = (tables, { id, secret }) => {
  * An older host gets none. It could not use them, and before 0.6.0 its TLS has no post-quantum key exchange: one recording
  * would then weaken the network's loans even after that host is upgraded.
  *
+ * @param level the format level of the node, also according to the connection that will carry the secrets
  * @param keyedIds the encrypted networks and transit keys that the projection has, in order
  */
 export function projectLoanSecrets(
   tables: Tables,
-  node: Node,
+  level: number,
   keyedIds: readonly Id[],
 ): Pieced | null {
   const { clusterId, incarnation, settings } = tables.requireCluster();
   const seed = tables.keys.loanSeed;
-  const takesPart = levelOf(node.facts) >= Level.applications && settings.workAlone !== "off";
+  const takesPart = level >= Level.applications && settings.workAlone !== "off";
   if (seed === null || !takesPart || keyedIds.length === 0) return null;
   const derive = (networkId: Id): string => {
     const salt = keySalt({ clusterId, incarnation, networkId });

@@ -1,6 +1,6 @@
 import { type Id, makePiece, namePieces, type Piece, present } from "../../../base/mod.ts";
 import type { Endpoint, Projection } from "../../../model/mod.ts";
-import { Level, siteOf, type Spoke, spokeOf } from "../../../protocol/mod.ts";
+import { Level, OWN_LEVEL, siteOf, type Spoke, spokeOf } from "../../../protocol/mod.ts";
 import { type ClusterState, internalsOf } from "../cluster_state.ts";
 import { projectLoanSecrets } from "../keys/loan_seed.ts";
 import { projectListings } from "../listings/listings.ts";
@@ -29,6 +29,7 @@ const NO_ENDPOINTS: ReadonlySet<Id> = new Set();
  *
  * @param serving the endpoints behind ports of every host that are known to serve, by `servingKey`; pass the same object until they change
  * @param absentOn the endpoints of a network that are not ready, as far as the hubs or a spoke know them
+ * @param readerLevel the format level of the program that will read it
  */
 export function project(
   state: ClusterState,
@@ -36,6 +37,7 @@ export function project(
   source: InstalledSource,
   serving: ReadonlySet<Id> = NO_ENDPOINTS,
   absentOn: (networkId: Id, spoke: Spoke) => readonly Piece[] = () => [],
+  readerLevel: number = OWN_LEVEL,
 ): PiecedProjection | null {
   const { tables } = internalsOf(state);
   const node = tables.nodes.get(nodeId);
@@ -64,7 +66,8 @@ export function project(
     .sort((one, other) => one.networkId < other.networkId ? -1 : 1);
   const installed = keyed
     .flatMap((known) => source.installed(known.networkId, node.isSpoke ? known : undefined) ?? []);
-  const loanSecrets = projectLoanSecrets(tables, node, keyed.map(({ networkId }) => networkId));
+  const level = Math.min(readerLevel, node.facts.featureLevel);
+  const loanSecrets = projectLoanSecrets(tables, level, keyed.map(({ networkId }) => networkId));
   const tunnels = projectTunnels(tables, node, ids);
   const listings = projectListings(tables, node, ids);
   const ingress = projectIngress(tables, node, serving);
