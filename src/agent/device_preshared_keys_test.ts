@@ -164,6 +164,9 @@ Deno.test("old managers or an old device host give a warning and a file without 
     assert.equal(key, undefined);
     assert.match(stderr, new RegExp(`no pre-shared key. To get one, upgrade ${who}`));
     await issue(scene, "renew pos alice --new-key --no-preshared-key");
+    const demanded = await scene.run("device add pos bob --preshared-key");
+    assert.equal(demanded.code, 1);
+    assert.match(demanded.stderr, new RegExp(`Cannot issue a pre-shared key[^]*Upgrade ${who}`));
     for (const [path, name] of [[PATH, "bob"], [`${PATH}/renew`, "alice"]]) {
       const { json } = await scene.ask("POST", path, {
         body: { name, publicKey: ONE, presharedKey: SECRET },
@@ -249,5 +252,9 @@ Deno.test("a bad pre-shared key or option is refused without quoting the key, an
     (await scene.run("device add pos bob --preshared-key --no-preshared-key")).stderr,
     /cannot be combined/,
   );
+  const { stderr } = await scene.run(`device add pos bob --preshared-key ${SECRET}`);
+  assert.match(stderr, /takes no value/);
+  assert.doesNotMatch(stderr, /MMMM/);
+  assert.match((await scene.run("device inspect pos alice")).stderr, /needs the PresharedKey line/);
   assert.deepEqual([scene.control.state.revision, scene.written], [revision, {}]);
 });

@@ -40,13 +40,13 @@ export function* deviceNotes({ devices = [] }: Observation): Iterable<CheckupNot
     const remedy = obstacle === null
       ? "Issue"
       : `Upgrade ${obstacle} to 0.9.0 or later, then issue`;
+    const verb = lacking.length === 1 ? "has" : "have";
     yield {
       subject: "devices",
-      title: `The WireGuard file for ${access.networkName} has no pre-shared key on ${
-        namesOf(lacking)
-      }`,
-      text:
-        `A future quantum computer could decrypt recordings of that traffic. ${remedy} and import a new file.`,
+      title: `${namesOf(lacking)} ${verb} no pre-shared key for ${access.networkName}`,
+      text: "A future quantum computer could decrypt recordings of that traffic. " +
+        `${remedy} a new file for each device, and import it there. If a device generates its own ` +
+        "key, use `--public-key KEY --preshared-key` instead of `--new-key`.",
       command: `${renewCommand(access.networkName, lacking)} --new-key --keep-expiry`,
     };
   }

@@ -70,7 +70,7 @@ Deno.test("devices without a pre-shared key get a note, which changes no state a
   const [alice, keyed] = [device("alice"), device("bob", { hasPresharedKey: true })];
   const { state, notices, notes: [note] } = lineOf("available", alice, keyed);
   assert.deepEqual([state, notices], ["ok", []]);
-  assert.match(note.title, /no pre-shared key on alice$/);
+  assert.match(note.title, /^alice has no pre-shared key for pos$/);
   assert.equal(note.command, "agent device renew pos alice --new-key --keep-expiry");
   assert.match(lineOf("host-outdated", alice).notes[0].text, /Upgrade the device host gate/);
   assert.match(lineOf(undefined, alice).notes[0].text, /Upgrade all managers/);

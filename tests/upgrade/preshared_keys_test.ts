@@ -108,7 +108,7 @@ const steps = {
     await prints(
       manager,
       "doctor",
-      /i devices .* no pre-shared key on alice:.* renew pos alice --new-key/,
+      /i devices +alice has no pre-shared key for pos:.* renew pos alice --new-key/,
     );
   },
 

@@ -96,7 +96,14 @@ function resultsOf(command: Command, path: string, args: readonly string[]): Par
   });
   const [unexpected] = words;
   if (unexpected === undefined) return { results: Object.fromEntries(results), doubts };
-  if (!args.slice(0, args.lastIndexOf(unexpected)).at(-1)?.includes("AGT")) {
+  const previous = args.slice(0, args.lastIndexOf(unexpected)).at(-1);
+  // The word may be a secret, so the message does not repeat it.
+  if (previous === "--preshared-key") {
+    throw new SyntaxError(
+      "`--preshared-key` takes no value, because the command generates the key",
+    );
+  }
+  if (!previous?.includes("AGT")) {
     throw new SyntaxError(`Unexpected argument: \`${unexpected}\``);
   }
   throw new SyntaxError(

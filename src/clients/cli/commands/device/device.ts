@@ -156,7 +156,7 @@ const ls = command("ls", {
 const inspect = command("inspect", {
   brief: "Show a device and its file, without its secret keys.",
   description:
-    "Shows the file as it would be issued now. Without NAME, shows the network's tunnel.",
+    "Shows the file as it would be issued now, without its private and pre-shared keys. Without NAME, shows the network's tunnel.",
   examples: ["agent device inspect pos alice", "agent device inspect pos"],
   parameters: { ...client, network, name: optionalArgument(text("NAME"), "Device name.") },
   run: async (ports, { runDir, format, network, name }) => {
@@ -167,6 +167,12 @@ const inspect = command("inspect", {
     } else {
       const device = await agent.device(network, name);
       print(ports, format, device, () => `${formatDevice(device)}\n${device.config}`);
+      if (device.hasPresharedKey) {
+        note(
+          ports,
+          "This file also needs the PresharedKey line of the one that was issued, which cannot be shown again.",
+        );
+      }
     }
     return EXIT_CODES.ok;
   },

@@ -45,6 +45,12 @@ export function choosePresharedKey(
   if (publicKey !== undefined && !presharedKey) return { key: undefined };
   const obstacle = presharedKeyObstacle(access);
   if (obstacle === null) return { key: crypto.getRandomValues(new Uint8Array(32)).toBase64() };
+  if (presharedKey) {
+    throw new CommandError(
+      EXIT_CODES.failed,
+      `Cannot issue a pre-shared key.\nUpgrade ${obstacle} to 0.9.0 or later, or leave out --preshared-key`,
+    );
+  }
   return {
     key: undefined,
     warning:
