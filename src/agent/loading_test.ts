@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
 
 const root = new URL("../../", import.meta.url).href;
 
@@ -113,7 +114,7 @@ Deno.test("a short command parses no IPv6 address while it loads", async () => {
     await import("${root}src/clients/cni/mod.ts");
     console.log("loaded");
     (await import("${root}src/base/mod.ts")).IpAddress.parse("2001:db8::1");`;
-  const args = ["eval", `--config=${new URL("deno.json", root).pathname}`, script];
+  const args = ["eval", `--config=${fileURLToPath(new URL("deno.json", root))}`, script];
   const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args }).output();
   const [output, errors] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes));
   assert.equal(output, "loaded\n", errors);
