@@ -9,13 +9,13 @@ import { withoutProxies } from "../../tests/lab/namespaces.ts";
 import { capture, type Limits } from "./capture.ts";
 import type { Schedulable } from "./scheduler.ts";
 import { hasOwnNetwork, type Supply } from "./supplies.ts";
-import { casesOf, partsOf, readReport, type TestRun } from "./test_plan.ts";
+import { casesOf, nameOf, partsOf, readReport, type TestRun } from "./test_plan.ts";
 import { cacheModules, runtimeTemplate } from "./warm_up.ts";
 
 export interface Job extends Schedulable {
   readonly title: string;
   /** Its name in `times.json`. */
-  readonly group: string;
+  readonly name: string;
   /** What it runs, by the names that `--failed` knows. */
   readonly parts: readonly string[];
   /** Whether it starts the lab's guest. */
@@ -60,7 +60,7 @@ export const staticTitles: readonly string[] = Object.keys(staticChecks);
 export function checkJob(title: string, command: readonly string[]): Job {
   return {
     title,
-    group: title,
+    name: title,
     parts: [title],
     place: "host",
     isBatch: true,
@@ -83,10 +83,10 @@ export interface TestOptions {
 
 /** One `deno test`, in this kernel or in a guest. */
 export function testJob(run: TestRun, options: TestOptions): Job {
-  const { title, group, place } = run;
+  const { title, place } = run;
   return {
     title,
-    group,
+    name: nameOf(run),
     parts: partsOf(run),
     place,
     isBatch: run.suite === "sim",

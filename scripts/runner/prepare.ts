@@ -155,13 +155,13 @@ export async function prepare(choice: Choice, options: PrepareOptions): Promise<
   const targets = stock.length > 0 ? ["--target", "all"] : [];
   const build = checkJob("build", ["scripts/build", "--form", options.form, ...targets]);
   const first = [...choice.first];
-  const rank = ({ parts, group }: Job): number => {
+  const rank = ({ parts, name }: Job): number => {
     const position = first.findIndex((part) => parts.includes(part));
-    return position >= 0 ? position : first.length + (secondsOf(group) <= BRIEF_SECONDS ? 0 : 1);
+    return position >= 0 ? position : first.length + (secondsOf(name) <= BRIEF_SECONDS ? 0 : 1);
   };
   return {
     build: files.some(needsProgram) ? build : undefined,
-    jobs: jobs.sort((a, b) => rank(a) - rank(b) || secondsOf(b.group) - secondsOf(a.group)),
+    jobs: jobs.sort((a, b) => rank(a) - rank(b) || secondsOf(b.name) - secondsOf(a.name)),
     setUpGuest: jobs.some((job) => job.needsGuest) ? setUpGuest : () => Promise.resolve(false),
     unable,
   };

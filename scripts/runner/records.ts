@@ -12,7 +12,7 @@ import type { Request } from "./request.ts";
 import type { Ran } from "./run_jobs.ts";
 import { trackedJobs } from "./stale.ts";
 import { pathsIn } from "./test_files.ts";
-import { groupOf, type TestFile } from "./test_plan.ts";
+import { nameOf, planAllRuns, type TestFile } from "./test_plan.ts";
 import { doublings, hasTime, saveTimes, secondsOf } from "./times.ts";
 
 const DIST = Deno.env.get("AGENT_DIST") ?? "dist";
@@ -80,13 +80,13 @@ export function tolerant<Args extends unknown[]>(
 export function recordTimes(ran: Ran, { savesTimes }: Request, all: readonly TestFile[]): string[] {
   const measured = new Map<string, number>();
   for (const [job, { failed, seconds }] of ran.outcomes) {
-    if (failed > 0 || ran.background.has(job) || (!savesTimes && hasTime(job.group))) continue;
-    measured.set(job.group, (measured.get(job.group) ?? 0) + seconds);
+    if (failed > 0 || ran.background.has(job) || (!savesTimes && hasTime(job.name))) continue;
+    measured.set(job.name, seconds);
   }
   // Otherwise a job that outlasts the budget would be started and stopped in every run.
-  for (const [{ group }, seconds] of ran.stopped) {
-    if (seconds > secondsOf(group)) measured.set(group, seconds);
+  for (const [{ name }, seconds] of ran.stopped) {
+    if (seconds > secondsOf(name)) measured.set(name, seconds);
   }
-  saveTimes(measured, new Set([...all.map(groupOf), ...staticTitles]));
+  saveTimes(measured, new Set([...planAllRuns(all).map(nameOf), ...staticTitles]));
   return doublings(measured);
 }

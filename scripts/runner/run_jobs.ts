@@ -56,7 +56,7 @@ export async function runJobs(
     const canRun = !job.needsGuest || await guest;
     if (signal.aborted) return;
     if (!canRun) return void withoutGuest.push(job);
-    if (budget && job !== build && secondsOf(job.group) > budget.remainingSeconds()) return;
+    if (budget && job !== build && secondsOf(job.name) > budget.remainingSeconds()) return;
     if (backgroundUntil !== undefined) background.add(job);
     const earlier = job === build ? undefined : progress?.outcomeOf(job.title);
     const outcome = earlier ??
@@ -65,7 +65,7 @@ export async function runJobs(
         work,
         signal,
         isOnlyJob: jobs.length === 1,
-        timeoutSeconds: timeoutOf(job.group),
+        timeoutSeconds: timeoutOf(job.name),
         backgroundUntil,
       });
     if (budget?.signal.aborted) stopped.set(job, outcome.seconds);

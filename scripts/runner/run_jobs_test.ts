@@ -9,7 +9,7 @@ const fails = () => Promise.resolve(outcome(1));
 const hangs = ({ signal }) => once(signal, "abort").then(fails);
 
 function job(title, run, place = "host") {
-  return { title, group: title, parts: [title], place, needsGuest: place === "guest", run };
+  return { title, name: title, parts: [title], place, needsGuest: place === "guest", run };
 }
 
 function withRunner(test) {

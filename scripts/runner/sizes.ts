@@ -4,7 +4,7 @@
  * @module
  */
 import { parseNeeds } from "../guests/kernel_probe.ts";
-import { groupOf, needsLab, suiteOf, type TestFile } from "./test_plan.ts";
+import { groupOf, nameOf, needsLab, planAllRuns, suiteOf, type TestFile } from "./test_plan.ts";
 
 /**
  * The first command that runs a file: `deno task test`, `./scripts/test`, `.ci/run`, or `./scripts/test all`.
@@ -62,16 +62,20 @@ export interface Shard {
 export function filesOfShard(
   files: readonly TestFile[],
   { index, count }: Shard,
-  secondsOf: (group: string) => number,
+  secondsOf: (job: string) => number,
 ): TestFile[] {
-  const longestFirst = [...new Set(files.map(groupOf))].sort()
-    .sort((a, b) => secondsOf(b) - secondsOf(a));
+  // A group may have several jobs, such as one for each kernel, and they share their files.
+  const totals = new Map<string, number>();
+  for (const run of planAllRuns(files)) {
+    totals.set(run.group, (totals.get(run.group) ?? 0) + secondsOf(nameOf(run)));
+  }
+  const longestFirst = [...totals].sort().sort(([, a], [, b]) => b - a);
   const loads = new Array<number>(count).fill(0);
   const own = new Set<string>();
-  for (const group of longestFirst) {
+  for (const [group, seconds] of longestFirst) {
     const least = Math.min(...loads);
     const shard = loads.indexOf(least);
-    loads[shard] = least + secondsOf(group);
+    loads[shard] = least + seconds;
     if (shard === index - 1) own.add(group);
   }
   return files.filter((file) => own.has(groupOf(file)));

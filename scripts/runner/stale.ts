@@ -8,7 +8,7 @@ import type { Commit } from "./passes.ts";
 import type { Choice } from "./prepare.ts";
 import { JOBS_PER_CPU } from "./scheduler.ts";
 import { tierOf } from "./sizes.ts";
-import { partsOf, type Place, planKernelRuns, planRuns, suiteOf, variantOf } from "./test_plan.ts";
+import { nameOf, partsOf, type Place, planAllRuns } from "./test_plan.ts";
 import { secondsOf } from "./times.ts";
 
 /** The share of a budget that is planned for. The rest is for setup, the build, and jobs that run late. */
@@ -29,20 +29,15 @@ export function trackedJobs(
   missing: ReadonlySet<Feature> = new Set(),
 ): TrackedJob[] {
   const inCi = new Set(files.filter((file) => tierOf(file) !== "by-name").map(({ path }) => path));
-  const stock = files.filter(({ path }) => suiteOf(path) === "kernels");
-  const runs = [
-    ...planRuns(files.filter((file) => !stock.includes(file)), missing),
-    ...stock.length > 0 ? planKernelRuns(stock, kernel) : [],
-  ];
   return [
     ...checks.map((name): TrackedJob => (
       { name, parts: [name], place: "host", seconds: secondsOf(name), isInCi: true }
     )),
-    ...runs.filter(includes).map((run) => ({
-      name: run.group + variantOf(run),
+    ...planAllRuns(files, missing, kernel).filter(includes).map((run) => ({
+      name: nameOf(run),
       parts: partsOf(run),
       place: run.place,
-      seconds: secondsOf(run.group),
+      seconds: secondsOf(nameOf(run)),
       isInCi: partsOf(run).every((part) => inCi.has(part)),
     })),
   ];

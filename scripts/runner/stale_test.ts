@@ -4,6 +4,7 @@ import { setUpWithin } from "./budget.ts";
 import { variationIn } from "./records.ts";
 import { leftOutOfPlan, planStale, trackedJobs } from "./stale.ts";
 import { allTestFiles } from "./test_files.ts";
+import { hasTime, secondsOf } from "./times.ts";
 
 const job = (name, seconds, more) => ({ name, seconds, place: "host", isInCi: false, ...more });
 
@@ -55,6 +56,14 @@ Deno.test("every test file is tracked, under a name that does not depend on the 
   assert.deepEqual(names(trackedJobs(choice, new Set(features))), names(jobs));
   const paths = jobs.flatMap(({ parts }) => parts.map((part) => part.split(", ")[0]));
   assert.deepEqual(new Set(paths), new Set(choice.files.map(({ path }) => path)));
+});
+
+Deno.test("each kernel is planned with its own time, and not with that of all kernels", () => {
+  const files = allTestFiles().filter(({ path }) => path.startsWith("tests/kernels/"));
+  const jobs = trackedJobs({ files, checks: [], includes: () => true });
+  assert.ok(jobs.length > 1);
+  assert.deepEqual(jobs.filter(({ name }) => !hasTime(name)), []);
+  assert.deepEqual(jobs.map(({ seconds }) => seconds), jobs.map(({ name }) => secondsOf(name)));
 });
 
 Deno.test("a run of a different program, or of a part of a file, is not the usual one", () => {

@@ -109,9 +109,27 @@ export function planKernelRuns(
   }));
 }
 
+/** The runs of any files, whether or not they belong to the suite `kernels`. */
+export function planAllRuns(
+  files: readonly TestFile[],
+  missingHere: ReadonlySet<Feature> = new Set(),
+  kernel?: StockKernel,
+): TestRun[] {
+  const stock = files.filter(({ path }) => suiteOf(path) === "kernels");
+  return [
+    ...planRuns(files.filter((file) => !stock.includes(file)), missingHere),
+    ...stock.length > 0 ? planKernelRuns(stock, kernel) : [],
+  ];
+}
+
 /** The suffix that tells a run on real hosts, or on one of Debian's kernels, from the usual run of its files. */
-export function variantOf({ hostKind, kernel }: TestRun): string {
+function variantOf({ hostKind, kernel }: TestRun): string {
   return kernel !== undefined ? `, ${kernel}` : hostKind === "real" ? ", real hosts" : "";
+}
+
+/** The name under which a run's time and its last pass are recorded. It is the same on every machine. */
+export function nameOf(run: TestRun): string {
+  return run.group + variantOf(run);
 }
 
 /** The paths of a run's files, each with its variant. */

@@ -1,10 +1,10 @@
 /**
- * How long each group of tests takes. The order of jobs, their shards and their timeouts follow from it.
+ * How long each job takes. The order of jobs, their shards and their timeouts follow from it.
  *
  * @module
  */
 const FILE = new URL("times.json", import.meta.url);
-/** How long a group without a recorded time is assumed to take. */
+/** How long a job without a recorded time is assumed to take. */
 const UNKNOWN_SECONDS = 60;
 /** Minimum timeout of a job. A short job takes far longer with empty caches, or if it has to run in the guest. */
 const MIN_TIMEOUT_SECONDS = 600;
@@ -19,32 +19,32 @@ type Times = Readonly<Record<string, number>>;
 
 const saved: Times = JSON.parse(Deno.readTextFileSync(FILE));
 
-export function secondsOf(group: string): number {
-  return saved[group] ?? UNKNOWN_SECONDS;
+export function secondsOf(job: string): number {
+  return saved[job] ?? UNKNOWN_SECONDS;
 }
 
-export function hasTime(group: string): boolean {
-  return Object.hasOwn(saved, group);
+export function hasTime(job: string): boolean {
+  return Object.hasOwn(saved, job);
 }
 
-/** The seconds after which a job of this group counts as hung. */
-export function timeoutOf(group: string, times: Times = saved): number {
-  return Math.min(MAX_TIMEOUT_SECONDS, MIN_TIMEOUT_SECONDS + SLOWDOWN * (times[group] ?? Infinity));
+/** The seconds after which this job counts as hung. */
+export function timeoutOf(job: string, times: Times = saved): number {
+  return Math.min(MAX_TIMEOUT_SECONDS, MIN_TIMEOUT_SECONDS + SLOWDOWN * (times[job] ?? Infinity));
 }
 
-/** One line for each group that took at least twice its recorded time. */
+/** One line for each job that took at least twice its recorded time. */
 export function doublings(measured: ReadonlyMap<string, number>, times: Times = saved): string[] {
-  return [...measured].flatMap(([group, seconds]) => {
-    const before = times[group] ?? Infinity;
+  return [...measured].flatMap(([job, seconds]) => {
+    const before = times[job] ?? Infinity;
     return seconds >= Math.max(2 * before, before + NOISE_SECONDS)
-      ? [`Time has doubled: ${group} took ${Math.ceil(seconds)} s, up from ${before} s.`]
+      ? [`Time has doubled: ${job} took ${Math.ceil(seconds)} s, up from ${before} s.`]
       : [];
   });
 }
 
-/** Replaces the times of the `measured` groups, and forgets the groups that are not `known`. */
+/** Replaces the times of the `measured` jobs, and forgets the jobs that are not `known`. */
 export function saveTimes(measured: ReadonlyMap<string, number>, known: ReadonlySet<string>): void {
   const rows = Object.entries({ ...saved, ...Object.fromEntries(measured) }).sort()
-    .filter(([group]) => known.has(group)).map(([group, seconds]) => [group, Math.ceil(seconds)]);
+    .filter(([job]) => known.has(job)).map(([job, seconds]) => [job, Math.ceil(seconds)]);
   Deno.writeTextFileSync(FILE, `${JSON.stringify(Object.fromEntries(rows), null, 2)}\n`);
 }
