@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { choose } from "./prepare.ts";
 import { parseRequest } from "./request.ts";
-import { leftOutBy } from "./sizes.ts";
+import { filesOfShard, leftOutBy } from "./sizes.ts";
 import { RELEASES } from "./supplies.ts";
 import { allTestFiles, usesOf } from "./test_files.ts";
 import { planRuns } from "./test_plan.ts";
@@ -79,6 +79,14 @@ Deno.test("a size says in two lines what it leaves out", () => {
     "Left out: 3 of 8 files (e2e 2, service 1).",
     "To run them: ./scripts/test SUITE, or ./scripts/test all",
   ]);
+});
+
+Deno.test("a shard counts the times of all jobs that run the same files", () => {
+  const paths = ["tests/kernels/a_test.ts", "tests/e2e/b_test.ts", "tests/e2e/c_test.ts"];
+  const files = paths.map((path) => ({ path, firstLine: "" }));
+  const secondsOf = (job) => job.startsWith("kernels, ") ? 100 : 150;
+  const shards = [1, 2].map((index) => filesOfShard(files, { index, count: 2 }, secondsOf));
+  assert.deepEqual(shards, [files.slice(0, 1), files.slice(1)]);
 });
 
 Deno.test("the shards of this tree have each file once, and the static checks once", () => {
