@@ -20,6 +20,7 @@ export const RELEASES = [
   "9322af8d",
   "75097bd5",
   "34d4bf0b",
+  "d7d01ab6",
 ] as const;
 
 /** Single commands, each with its Debian package. */

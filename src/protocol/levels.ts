@@ -142,7 +142,7 @@ export const Level = {
    */
   tenants: 14,
   /**
-   * Release 0.9.0. Each change of a format until that release belongs to this level.
+   * Release 0.9.0:
    *
    * - A service can have 256 published ports.
    * - An operator can be limited to some networks, and then has its own list of events.
@@ -157,6 +157,10 @@ export const Level = {
    * - A network can share the labels of its containers. Hosts publish their metadata, and readers get the listing.
    */
   applications: 15,
+  /**
+   * Release 0.10.0. Each change of a format until that release belongs to this level.
+   */
+  workloads: 16,
 } as const;
 
 /** The highest level that this program understands. */
