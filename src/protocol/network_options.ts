@@ -102,11 +102,14 @@ export function optionChangesOf(source: WithOptions): NetworkOptionChanges {
   return Object.fromEntries(named.map((name) => [name, source[name]]));
 }
 
+/** Whether this value of an option means that a network does not have it. */
+export function isOptionUnset(name: keyof NetworkOptions, value: unknown): boolean {
+  return (value ?? null) === null || isSameJson(value, NETWORK_OPTIONS[name].absent);
+}
+
 /** The options that the source has. */
 export function optionsOf(source: WithOptions): NetworkOptions {
-  const present = OPTION_NAMES.filter((name) =>
-    (source[name] ?? null) !== null && !isSameJson(source[name], NETWORK_OPTIONS[name].absent)
-  );
+  const present = OPTION_NAMES.filter((name) => !isOptionUnset(name, source[name]));
   return Object.fromEntries(present.map((name) => [name, source[name]]));
 }
 

@@ -79,6 +79,11 @@ export const specReadQuery = shape({
     "If true, also lists the newer options that have their default value, so that writing the " +
     "response back undoes later changes to them. Older clients may reject these fields.",
   ],
+  level: [
+    z.string().regex(/^[0-9]{1,4}$/, "The level must be a whole number").optional(),
+    "The highest format level that the client understands. " +
+    "`full` adds no option of a higher level (default: 15).",
+  ],
 });
 
 export const specQuery = shape({

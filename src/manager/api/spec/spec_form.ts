@@ -32,6 +32,8 @@ import { allowedNodesOf, kubernetesOf, multicastOf, withNodeIds } from "./networ
 interface SpecForm {
   /** Whether it has every option that `PUT` can reset. An omitted field keeps a later value. */
   readonly isFull: boolean;
+  /** The highest format level that the reader understands. */
+  readonly readerLevel: number;
 }
 
 /** The whole specification, in a stable order. It has no id, and nothing else that belongs to this cluster. */
@@ -84,13 +86,13 @@ export function specOf(
 function omittedOptions(
   state: View["state"],
   network: Network,
-  { isFull }: SpecForm,
+  { isFull, readerLevel }: SpecForm,
 ): readonly (keyof NetworkOptions)[] {
   return OPTION_NAMES.filter((name) => {
     const { level } = NETWORK_OPTIONS[name];
     if (network[name] !== undefined || level < Level.spokes) return false;
     // A client refuses the options of later releases, and the oldest with `agent apply` is 0.4.0.
-    if (!isFull || level > state.level) return true;
+    if (!isFull || level > Math.min(state.level, readerLevel)) return true;
     // A subnet cannot be taken away, so an empty list would make the file unusable once the network has grown.
     // And `false` would weaken a border that somebody adds to the file.
     return name === "addedSubnets" || (name === "guardsBridges" && !hasBorder(network));

@@ -25,6 +25,7 @@ import { deadlockWarning, newMemberWarnings } from "../service/member_warnings.t
 import { type ComposeInput, readComposeFile } from "./compose.ts";
 import { formatDifference, formatSummary, type NetworkDifference } from "./difference_text.ts";
 import { compareSites, formatSiteDifference, putSite } from "./site_steps.ts";
+import { SpecWriter } from "./spec_writer.ts";
 import { respell } from "./spellings.ts";
 
 /** Maximum size of a file. */
@@ -249,6 +250,7 @@ async function planPuts(
   };
   // A network that takes any subnet must not take that of a later one.
   const rank = ({ subnet }: NetworkSpec) => subnet === undefined ? 1 : 0;
+  const writer = new SpecWriter(agent);
   const steps: Step[] = [];
   for (
     const [at, spec] of [...networks.entries()].sort(([, one], [, other]) =>
@@ -267,7 +269,7 @@ async function planPuts(
         { cause: error },
       );
     };
-    const { action, changes, kept, warnings = [], tag = 0 } = await agent.putNetworkSpec(spec, {
+    const { action, changes, kept, warnings = [], tag = 0 } = await writer.put(spec, {
       ...options,
       dryRun: true,
     }).catch(withLine);
@@ -293,7 +295,7 @@ async function planPuts(
         warnings: shown,
       },
       run: async () => {
-        const done = await agent.putNetworkSpec(spec, options, { ifRevision: tag }).catch(withLine);
+        const done = await writer.put(spec, options, { ifRevision: tag }).catch(withLine);
         // An automatic subnet can differ from that of the dry run.
         const late = done.warnings?.filter(({ field }) => field === "/subnet").map(placed) ?? [];
         shown.push(...late.filter((warning) => !shown.includes(warning)));
