@@ -48,8 +48,10 @@ class Simulation {
       presence: this.#presence,
       selfId: PERMANENT[0],
       isConnected: () => false,
-      probe: (suspects) =>
-        Promise.resolve(new Map(suspects.map(({ node }) => [node.id, "unanswered"]))),
+      probe: (suspects) => {
+        for (const { sweep } of suspects) sweep.noteMiss({ arePeersLeft: false });
+        return Promise.resolve(new Map(suspects.map(({ node }) => [node.id, "unanswered"])));
+      },
       deferRotations: (work) => this.#batch = work(),
     });
   }

@@ -44,6 +44,65 @@ Deno.test("a host that answers a peer is kept and reported, and a terminated one
   assert.equal(scene.obstacle("a"), undefined);
 });
 
+/** The host `a` shares a network with `p` and five later peers, all of which report. */
+async function crowded() {
+  const scene = await serving(["a"]);
+  const peers = ["q", "r", "s", "t", "db"];
+  for (const name of peers) {
+    await scene.cluster.member(name, "worker", ABLE);
+    await scene.attach(name);
+    await scene.connect(name);
+  }
+  await scene.pass(5, "a", ...peers);
+  return { ...scene, pass: (seconds) => scene.pass(seconds, ...peers) };
+}
+
+Deno.test("a host that answers only its last peer is neither removed nor displaced", async () => {
+  await using scene = await crowded();
+  scene.underlay.connects = (peer) => peer === "db";
+  await scene.pass(60);
+  await assert.rejects(scene.join("a"), { ...WAITS, message: /still answers its peers/ });
+  scene.asked.length = 0;
+  await scene.pass(300);
+  assert.equal(scene.obstacle("a"), "answering");
+  assert.deepEqual(new Set(scene.asked), new Set(["p", "q", "r", "db"]));
+});
+
+Deno.test("a host is kept if its last peer regains contact just before the timeout", async () => {
+  await using scene = await crowded();
+  scene.underlay.connects = () => false;
+  await scene.pass(290);
+  assert.equal(scene.asked.filter((name) => name === "db").length, 1);
+  scene.underlay.connects = (peer) => peer === "db";
+  await scene.pass(60);
+  assert.equal(scene.obstacle("a"), "answering");
+  scene.working.clear();
+  await scene.pass(335);
+  assert(!scene.node("a"));
+});
+
+Deno.test("a sweep covers every network in bounded probes, and a joining host waits for its end", async () => {
+  await using scene = await crowded();
+  const { cluster, node } = scene;
+  const hosts = ["p", "q", "r", "s", "t", "db", "a"];
+  for (let number = 0; number < 60; number++) {
+    const network = await cluster.network(`net${number}`);
+    for (const name of hosts) await cluster.endpoint(network.id, node(name).id);
+  }
+  // Networks are probed from the newest to the oldest.
+  const { id } = cluster.plane.state.networkByName("shop");
+  scene.underlay.connects = (peer, networkId) => peer === "db" && networkId === id;
+  const orders = [];
+  while (scene.obstacle("a") !== "answering") {
+    await assert.rejects(scene.join("a"), WAITS);
+    await scene.pass(5);
+    orders.push(scene.asked.splice(0).length);
+    assert(orders.length < 20, "the sweep ends");
+  }
+  assert.deepEqual(orders.filter((count) => count > 0).length, 3);
+  assert(Math.max(...orders) <= 3 * 8 + 256);
+});
+
 Deno.test("a group of one stays while it answers, and goes a whole timeout after its last reply", async () => {
   await using scene = await serving(["a"]);
   await scene.pass(400);

@@ -36,18 +36,22 @@ export async function group(...names: string[]) {
   const working = new Set<string>();
   /** The name of the host behind each order to probe. */
   const asked: string[] = [];
+  /** Whether a working host's replies reach this peer on this network. Tests replace it. */
+  const underlay = { connects: (_peer: string, _networkId: string) => true };
   const received = new Map<string, string>();
   /** Connects a host, which then probes as the leader orders. */
   const connect = async (name: string) => {
     const [leader, { id }] = [cluster.plane.leader(), node(name)];
     const stream = await TestReader.open(cluster, id);
-    const works = (nodeId) => [...working].some((one) => node(one)?.id === nodeId);
     (async () => {
       for (let frame; (frame = await stream.next());) {
         if (frame.kind === StreamFrame.projection) received.set(name, frame.header.digest);
         if (frame.kind !== StreamFrame.liveness) continue;
         asked.push(name);
-        const { orderId, nodeIds } = frame.header;
+        const { orderId, networkId, nodeIds } = frame.header;
+        const works = (nodeId) =>
+          underlay.connects(name, networkId) &&
+          [...working].some((one) => node(one)?.id === nodeId);
         const answered = nodeIds.filter(works);
         const unanswered = nodeIds.filter((one) => !works(one));
         leader.answered(id, "liveness", { v: 1, orderId, answered, unanswered });
@@ -80,6 +84,7 @@ export async function group(...names: string[]) {
     node,
     join,
     working,
+    underlay,
     asked,
     connect,
     report,
