@@ -43,7 +43,7 @@ interface Entry extends Operation {
 }
 
 /** Paths of the control port that only the program itself calls. The page lists them without their fields. */
-const INTERNAL = /^\/v1\/(self\/|removals\/|(join|reclaim|login)$)/;
+const INTERNAL = /^\/v1\/(self\/|removals\/|network-ids\/|(join|reclaim|login)$)/;
 
 const INTRODUCTION = `# HTTP API reference
 

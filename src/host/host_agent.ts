@@ -14,6 +14,7 @@ import type {
   HostStatus,
   JoinableNetwork,
   ManagerAddress,
+  NetworkExistence,
   WorkloadTarget,
 } from "../model/mod.ts";
 import { DEFAULT_SETTINGS, type Removal } from "../protocol/mod.ts";
@@ -294,6 +295,11 @@ export class HostAgent {
     const networks = await this.#joinable.list(age, signal);
     this.#options.onJoinable?.(networks);
     return networks;
+  }
+
+  /** Asks the leader whether a network exists, even if this host may not join it. @throws {HostError} `unavailable` */
+  networkExistence(networkId: Id, signal: AbortSignal): Promise<NetworkExistence> {
+    return this.#requests.networkExistence(networkId, signal);
   }
 
   /** Calls `listener` when the leader announces a change of those networks. */

@@ -533,6 +533,9 @@ export interface JoinableNetwork extends
   readonly encrypted: boolean;
 }
 
+/** What the cluster knows of a network ID. After a restore, a network that was created after the backup is `unknown`. */
+export type NetworkExistence = "present" | "deleted" | "unknown";
+
 /** A lowered MTU that some host may not know yet. Hosts send the new size, and still accept the former one. */
 export interface MtuReduction {
   /** The largest `mtuBytes` that a host may still use; null: the automatic one. */

@@ -159,6 +159,8 @@ export const Level = {
   applications: 15,
   /**
    * Release 0.10.0. Each change of a format until that release belongs to this level.
+   *
+   * - The state remembers the IDs of deleted networks, and a host can ask about one.
    */
   workloads: 16,
 } as const;

@@ -15,6 +15,7 @@ import type {
   ClosingPrefix,
   EndpointNames,
   JoinableNetwork,
+  NetworkExistence,
   PublishRequest,
 } from "../../model/mod.ts";
 import { Header } from "../../protocol/mod.ts";
@@ -222,6 +223,17 @@ export class LeaderRequests {
       if (typeof next !== "string") return networks;
       after = `&after=${next}`;
     }
+  }
+
+  /** Whether a network exists. A leader before 0.10.0 does not have the route, which counts as `unknown`. */
+  async networkExistence(networkId: Id, signal: AbortSignal): Promise<NetworkExistence> {
+    const answer = await this.#send({
+      method: "GET",
+      path: `/v1/network-ids/${networkId}`,
+      signal,
+    });
+    const { existence } = answer.status === 404 ? { existence: "unknown" } : resultOf(answer);
+    return existence === "present" || existence === "deleted" ? existence : "unknown";
   }
 
   /** What the host would close with an interface on this network. A leader of an earlier release names nothing. */

@@ -12,6 +12,7 @@ import type {
   KeyHolder,
   Moment,
   Network,
+  NetworkExistence,
   NetworkKeys,
   NetworkRoute,
   NetworkService,
@@ -274,6 +275,12 @@ export class ClusterState {
   /** The routes of which a node is a router. */
   routesOfNode(nodeId: Id): readonly NetworkRoute[] {
     return this.#tables.routes.ofNode(nodeId);
+  }
+
+  /** Whether a network with this ID exists, or was deleted as far as the cluster remembers. */
+  networkExistence(networkId: Id): NetworkExistence {
+    if (this.#tables.networks.has(networkId)) return "present";
+    return this.#tables.deletedNetworks.has(networkId) ? "deleted" : "unknown";
   }
 
   /** Whether the leader has removed this node without an operator, as far as the cluster remembers. */

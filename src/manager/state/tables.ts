@@ -35,6 +35,7 @@ import { EventList } from "./events/event_list.ts";
 import { changedHolders } from "./keys/holders.ts";
 import { KeyTables } from "./keys/key_tables.ts";
 import { ListingTable } from "./listings/listing_table.ts";
+import { RecentIds } from "./recent_ids.ts";
 import { type Restriction, RESTRICTIONS } from "./restrictions.ts";
 import { AbandonedAddresses } from "./nodes/abandoned_addresses.ts";
 import { EvictedNodes } from "./nodes/evicted_nodes.ts";
@@ -135,6 +136,8 @@ interface NodeIndex {
 
 /** Maximum number of freed VNIs to hold back. This only limits memory: there are 16 million VNIs. */
 const REMEMBERED_VNIS = 4096;
+/** Maximum number of deleted networks that the cluster remembers. */
+const REMEMBERED_NETWORKS = 10_000;
 
 /** Numbers of an IPv4 address in canonical text. */
 export function ipv4Number(text: string): number {
@@ -178,6 +181,8 @@ export class Tables {
   readonly revoked: RevokedPlaces = new RevokedPlaces((one) => this.#freeAddress(one));
   readonly abandoned: AbandonedAddresses = new AbandonedAddresses((one) => this.#freeAddress(one));
   readonly evicted: EvictedNodes = new EvictedNodes();
+  /** Tells a deleted network from one that a restore has lost. Hosts take only the former off their containers. */
+  readonly deletedNetworks: RecentIds = new RecentIds(REMEMBERED_NETWORKS);
   readonly keys: KeyTables = new KeyTables();
   readonly vnis: RoundRobin = new RoundRobin(4096, 2 ** 24 - 1, REMEMBERED_VNIS);
 
@@ -396,6 +401,7 @@ export class Tables {
   /** Removes a network that has no endpoints with its routes and rules, and frees its VNI. The caller releases its slot. */
   deleteNetwork(network: Network): void {
     this.#forgetNetwork(network);
+    if (this.level >= Level.workloads) this.deletedNetworks.add(network.id);
     this.vnis.release(network.vni);
     this.subnetSearch = null;
   }

@@ -1,5 +1,10 @@
 import * as z from "zod";
-import type { AllowedNodes, JoinableNetwork, NetworkOptions } from "../../model/mod.ts";
+import type {
+  AllowedNodes,
+  JoinableNetwork,
+  NetworkExistence,
+  NetworkOptions,
+} from "../../model/mod.ts";
 import {
   DEFAULT_KUBERNETES_RANGES,
   MAX_CONNECTION_LIMIT,
@@ -515,6 +520,16 @@ export const networkView = named(
   }),
 );
 export type NetworkView = z.output<typeof networkView>;
+
+export const networkExistence: z.ZodType<{ readonly existence: NetworkExistence }> = named(
+  "NetworkExistence",
+  shape({
+    existence: [
+      z.enum(["present", "deleted", "unknown"]),
+      "`unknown` if the cluster has no record of the ID, as after a restore from an earlier backup.",
+    ],
+  }),
+);
 
 export const joinableNetwork: z.ZodType<JoinableNetwork> = named(
   "JoinableNetwork",

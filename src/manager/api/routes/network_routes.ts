@@ -19,6 +19,7 @@ import {
 import type { NetworkView } from "../../../protocol/schema/mod.ts";
 import {
   joinableNetwork,
+  networkExistence,
   networkPatch,
   networkRequest,
   networksQuery,
@@ -180,6 +181,25 @@ const listJoinableNetworks = clusterRoute({
     const networks = [...view.state.networks.values()]
       .filter(({ allowedNodes }) => isAllowed(allowedNodes, node));
     return { body: pageOf(networks, call.query, joinableOf) };
+  },
+});
+
+const getNetworkExistence = clusterRoute({
+  method: "GET",
+  path: "/v1/network-ids/{networkId}",
+  operationId: "getNetworkExistence",
+  summary: "Check whether the network with this ID exists or was deleted",
+  // Network IDs are random, so a worker can ask only about networks that it has known.
+  access: "member",
+  scope: "cluster",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: noQuery,
+  reply: networkExistence,
+  handle: async ({ context, param: id }) => {
+    const { state } = await context.control.leader().read();
+    return { body: { existence: state.networkExistence(id) } };
   },
 });
 
@@ -372,6 +392,7 @@ export const networkRoutes: readonly Route<ClusterContext>[] = [
   listNetworks,
   listJoinableNetworks,
   listClosingPrefixes,
+  getNetworkExistence,
   getNetwork,
   previewSwitchover,
   updateNetwork,

@@ -38,6 +38,7 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "DELETE /v1/endpoints/{endpoint}": "worker* manager operator",
   "PATCH /v1/endpoints/{endpoint}": "worker* manager operator",
   "GET /v1/nodes/{node}/networks": "worker* manager operator viewer",
+  "GET /v1/network-ids/{networkId}": "worker manager operator viewer",
   "GET /v1/nodes/{node}/closing": "worker* manager operator viewer",
   "GET /v1/endpoints": READ,
   "POST /v1/networks/{network}/routes": WRITE,

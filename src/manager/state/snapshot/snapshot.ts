@@ -67,6 +67,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
   const revoked = tables.revoked.all();
   const abandoned = tables.abandoned.all();
   const evicted = tables.evicted.all();
+  const deletedNetworks = tables.deletedNetworks.all();
   const services = tables.services.all();
   const deviceGateways = [...tables.devices.values()].map(({ gateway }) => gateway);
   const devices = [...tables.devices.values()].flatMap((table) => table.all());
@@ -101,6 +102,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     ...(revoked.length > 0 && { revoked }),
     ...(abandoned.length > 0 && { abandoned }),
     ...(evicted.length > 0 && { evicted }),
+    ...(deletedNetworks.length > 0 && { deletedNetworks }),
     ...(sites.length > 0 && { sites }),
     ...(contacts.length > 0 && { contacts }),
     ...newestRun,
@@ -216,6 +218,7 @@ const LATER_LISTS = [
   "revoked",
   "abandoned",
   "evicted",
+  "deletedNetworks",
   "sites",
   "contacts",
   "turns",
@@ -253,6 +256,7 @@ const LISTS = {
   revoked: list(revokedPlace, ({ tables }, one) => tables.revoked.add(one)),
   abandoned: list(abandonedAddress, ({ tables }, one) => tables.abandoned.add(one)),
   evicted: list(id, ({ tables }, one) => tables.evicted.add(one)),
+  deletedNetworks: list(id, ({ tables }, one) => tables.deletedNetworks.add(one)),
   sites: list(savedSite, ({ tables }, one) => tables.storedSites.set(one.name, one)),
   contacts: list(lastContact, ({ tables }, one) => tables.lastContacts.set(one.id, one)),
   turns: list(savedTurn, ({ tables }, one) => tables.rollouts.restoredTurns.push(one)),
