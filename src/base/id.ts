@@ -36,6 +36,11 @@ export function isContainerId(alias: string): boolean {
   return /^[0-9a-f]{12}$/.test(alias);
 }
 
+/** Whether `text` can identify a workload: 1 to 128 letters, digits and `._-`. The ID of a container always can. */
+export function isWorkloadId(text: string): boolean {
+  return /^[\w.-]{1,128}$/.test(text);
+}
+
 /** Maximum length of a domain name as text (RFC 1035 section 2.3.4). */
 const MAX_DOMAIN_CHARACTERS = 253;
 
@@ -77,7 +82,7 @@ export function containerNames(
   };
 }
 
-/** The hostname among the aliases from {@linkcode containerNames}. Undefined: the container has the default, which is its id. */
+/** Guesses the hostname among the aliases from {@linkcode containerNames}. Undefined: the container has the default, which is its id. */
 export function containerHostnameIn(aliases: readonly string[]): string | undefined {
   const [before = "", last = ""] = aliases.slice(-2);
   return isContainerId(before) && last !== "" && !isContainerId(last) ? last : undefined;

@@ -111,6 +111,7 @@ export class HostAgent {
       peerCounts: options.peerCounts,
       plainRates: options.plainRates,
       onTaken: (report, reply) => this.#condition.answered(report, reply),
+      onLevel: () => this.workloads.levelChanged(),
     });
     this.#echoes = new Echoes({ ...options, link: this.#contact.link });
     this.#checker = new Checker({

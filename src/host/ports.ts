@@ -20,6 +20,7 @@ import type {
   ReportReply,
   RuleCounts,
   UnguardedNetworks,
+  WorkloadIdentity,
   WorkloadTarget,
   WornKey,
 } from "../model/mod.ts";
@@ -36,7 +37,7 @@ export interface PlaceUse extends EndpointNames {
 }
 
 /** What this host does with its endpoints. Null: its workload has stopped. One that is missing is as the leader says. */
-export type PlaceUses = ReadonlyMap<Id, PlaceUse | null>;
+export type PlaceUses = ReadonlyMap<Id, (PlaceUse & WorkloadIdentity) | null>;
 
 /** Whether this host has a leader. */
 export interface ConnectionState {

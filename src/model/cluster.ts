@@ -421,6 +421,10 @@ export interface Endpoint {
   readonly ip: string;
   /** Unique in its network. */
   readonly mac: MacText;
+  /** The same for all endpoints of one workload, and unique on its host. Absent: its host has not said. */
+  readonly workloadId?: string | undefined;
+  /** The hostname that the workload's owner has chosen. */
+  readonly hostname?: string | undefined;
   /** True when it is its host's own interface. A node has at most one on a network. */
   readonly isHost?: boolean;
   /** True when the node's prefix of the pod range lies behind it. */

@@ -50,7 +50,7 @@ export interface TagCondition {
 }
 
 /** An endpoint to be made. Absent `ip` and `mac` are chosen by `apply`. */
-export interface NewEndpoint {
+export interface NewEndpoint extends WorkloadIdentity {
   /** Drawn by the leader. */
   readonly id: Id;
   /** The network on which it gets an address. */
@@ -77,6 +77,14 @@ export interface NewEndpoint {
   readonly resumes?: boolean;
   /** True beside `resumes`: its workload has started without a leader, and stays in the listing. */
   readonly keepsMetadata?: boolean;
+}
+
+/** Says which workload an endpoint belongs to. Endpoints of hosts before 0.10.0 have neither field, and nor do spares and kept places. */
+export interface WorkloadIdentity {
+  /** The same for all endpoints of one workload, and unique on its host. A container's is the ID from its runtime. */
+  readonly workloadId?: string | undefined;
+  /** The hostname that the workload's owner has chosen, in lower case. */
+  readonly hostname?: string | undefined;
 }
 
 /** The names by which workloads find an endpoint. */
@@ -361,6 +369,10 @@ export interface CommandBodies
   /** Replaces the name, or all aliases. Absent fields do not change. */
   readonly "endpoint.rename": Partial<Omit<EndpointNames, "spoke">> & SilentNodes & {
     readonly id: Id;
+    /** Absent: it does not change. */
+    readonly workloadId?: string;
+    /** Null removes it. Absent: it does not change. */
+    readonly hostname?: string | null;
     /** As in `endpoints.create`. Absent: it does not change. */
     readonly hasPods?: boolean;
     /** Makes a spare an ordinary endpoint with these ports. Any other endpoint then stays as it is. */

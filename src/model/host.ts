@@ -142,6 +142,8 @@ export interface Attachment {
   readonly pid: number | null;
   /** What its runtime calls it; null: the workload is not a container. */
   readonly container: string | null;
+  /** The same for all attachments of one workload. A container's is the ID from its runtime, as soon as the agent knows that. */
+  readonly workloadId?: string | undefined;
   /** Name of the endpoint on each network. */
   readonly name: string | null;
   /** Further names of the endpoint on the first network. */

@@ -21,6 +21,8 @@ export interface ContainerMetadata {
 export interface ProjectedContainer {
   /** The endpoint's. */
   readonly id: Id;
+  /** The endpoint's node. Absent: the leader is of release 0.9.0. */
+  readonly nodeId?: Id;
   /** The name of the endpoint's node. */
   readonly hostname: string;
   /** What that node has published. */

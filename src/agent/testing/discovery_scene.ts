@@ -63,17 +63,18 @@ export class DiscoveryScene extends Scene {
     });
   }
 
-  async addEndpoint(node: string, network = "proxy"): Promise<string> {
+  async addEndpoint(node: string, network = "proxy", workloadId?: string): Promise<string> {
     const path = `/v1/networks/${network}/endpoints`;
-    return (await this.ask("POST", path, { body: { node } })).json.id;
+    return (await this.ask("POST", path, { body: { node, workloadId } })).json.id;
   }
 
   /** Starts a container on this host. @param more fields of its inspection */
   async runLocal(name: string, Labels: object, more: object = {}): Promise<string> {
-    const id = await this.addEndpoint("host2");
+    const Id = someId();
+    const id = await this.addEndpoint("host2", "proxy", Id);
     const Config = { Image: "web:1", Env: ["KEY=secret-env"], ExposedPorts: { "80": {} }, Labels };
     const NetworkSettings = { Networks: { proxy: { EndpointID: id } } };
-    this.inspected.set(id, { Id: someId(), Name: `/${name}`, Config, NetworkSettings, ...more });
+    this.inspected.set(id, { Id, Name: `/${name}`, Config, NetworkSettings, ...more });
     return id;
   }
 
@@ -84,7 +85,7 @@ export class DiscoveryScene extends Scene {
     labels: object,
     { network = "proxy", containerId = someId() } = {},
   ) {
-    const id = await this.addEndpoint(host, network);
+    const id = await this.addEndpoint(host, network, containerId);
     const { id: nodeId, role } = this.control.state.nodeByName(host);
     const metadata = { containerId, name, image: "web:1", createdAtMs: 0, ports: [], labels };
     const { status } = await this.ask("POST", "/v1/self/containers", {

@@ -113,7 +113,8 @@ function placed(container: DockerContainer, endpointIds: readonly string[]): Con
   )
     .map(([network, { IPAddress, Aliases, DNSNames }]): RuntimeContainer => {
       const names = [container.Name.replace(/^\//, ""), ...Aliases ?? [], ...DNSNames ?? []];
-      return { network, ip: IPAddress ?? "", names: names.map((name) => name.toLowerCase()) };
+      const lower = names.map((name) => name.toLowerCase());
+      return { network, ip: IPAddress ?? "", names: lower, workloadId: container.Id };
     });
   const links = Object.values(Networks ?? {}).flatMap(({ Links }) => Links ?? []).map((text) => {
     const [name = "", alias = name] = text.toLowerCase().split(":").map((part) =>

@@ -17,6 +17,7 @@ import type {
   JoinableNetwork,
   NetworkExistence,
   PublishRequest,
+  WorkloadIdentity,
 } from "../../model/mod.ts";
 import { Header } from "../../protocol/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
@@ -27,7 +28,7 @@ import { readClosing } from "./closing_prefixes.ts";
 import { RequestMarks } from "./request_marks.ts";
 
 /** An endpoint that the leader is asked to create. */
-export interface WantedEndpoint {
+export interface WantedEndpoint extends WorkloadIdentity {
   readonly id: Id;
   readonly network: string;
   readonly name?: string;
@@ -203,6 +204,17 @@ export class LeaderRequests {
     signal: AbortSignal,
   ): Promise<void> {
     await this.#write("PATCH", `/v1/endpoints/${id}`, names, signal);
+  }
+
+  /** Says which workload an endpoint of this node belongs to, and may replace its names in the same step. @throws {HostError} */
+  async identifyEndpoint(
+    id: Id,
+    { workloadId, hostname }: WorkloadIdentity,
+    names: EndpointNames | null,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const patch = { ...names, workloadId, hostname: hostname ?? null };
+    await this.#write("PATCH", `/v1/endpoints/${id}`, patch, signal);
   }
 
   /** Gives this node's own interface a prefix for pods. @throws {HostError} */

@@ -20,7 +20,7 @@ import {
   sandboxName,
 } from "../../kernel/mod.ts";
 import type { LocalEndpoint, Projection } from "../../model/mod.ts";
-import { nameServerIn } from "../../protocol/mod.ts";
+import { nameServerIn, workloadIdentityOf } from "../../protocol/mod.ts";
 import { BORDER_FILE, EditedFile, JsonFile, NAMES_FILE } from "../files/mod.ts";
 import type { RunFiles } from "../mod.ts";
 import type { ClusterNames, NamedEndpoint } from "./server/directory.ts";
@@ -165,8 +165,17 @@ export class LastingNames implements NameService {
 }
 
 const onlyNames = view<NamedEndpoint, NamedEndpoint>({
-  show: ({ id, name, aliases, spoke, givenNames, ip, nodeId }) => [
-    { id, name, aliases, ...(spoke && { spoke }), ...(givenNames && { givenNames }), ip, nodeId },
+  show: ({ id, name, aliases, spoke, givenNames, ip, nodeId, ...rest }) => [
+    {
+      id,
+      name,
+      aliases,
+      ...(spoke && { spoke }),
+      ...(givenNames && { givenNames }),
+      ip,
+      nodeId,
+      ...workloadIdentityOf(rest),
+    },
   ],
 });
 

@@ -45,7 +45,7 @@ export function parseBridge(file: string, text: string): readonly PodmanBridge[]
   const containers = new Map(lines.map((line): [string, RuntimeContainer] => {
     const [id = "", addresses = "", , names = ""] = line.split(" ");
     const ip = addresses.split(",").find((address) => isIPv4(address)) ?? "";
-    return [id, { network, ip, names: names.toLowerCase().split(",") }];
+    return [id, { network, ip, workloadId: id, names: names.toLowerCase().split(",") }];
   }));
   return [{ server, isInternal, containers }];
 }

@@ -49,6 +49,8 @@ export interface ReporterOptions {
   readonly plainRates: () => readonly HostRate[];
   /** The leader has answered this report. It has ignored the report if `seenBefore` is not lower. */
   readonly onTaken: (report: NodeReport, reply: ReportReply) => void;
+  /** The leader has named a different format level. */
+  readonly onLevel?: () => void;
 }
 
 /** Reports this node's status to the leader: at the pace that the leader names, and soon after each change. */
@@ -143,9 +145,12 @@ export class Reporter {
 
   /** At a different level a report has different fields, so the next one is sent soon. */
   #setLevel(level: number): void {
-    if (level !== this.#level) this.sendSoon();
+    const isNews = level !== this.#level;
     this.#level = level;
     this.#knowsLevel = true;
+    if (!isNews) return;
+    this.sendSoon();
+    this.#options.onLevel?.();
   }
 
   #rates(): Pick<NodeReport, "peerRates" | "plainRates"> {

@@ -8,7 +8,7 @@ import {
   shortageOf,
 } from "../../base/mod.ts";
 import { openDatabase } from "../../lib/sqlite/mod.ts";
-import type { PublishedPort } from "../../model/mod.ts";
+import type { PublishedPort, WorkloadIdentity } from "../../model/mod.ts";
 import { HostError } from "../host_error.ts";
 import type { LocatedWorkload, PlaceUse } from "../ports.ts";
 import type { Spare } from "./spares/spare.ts";
@@ -63,7 +63,7 @@ export interface AttachedEndpoint {
 }
 
 /** An attachment as it is on this host's disk. It is never in the replicated log. */
-export interface AttachmentRecord {
+export interface AttachmentRecord extends WorkloadIdentity {
   readonly v: 1;
   readonly id: Id;
   readonly phase: AttachmentPhase;

@@ -15,7 +15,8 @@ import { type AttachmentRecord, isOfHost } from "./attachment_store.ts";
 import type { AttachmentsOptions, AttachOrigin } from "./attachments_options.ts";
 import { after } from "./endpoint_life.ts";
 import { EndpointSource } from "./endpoint_source.ts";
-import { identityOf, lastUseOf, placesOf } from "./kept_places.ts";
+import { newIdentity } from "./identity/new_identity.ts";
+import { identityOf, isHandedOver, lastUseOf, placesOf } from "./kept_places.ts";
 import { KeyWait } from "./key_wait.ts";
 import { OnceByRequest, type RequestKey } from "./once_by_request.ts";
 
@@ -215,7 +216,10 @@ export class Attachments {
     const hasEnded = record.container !== undefined && !workloads.isOfThisBoot(record.workload);
     const workload = hasEnded ? null : workloads.adopt(record.workload);
     if (workload === null) return this.#letGo(this.#stopped(record));
-    const adopted = { ...record, workload };
+    // A record of an earlier release has no identity. Docker tells that of its containers.
+    const lacksIdentity = record.workloadId === undefined && !isHandedOver(record);
+    const identity = lacksIdentity && newIdentity(record, this.#records.ofWorkload(workload));
+    const adopted = { ...record, workload, ...identity };
     this.#records.note(adopted);
     this.#lives.resume(adopted);
   }
@@ -297,7 +301,7 @@ export class Attachments {
       const promised = earlier.flatMap(({ endpoints }) =>
         endpoints.map((one) => one.interfaceName)
       );
-      return {
+      const record: AttachmentRecord = {
         v: 1,
         id: newId(random),
         phase: "asking",
@@ -317,6 +321,7 @@ export class Attachments {
         }),
         createdAtMs: clock.nowMs(),
       };
+      return { ...record, ...newIdentity(record, earlier) };
     } catch (error) {
       workloads.release(workload);
       throw error;

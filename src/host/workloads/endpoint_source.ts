@@ -153,7 +153,9 @@ export class EndpointSource {
       try {
         const use = place && grantUse(draft, one, place, facts, `/endpoints/${position}`);
         if (!place || !use) return record;
-        const resumed = onPlace(record, one.id, place, { use, isUnclaimed: true });
+        // A container that restarts has its former aliases before Docker tells them, and so its hostname.
+        const { hostname = use.aliases.find((alias) => alias === place.record.hostname) } = record;
+        const resumed = onPlace({ ...record, hostname }, one.id, place, { use, isUnclaimed: true });
         return use.ports.length === 0 ? resumed : { ...resumed, sparePorts: use.ports };
       } catch (error) {
         throw error instanceof HostError ? inClientTerms(error, places) : error;

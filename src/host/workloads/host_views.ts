@@ -27,6 +27,7 @@ export function viewAttachment(
     netns: "path" in target ? target.path : null,
     pid: target.kind === "pid" ? target.pid : null,
     container: record.container ?? null,
+    ...(record.workloadId !== undefined && { workloadId: record.workloadId }),
     name: first === undefined ? name : first.endpoint.name,
     aliases: first?.endpoint.aliases ?? [],
     ports: first?.endpoint.ports ?? [],

@@ -10,9 +10,10 @@ import type {
   LocalEndpoint,
   OfflineOutlook,
   SpareCount,
+  WorkloadIdentity,
   WorkloadTarget,
 } from "../../model/mod.ts";
-import { joinableOf, joiningFaults } from "../../protocol/mod.ts";
+import { joinableOf, joiningFaults, workloadIdentityOf } from "../../protocol/mod.ts";
 import type { HostAgentOptions } from "../host_agent_options.ts";
 import { HostError } from "../host_error.ts";
 import type { LeaderRequests } from "../leader/leader_requests.ts";
@@ -31,6 +32,7 @@ import { isOnOverlay, type OutlookFacts, outlookOf } from "./offline_outlook.ts"
 import { PlaceKeeper } from "./place_keeper.ts";
 import { HostInterfaces } from "./host_interfaces.ts";
 import { viewAttachment } from "./host_views.ts";
+import { hasSameIdentity, Identities } from "./identity/identities.ts";
 import { lostNameFaults, lostPlaceFault, lostPortFaults } from "./lost_names.ts";
 
 /** What {@linkcode HostWorkloads} needs of the host's agent. */
@@ -60,6 +62,7 @@ export class HostWorkloads {
     faults: [],
   };
   readonly #keeper: PlaceKeeper;
+  readonly #identities: Identities;
   #uses: PlaceUses = new Map();
 
   /** Takes over those of an earlier process. */
@@ -77,7 +80,10 @@ export class HostWorkloads {
       tellLeader: () => reporter.send(),
       refresh: () => this.#refresh(),
     };
-    this.#keeper = new PlaceKeeper(ports);
+    const identities = this.#identities = new Identities(ports);
+    const createEndpoints: LeaderRequests["createEndpoints"] = (wanted, signal) =>
+      requests.createEndpoints(identities.addTo(wanted), signal);
+    this.#keeper = new PlaceKeeper({ ...ports, requests: { createEndpoints } });
     this.#spares = new HostSpares({
       ...ports,
       untold: () => [
@@ -89,7 +95,7 @@ export class HostWorkloads {
     this.#attachments = new Attachments({
       ...ports,
       requireResources: (attachments) => options.requireResources?.(attachments),
-      createEndpoints: (wanted, signal) => requests.createEndpoints(wanted, signal),
+      createEndpoints,
       reachLeader: (signal) => requests.joinableNetworks(nodeId, signal),
       spares: this.#spares,
       onChange: () => void reporter.send(),
@@ -192,12 +198,13 @@ export class HostWorkloads {
     this.#attachments.claim(id, claim);
   }
 
-  /** Replaces the names of an endpoint of this host. Offline, the host decides. @throws {HostError} */
+  /** Replaces the names of an endpoint of this host, and notes its identity if that is given. Offline, the host decides. @throws {HostError} */
   async rename(
     endpointId: Id,
-    { name, aliases: asked }: EndpointNames,
+    { name, aliases: asked, workloadId, hostname }: EndpointNames & WorkloadIdentity,
     signal: AbortSignal,
   ): Promise<void> {
+    if (workloadId !== undefined) this.#identify(endpointId, { workloadId, hostname });
     const all = aliasesWithRoom(asked, this.#parts.reporter, this.#desired.leader.value);
     const spares = this.#spares;
     // The caller asks again and again for what was left out.
@@ -206,7 +213,7 @@ export class HostWorkloads {
     if (this.#renamesOffline(endpointId, { name, aliases: all })) return;
     const names = { name, aliases: await possibleAliases(all, this.#parts.reporter) };
     if (names.aliases !== all && hasNames(this.#desired.merged, endpointId, names)) return;
-    await this.#parts.requests.renameEndpoint(endpointId, names, signal);
+    await this.#identities.rename(endpointId, names, signal);
   }
 
   /** The attachments of all workloads, ordered by id. */
@@ -261,13 +268,20 @@ export class HostWorkloads {
     const { received } = this.#desired.leader;
     if (received !== null) this.#spares.take(received);
     this.#attachments.projectionChanged();
+    this.#identities.changed();
     this.#follow();
   }
 
   /** A leader has sent a projection, or has said that the last one still holds. */
   leaderAnswered(): void {
+    this.#identities.changed();
     this.#keeper.changed();
     this.#spares.changed();
+  }
+
+  /** The cluster's format level has changed, or is known for the first time. */
+  levelChanged(): void {
+    this.#identities.changed();
   }
 
   /** Peers may have confirmed the present names. */
@@ -317,12 +331,14 @@ export class HostWorkloads {
 
   /** This host is no longer a member. */
   removed(): void {
+    this.#identities.close();
     this.#keeper.close();
     this.#spares.close();
   }
 
   /** Everything stays attached. */
   close(): void {
+    this.#identities.close();
     this.#keeper.close();
     this.#spares.close();
     this.#attachments.close();
@@ -333,6 +349,17 @@ export class HostWorkloads {
     this.#follow();
     this.#desired.changed();
     this.#keeper.changed();
+    this.#identities.changed();
+  }
+
+  #identify(endpointId: Id, identity: WorkloadIdentity): void {
+    const record = this.#identities.recordOf(endpointId);
+    if (record === undefined || hasSameIdentity(record, identity)) return;
+    this.#records.note({ ...record, ...identity });
+    const before = this.#uses;
+    this.#follow();
+    if (this.#uses !== before) this.#desired.changed();
+    this.#identities.changed();
   }
 
   /** Finds where this host knows better than the leader's projection. */
@@ -340,10 +367,18 @@ export class HostWorkloads {
     this.#spares.changed();
     const stopped = this.#records.keptPlaces(this.#desired.leader.value)
       .filter(({ attached, own }) => !attached.reserved && own.isKept !== true);
+    // A reserved endpoint still has the identity of its last workload. For any other, a leader hears of a change at once.
+    const misidentified = this.#identities.unconfirmed().filter(({ attached, own }) =>
+      own.workloadId !== undefined && (attached.reserved || !this.#desired.connection.isConnected)
+    );
     const uses: PlaceUses = new Map([
       ...stopped.map(({ own }) => [own.id, null] as const),
-      ...this.#keeper.unclaimed().map((place) => [place.own.id, lastUseOf(place)] as const),
-      ...this.#spares.uses,
+      ...[...misidentified, ...this.#keeper.unclaimed()].map((place) =>
+        [place.own.id, { ...lastUseOf(place), ...workloadIdentityOf(place.record) }] as const
+      ),
+      ...this.#spares.uses.entries().map(([id, use]) =>
+        [id, use && { ...use, ...workloadIdentityOf(this.#identities.recordOf(id) ?? {}) }] as const
+      ),
     ]);
     if (!isSameJson([...uses], [...this.#uses])) this.#uses = uses;
   }

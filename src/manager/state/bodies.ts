@@ -18,6 +18,7 @@ import { networkPut } from "./spec/checks.ts";
 import { withTag } from "./spec/tags.ts";
 import {
   address,
+  alias,
   aliases,
   allowedNodes,
   authority,
@@ -44,6 +45,7 @@ import {
   role,
   sha256Text,
   site,
+  workloadId,
 } from "./validate.ts";
 
 /** Maximum lengths of the lists in one command, which limit its work. */
@@ -74,6 +76,8 @@ const newEndpoint: Check<NewEndpoint> = object(
     isSpare: flag,
     resumes: flag,
     keepsMetadata: flag,
+    workloadId,
+    hostname: alias,
   },
 );
 
@@ -234,6 +238,8 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
   "endpoint.rename": object({ id }, {
     name: nullable(endpointName),
     aliases,
+    workloadId,
+    hostname: nullable(alias),
     hasPods: flag,
     claim: object({ ports }, {}),
     ifRevision: revision,

@@ -8,6 +8,7 @@ import {
   isName,
   isObject,
   isUnicastMac,
+  isWorkloadId,
   MAX_ALIASES,
   type OperatorRole,
   parseMac,
@@ -116,6 +117,12 @@ export const alias: Check<string> = (value, at) => {
     );
   }
   return value;
+};
+
+/** Identifies a workload on its host. */
+export const workloadId: Check<string> = (value, at) => {
+  if (typeof value === "string" && isWorkloadId(value)) return value;
+  rejectValue(at, "A workload ID has 1 to 128 letters, digits, dots, hyphens and underscores");
 };
 
 /** Further names of an endpoint. */

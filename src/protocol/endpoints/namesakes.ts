@@ -1,27 +1,9 @@
-/** Different endpoints that stand for one container, and different names that stand for one alias. Pure. */
-import { type Id, isContainerId } from "../../base/mod.ts";
+/** Different names that stand for one alias. Pure. */
 import type { EndpointNames } from "../../model/mod.ts";
 import { WORKLOAD_DOMAIN } from "../addresses.ts";
 
 /** What Podman and Docker call the host of a container. */
 export const HOST_NAMES: readonly string[] = ["host.containers.internal", "host.docker.internal"];
-
-/** An endpoint with its host. */
-export type PlacedNames = Pick<EndpointNames, "name" | "aliases"> & { readonly nodeId: Id };
-
-/**
- * Whether two endpoints on different networks certainly belong to one container. An equal name is not enough: a host may run `db` on
- * `stage` and on `live`. Docker tells the id only after the start. Until then, the two aliases that Compose gives identify the container.
- */
-export function isSameContainer(one: PlacedNames, other: PlacedNames): boolean {
-  if (one.nodeId !== other.nodeId) return false;
-  const common = one.aliases.filter((alias) => other.aliases.includes(alias));
-  if ([one, other].every(({ aliases }) => aliases.some(isContainerId))) {
-    return common.some(isContainerId);
-  }
-  return one.name !== null && one.name === other.name && common.includes(one.name) &&
-    common.length > 1;
-}
 
 /** The names of one network. */
 export interface NameScope<Named> {

@@ -12,6 +12,7 @@ import {
   listOf,
   pageFields,
   reference,
+  workloadId,
 } from "./parts.ts";
 import { modelShape, named, shape } from "./shape.ts";
 
@@ -62,6 +63,10 @@ const IS_SPARE =
   "True if the endpoint is a spare, which its host can assign to a workload without " +
   "contacting a leader.";
 
+const WORKLOAD_ID = "Identifies the workload on its host, so all its endpoints have the same. " +
+  "For a container, this is the ID from its runtime. Hosts set this automatically.";
+const HOSTNAME = "The hostname that the workload's owner has chosen. Hosts set this automatically.";
+
 const chosen = {
   node: [reference.optional(), "Node ID or hostname (default: the calling node)."],
   name: [
@@ -79,6 +84,8 @@ const chosen = {
     addressText.optional(),
     "The endpoint's MAC address (default: derived from the network and IP address).",
   ],
+  workloadId: [workloadId.optional(), WORKLOAD_ID],
+  hostname: [alias.optional(), HOSTNAME],
   isHost: [z.boolean().optional(), `${IS_HOST} A node can have only one per network.`],
   hasPods: [z.boolean().optional(), `${HAS_PODS} Requires \`isHost\` and a pod network.`],
 } as const;
@@ -125,6 +132,8 @@ export const endpointPatch = named(
       "Endpoint name, unique within the network. Set to null to remove the name.",
     ],
     aliases: [aliases.nullish(), "Replaces all aliases."],
+    workloadId: [workloadId.optional(), WORKLOAD_ID],
+    hostname: [alias.nullish(), HOSTNAME],
     hasPods: [
       z.boolean().optional(),
       `${HAS_PODS} If set to false, the node keeps its prefix, but traffic to it is blocked.`,
@@ -154,6 +163,8 @@ export const endpointView = named(
     ip: [addressText, "The endpoint's address, without a prefix length."],
     ip6: [addressText.optional(), "The endpoint's IPv6 address. Omitted on IPv4-only networks."],
     mac: [addressText, "The endpoint's MAC address, as six pairs of hex digits."],
+    workloadId: [workloadId.optional(), WORKLOAD_ID],
+    hostname: [alias.optional(), HOSTNAME],
     isHost: [z.boolean().optional(), IS_HOST],
     hasPods: [z.boolean().optional(), HAS_PODS],
     isSpare: [z.boolean().optional(), IS_SPARE],

@@ -33,6 +33,7 @@ import {
   role,
   timestamp,
   wholeNumber,
+  workloadId,
 } from "./parts.ts";
 import { namedPath } from "./path.ts";
 import { modelShape, named, shape } from "./shape.ts";
@@ -90,6 +91,7 @@ export const attachment: z.ZodType<Attachment> = named(
     netns: path.nullable(),
     pid: pid.nullable(),
     container: container.nullable(),
+    workloadId: workloadId.optional(),
     name: endpointName.nullable(),
     aliases,
     ports: publishedPorts,

@@ -100,6 +100,11 @@ export const alias: z.ZodType<string> = z.string().regex(
   },
 );
 
+/** Identifies a workload on its host, with the same rule as `isWorkloadId`. */
+export const workloadId: z.ZodType<string> = z.string().regex(/^[\w.-]{1,128}$/, {
+  error: "A workload ID must be 1 to 128 letters, digits, dots, hyphens and underscores",
+});
+
 /** Id or name of an existing object. */
 export const reference: z.ZodType<string> = lineOfText(1, 253);
 

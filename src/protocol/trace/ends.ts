@@ -6,7 +6,7 @@ import {
   findStackService,
   ipv6AddressOf,
   isReplicaOf,
-  isSameContainer,
+  isSameWorkload,
   type Spoke,
   subnetsOf,
   WORKLOAD_DOMAIN,
@@ -123,7 +123,7 @@ function withoutBalanced(ends: End[], clients: readonly End[]): End[] {
     .flatMap(({ virtual }) => virtual ? [...virtual.backends, ...virtual.idle] : [])
     .flatMap(({ endpoint }) => endpoint ?? []);
   return ends.filter(({ endpoint }) =>
-    !replicas.some((one) => endpoint && isSameContainer(one, endpoint))
+    !replicas.some((one) => endpoint && isSameWorkload(one, endpoint))
   );
 }
 

@@ -6,7 +6,7 @@ import {
   formatTraceCommand,
   ipv6AddressOf,
   isIpv4Only,
-  isSameContainer,
+  isSameWorkload,
   knowEachOther,
   mapAddress,
   metadataServices,
@@ -258,7 +258,7 @@ function findTargets(
   // A container uses the routes of all its networks, whichever of its endpoints the request names.
   const { name, endpoints } = target.network;
   const twin = endpoints.find((one) =>
-    sources.some(({ endpoint }) => endpoint && isSameContainer(one, endpoint))
+    sources.some(({ endpoint }) => endpoint && isSameWorkload(one, endpoint))
   );
   return twin === undefined ? outsideEnds(text, sources, name) : wrongName(
     `The source is also on ${name}, which routes ${target.label}. Trace from its address there, ${twin.ip}`,

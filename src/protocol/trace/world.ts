@@ -11,7 +11,16 @@ import type { ReadinessOf } from "../mod.ts";
 export type TraceEndpoint =
   & Pick<
     ProjectedEndpoint,
-    "id" | "name" | "aliases" | "spoke" | "givenNames" | "ip" | "nodeId" | "isHost" | "isKept"
+    | "id"
+    | "name"
+    | "aliases"
+    | "spoke"
+    | "givenNames"
+    | "ip"
+    | "nodeId"
+    | "workloadId"
+    | "isHost"
+    | "isKept"
   >
   & Partial<Pick<ProjectedEndpoint, "mac" | "ports">>;
 

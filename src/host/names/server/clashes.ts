@@ -2,13 +2,13 @@ import type { NameClient, NamedEndpoint, NamedNetwork } from "./directory.ts";
 import {
   changesBetween,
   type Id,
-  isContainerId,
   itemOf,
   type Table,
   type TableGroup,
   TableView,
   walk,
 } from "../../../base/mod.ts";
+import { isSameWorkload, type WorkloadEndpoint } from "../../../protocol/mod.ts";
 import type { RuntimeContainer } from "./runtime_names.ts";
 
 /** A name that stands for different workloads on two networks of a client. */
@@ -27,7 +27,7 @@ export interface Clash {
 
 type HiddenName = Pick<Clash, "name" | "stranger">;
 
-type Holder = Pick<NamedEndpoint, "name" | "aliases" | "nodeId">;
+type Holder = WorkloadEndpoint;
 
 type Holders = Table<TableGroup<NamedEndpoint>>;
 
@@ -44,7 +44,7 @@ export class HiddenNames {
       .getOrInsertComputed(hidden.id, () =>
         new TableView({
           show: ({ id, items }, winners) =>
-            compareHolders(winners, id, (one) => items.some((other) => isSameWorkload(one, other))),
+            compareHolders(winners, id, (one) => items.some((other) => isSameHolder(one, other))),
           staleIn(groups, before, now) {
             const { removed, added } = changesBetween(before, now);
             return [...removed, ...added].flatMap(({ id }) => itemOf(groups, id) ?? []);
@@ -96,9 +96,14 @@ export function findClashes(
       const winner = winnerOf(name);
       if (winner === undefined) continue;
       const holders = containers.filter(({ names }) => names.includes(name))
-        .map(({ names }): Holder => ({ name: names[0] ?? null, aliases: names, nodeId }));
+        .map(({ names, workloadId }): Holder => ({
+          name: names[0] ?? null,
+          aliases: names,
+          nodeId,
+          workloadId,
+        }));
       const isOnBridge = (one: Holder): boolean =>
-        holders.some((other) => isSameWorkload(one, other));
+        holders.some((other) => isSameHolder(one, other));
       // A bridge ends at its host, so a project's replicas on other hosts are no strangers.
       const isReplica = (one: Holder): boolean =>
         one.nodeId !== nodeId &&
@@ -136,9 +141,7 @@ function serviceNameOf({ name }: Holder): string | undefined {
   return name?.replace(/[-_]\d+$/, "");
 }
 
-/** Whether two endpoints on different networks belong to one workload. */
-export function isSameWorkload(one: Holder, other: Holder): boolean {
-  if (one.nodeId !== other.nodeId) return false;
-  return one.name === other.name ||
-    one.aliases.some((alias) => isContainerId(alias) && other.aliases.includes(alias));
+/** Whether two holders of a name are one workload. A clash is reported only if it is certain, so an older host's equal names count as one. */
+export function isSameHolder(one: Holder, other: Holder): boolean {
+  return isSameWorkload(one, other, { trustsName: true });
 }

@@ -287,6 +287,21 @@ Deno.test("a name of different workloads on two networks is a clash, and one wor
   ]);
 });
 
+Deno.test("two workloads of one name on one host are a clash, too", () => {
+  const server = new NameServer({ clock: new HandClock() });
+  const clashesWith = (...dbIds) => {
+    const networks = dbIds.map((workloadId, at) =>
+      networkOf(at, `net${at}`, [
+        { ...endpointOf(at, 2, "app"), workloadId: "app" },
+        { ...endpointOf(at, 3, "db"), workloadId },
+      ])
+    );
+    server.update(projectionOf(...networks), [localOf("app", 0, 2), localOf("app", 1, 2)]);
+    return server.clashes().map(({ name }) => name);
+  };
+  assert.deepEqual([clashesWith("one", "other"), clashesWith("one", "one")], [["db"], []]);
+});
+
 Deno.test("on a network with IPv6, a name has both addresses, and each leads back to it", async () => {
   const { ask, update } = start();
   update({ ...SHOP, subnet6: "fd00::/64" });

@@ -2,7 +2,7 @@
 import { isSameJson } from "../../../base/mod.ts";
 import type { DnsRecord, KnownFault } from "../../../model/mod.ts";
 import { isAddressTarget, unqualifiedName } from "../../../protocol/mod.ts";
-import { isSameWorkload } from "./clashes.ts";
+import { isSameHolder } from "./clashes.ts";
 import type { NameClient, NamedEndpoint, NamedNetwork } from "./directory.ts";
 
 /** What a name leads to on one network. A workload has a different address on each, so addresses alone cannot be compared. */
@@ -81,5 +81,5 @@ function targetOf(name: string, network: NamedNetwork, record?: DnsRecord): Targ
 function isSameTarget(one: Target, other: Target): boolean {
   return isSameJson(one.addresses, other.addresses) &&
     (one.workloads.length > 0 || other.workloads.length === 0) &&
-    one.workloads.every((own) => other.workloads.some((twin) => isSameWorkload(own, twin)));
+    one.workloads.every((own) => other.workloads.some((twin) => isSameHolder(own, twin)));
 }

@@ -6,6 +6,8 @@ export interface RuntimeContainer {
   readonly ip: string;
   /** In lower case: the container's name, then its aliases there. */
   readonly names: readonly string[];
+  /** Its ID in the runtime. */
+  readonly workloadId?: string;
 }
 
 /** What the name server of a runtime knows for one container. */

@@ -3,7 +3,12 @@
  * endpoints, it could give the same names through the leader, and the leader's rules for names hold. All pure.
  */
 import { type Id, itemOf, view } from "../../../base/mod.ts";
-import type { ProjectedEndpoint, ProjectedNetwork, Projection } from "../../../model/mod.ts";
+import type {
+  ProjectedEndpoint,
+  ProjectedNetwork,
+  Projection,
+  WorkloadIdentity,
+} from "../../../model/mod.ts";
 import {
   BY_NAME,
   byId,
@@ -13,6 +18,7 @@ import {
   ofChangedIds,
   reachIn,
   takenNames,
+  workloadIdentityOf,
 } from "../../../protocol/mod.ts";
 import type { PlaceUse, PlaceUses } from "../../ports.ts";
 import type { SpareNames } from "../../workloads/spares/spare.ts";
@@ -20,7 +26,7 @@ import { signersOf } from "../statement/peers.ts";
 import { type HostStatements, statedUse } from "../statement/statement.ts";
 
 /** Null: the endpoint does not run. Undefined: it is as the leader says. */
-type UseOf = (endpoint: ProjectedEndpoint) => PlaceUse | null | undefined;
+type UseOf = (endpoint: ProjectedEndpoint) => (PlaceUse & WorkloadIdentity) | null | undefined;
 
 const STOPPED = { name: null, aliases: [], ports: [], isKept: true } as const;
 
@@ -57,7 +63,7 @@ export function withPlaces(
   const useOn = (network: ProjectedNetwork): UseOf => (granted) => {
     if (granted.nodeId === projection.node.id) return own.get(granted.id);
     const names = saidOn(network, granted);
-    return names && { name: names.name, aliases: names.aliases, ports: [] };
+    return names && { ...names, ports: [] };
   };
   const speakers = [...statements.keys(), ...spareNames.keys()]
     .filter((id) => id !== projection.node.id);
@@ -106,9 +112,11 @@ function nameNetwork(
       // The host has given the name anew, so it knows that the earlier workload has ended.
       else if (names.length > 0) merged.set(other.id, { ...other, name: null, aliases: [] });
     }
-    const { isKept: _, ...running } = granted;
+    // The leader's identity may be that of an earlier workload on this place.
+    const { isKept: _, workloadId: _id, hostname: _hostname, ...running } = granted;
     merged.set(granted.id, {
       ...running,
+      ...workloadIdentityOf(use),
       name: use.name !== null && taken.includes(use.name) ? null : use.name,
       aliases: use.aliases.filter((alias) => !taken.includes(alias)),
       ports: use.ports.filter((port) =>

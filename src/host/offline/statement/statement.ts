@@ -1,12 +1,22 @@
 /** What a host says of itself, and how long a peer goes by it. All pure. */
-import { encodeBase64url, encodeUtf8, type Id, isId, isObject, sha256 } from "../../../base/mod.ts";
+import {
+  encodeBase64url,
+  encodeUtf8,
+  type Id,
+  isAlias,
+  isId,
+  isObject,
+  isWorkloadId,
+  sha256,
+} from "../../../base/mod.ts";
 import type {
   AbsentEndpoint,
   EndpointNames,
   ProjectedEndpoint,
+  WorkloadIdentity,
   WorkloadVerdict,
 } from "../../../model/mod.ts";
-import { CHECK_STATES, MAX_CHECKS, unreadyOf } from "../../../protocol/mod.ts";
+import { CHECK_STATES, MAX_CHECKS, unreadyOf, workloadIdentityOf } from "../../../protocol/mod.ts";
 import type { PlaceUses } from "../../ports.ts";
 import { isSpareNames } from "../names/name_message.ts";
 import type { StatementPeer } from "./peers.ts";
@@ -14,8 +24,8 @@ import type { StatementPeer } from "./peers.ts";
 /** Maximum size of the places in a statement, as JSON: a peer of release 0.4.0 gets them in one datagram. */
 const MAX_PLACES_BYTES = 40 * 1024;
 
-/** The names of an endpoint that runs. */
-export interface RunningPlace extends EndpointNames {
+/** The names and the identity of an endpoint that runs. */
+export interface RunningPlace extends EndpointNames, WorkloadIdentity {
   /** Its address, for a receiver that knows only its predecessor. */
   readonly ip?: string;
   /** They replace the names that the leader has told the receiver. Absent: the host only repeats its own projection. */
@@ -57,15 +67,24 @@ export function statePlaces(
     const said = uses.get(granted.id);
     if (said === null || (said === undefined && isVacant(granted))) return [];
     const { name, aliases } = said ?? granted;
-    const isNewer = !runsAs(granted, { name, aliases });
-    return [[granted.id, { name, aliases, ip: granted.ip, ...(isNewer && { isNewer }) }]];
+    const place = { name, aliases, ...workloadIdentityOf(said ?? granted), ip: granted.ip };
+    return [[granted.id, runsAs(granted, place) ? place : { ...place, isNewer: true }]];
   });
   const ids = new Set(entries.map(([id]) => id));
   const verdicts = all.filter(({ id }) => ids.has(id));
   const verdictBytes = JSON.stringify(verdicts).length;
-  const isWhole = JSON.stringify(entries).length + verdictBytes <= MAX_PLACES_BYTES;
+  const fits = (some: unknown): boolean =>
+    JSON.stringify(some).length + verdictBytes <= MAX_PLACES_BYTES;
+  // Identities that only repeat the leader's word are the first to go.
+  const whole = fits(entries) ? entries : entries.map((
+    [id, one],
+  ): [Id, RunningPlace] => [
+    id,
+    one.isNewer ? one : { ...one, workloadId: undefined, hostname: undefined },
+  ]);
+  const isWhole = whole === entries || fits(whole);
   return {
-    running: Object.fromEntries(entries.filter(([, one]) => isWhole || one.isNewer)),
+    running: Object.fromEntries(whole.filter(([, one]) => isWhole || one.isNewer)),
     isWhole,
     unready: unreadyOf(verdicts),
     ...(verdictBytes <= MAX_PLACES_BYTES / 2 && { verdicts }),
@@ -106,7 +125,7 @@ export function asNewer(places: StatedPlaces, { endpoints }: StatementPeer): Sta
 export function statedUse(
   granted: ProjectedEndpoint,
   { running, isWhole }: StatedPlaces,
-): EndpointNames | null | undefined {
+): RunningPlace | null | undefined {
   const said = running[granted.id];
   if (said === undefined) return isWhole && !isVacant(granted) ? null : undefined;
   return isVacant(granted) || (said.isNewer && !runsAs(granted, said)) ? said : undefined;
@@ -164,7 +183,8 @@ export function afterSilence(before: HostStatement, peer: StatementPeer): HostSt
 export function isStatedPlaces(value: unknown): value is StatedPlaces {
   if (!isObject(value)) return false;
   const { running, isWhole, unready, verdicts = [] } = value;
-  return isSpareNames(running) && typeof isWhole === "boolean" &&
+  return isSpareNames(running) && Object.values(running).every(isIdentity) &&
+    typeof isWhole === "boolean" &&
     (unready === null || Array.isArray(unready) && unready.every(isAbsentEndpoint)) &&
     Array.isArray(verdicts) && verdicts.every(isVerdict);
 }
@@ -174,6 +194,12 @@ export function isHostStatement(value: unknown): value is HostStatement {
   return isObject(value) && typeof value.basis === "string" &&
     (value.address === null || typeof value.address === "string") &&
     (value.places === null || isStatedPlaces(value.places));
+}
+
+function isIdentity(value: object): boolean {
+  const { workloadId, hostname }: Readonly<Record<string, unknown>> = { ...value };
+  return (workloadId === undefined || typeof workloadId === "string" && isWorkloadId(workloadId)) &&
+    (hostname === undefined || typeof hostname === "string" && isAlias(hostname));
 }
 
 function isAbsentEndpoint(value: unknown): boolean {
@@ -197,6 +223,8 @@ function isVacant({ isSpare, isKept }: ProjectedEndpoint): boolean {
   return isSpare === true || isKept === true;
 }
 
-function runsAs(granted: ProjectedEndpoint, { name, aliases }: EndpointNames): boolean {
-  return !isVacant(granted) && granted.name === name && granted.aliases.join() === aliases.join();
+/** An identity counts only if both sides have one: the leader or the host may be of an earlier release. */
+function runsAs(granted: ProjectedEndpoint, { name, aliases, workloadId }: RunningPlace): boolean {
+  return !isVacant(granted) && granted.name === name && granted.aliases.join() === aliases.join() &&
+    (workloadId === undefined || workloadId === (granted.workloadId ?? workloadId));
 }

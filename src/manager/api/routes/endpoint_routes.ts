@@ -7,7 +7,12 @@ import {
   callerOf,
   type Route,
 } from "../../../protocol/http/mod.ts";
-import { ipv6AddressOf, Level, publishedPortOf } from "../../../protocol/mod.ts";
+import {
+  ipv6AddressOf,
+  Level,
+  publishedPortOf,
+  workloadIdentityOf,
+} from "../../../protocol/mod.ts";
 import {
   deletionQuery,
   endpointPatch,
@@ -232,7 +237,7 @@ const renameEndpoint = clusterRoute({
       if (object !== undefined) {
         assertOwn(call.context.principal, object.nodeId, "rename an endpoint");
       }
-      const { name, aliases, hasPods, claim } = askedBy(call.body, () =>
+      const { name, aliases, workloadId, hostname, hasPods, claim } = askedBy(call.body, () =>
         object && viewOfIn(view)(object), ["id", "networkId", "nodeId", "ip", "mac", "ports"]);
       const asked = {
         ...(name !== undefined && { name }),
@@ -248,6 +253,8 @@ const renameEndpoint = clusterRoute({
         body: {
           id,
           ...change,
+          ...(workloadId !== undefined && { workloadId }),
+          ...(hostname !== undefined && { hostname }),
           ...(hasPods !== undefined && { hasPods }),
           ...(claim && { claim: { ports: claim.publish.map(publishedPortOf) } }),
           ...silent,
@@ -366,6 +373,7 @@ function newEndpoint(
     ...(publish === undefined ? {} : { ports: publish.map(publishedPortOf) }),
     ...(ip === undefined ? {} : { ip }),
     ...(mac === undefined ? {} : { mac }),
+    ...workloadIdentityOf(asked),
     ...(isHost && { isHost }),
     ...(hasPods && { hasPods }),
   };
@@ -433,6 +441,7 @@ function newViewOf(endpoint: Endpoint, { state }: View): EndpointView {
     ip,
     ...(ip6 !== undefined && { ip6 }),
     mac,
+    ...workloadIdentityOf(endpoint),
     ...(endpoint.isHost && { isHost: true }),
     ...(endpoint.hasPods && { hasPods: true }),
     ...(endpoint.spoke !== undefined && { spoke: endpoint.spoke }),

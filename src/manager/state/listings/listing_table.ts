@@ -114,7 +114,7 @@ export class ListingTable {
     const share = this.#shareOf(networkId);
     if (share.projected !== null) return share.projected;
     const pieces = share.list.pieces(({ id, nodeId, metadata }): ProjectedContainer => (
-      { id, hostname: this.#hostnameOf(nodeId), metadata }
+      { id, nodeId, hostname: this.#hostnameOf(nodeId), metadata }
     ));
     return share.projected = makePiece([{ networkId, containers: namePieces(pieces) }], pieces);
   }

@@ -1,6 +1,6 @@
 import { type Id, present } from "../../../base/mod.ts";
 import type { CommandBodies, Endpoint, Network, Node, SilentNodes } from "../../../model/mod.ts";
-import { MAX_KEPT_PLACES, spokeOf } from "../../../protocol/mod.ts";
+import { MAX_KEPT_PLACES, spokeOf, workloadIdentityOf } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
 import { isGatewayEndpoint, requireNoGateway, requireUnreserved } from "../devices/guards.ts";
 import { attach, holderOf, leave } from "../keys/holders.ts";
@@ -70,6 +70,7 @@ export const decideEndpoints: Decide<"endpoints.create"> = (tables, body) => {
           ports: asked.ports ?? [],
           ip: formatIpv4(present(ip, "The address of an endpoint")),
           mac,
+          ...workloadIdentityOf(asked),
           ...(asked.isHost === true && { isHost: true }),
           ...(asked.hasPods === true && { hasPods: true }),
           ...(asked.isSpare === true && { isSpare: true }),
@@ -130,7 +131,9 @@ export const renameEndpoint: Decide<"endpoint.rename"> = (tables, body) => {
   }
   const draft = openDraft(tables, body, before.networkId, "");
   draft.names.take({ ...before, name, aliases }, "");
-  const { hasPods: hadPods = false, isSpare: _, ...kept } = before;
+  const { hasPods: hadPods = false, isSpare: _, hostname: hadHostname, ...kept } = before;
+  const { workloadId = before.workloadId, hostname = hadHostname } = body;
+  const identity = workloadIdentityOf({ workloadId, hostname: hostname ?? undefined });
   const { ports } = claim ?? before;
   if (claim !== undefined) {
     // A port of every host would escape the quota of a worker.
@@ -147,10 +150,23 @@ export const renameEndpoint: Decide<"endpoint.rename"> = (tables, body) => {
   }
   return {
     commit: (revision) => {
-      const endpoint = { ...kept, name, aliases, ports, ...(hasPods && { hasPods }), revision };
+      const endpoint = {
+        ...kept,
+        name,
+        aliases,
+        ports,
+        ...identity,
+        ...(hasPods && { hasPods }),
+        revision,
+      };
+      const { drained, verdicts } = tables.services;
+      const [wasDrained, verdict] = [drained.has(id), verdicts.get(id)];
       hosts.commit();
       draft.names.commit(revision);
       tables.replaceEndpoint(before, endpoint);
+      // An upgraded host identifies its running workloads by itself. That must not send clients to a drained or failing one.
+      if (body.workloadId !== undefined && wasDrained) drained.add(id);
+      if (body.workloadId !== undefined && verdict !== undefined) verdicts.set(id, verdict);
       return { value: endpoint, touched: { nodes: new Set(draft.index.nodes.keys()) } };
     },
   };

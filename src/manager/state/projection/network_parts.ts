@@ -12,7 +12,7 @@ import type {
   ProjectedEndpoint,
   Rule,
 } from "../../../model/mod.ts";
-import { knowEachOther, type Spoke } from "../../../protocol/mod.ts";
+import { knowEachOther, type Spoke, workloadIdentityOf } from "../../../protocol/mod.ts";
 import { resolvedRules } from "../devices/selectors.ts";
 import { projectKept } from "../networks/kept_places.ts";
 import { hostsOn } from "../nodes/sites.ts";
@@ -131,6 +131,7 @@ function endpointSources(tables: Tables, networkId: Id): NodeSources<Endpoint> {
       nodeId,
       vtepAddress: vtepOf(endpoint),
       ports: [],
+      ...workloadIdentityOf(endpoint),
       ...(isHost && { isHost }),
       ...(isSpare && { isSpare }),
       ...projectKept(tables, id),

@@ -5,8 +5,8 @@ import {
   formatServiceIngress,
   formatServicePort,
   hasLaterOptions,
-  isSameContainer,
   isSamePort,
+  isSameWorkload,
   Level,
   MAX_SERVICE_RANGES,
   MAX_SERVICES,
@@ -128,7 +128,7 @@ function isOfReplica(tables: Tables, endpoint: Endpoint): boolean {
   const serves = (one: Endpoint): boolean => tables.services.servedBy(one).length > 0;
   if (serves(endpoint) || tables.level < Level.fleets) return serves(endpoint);
   return tables.nodeIndex(endpoint.nodeId).endpoints.ordered()
-    .some((other) => isSameContainer(endpoint, other) && serves(other));
+    .some((other) => isSameWorkload(endpoint, other) && serves(other));
 }
 
 /** No projection changes: the leader has told the hosts already. */

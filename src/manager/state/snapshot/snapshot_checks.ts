@@ -24,6 +24,7 @@ import { settings } from "../settings.ts";
 import type { Cluster } from "../tables.ts";
 import { MAX_LISTING_SETS } from "../spec/ownership.ts";
 import {
+  alias,
   aliases,
   allowedNodes,
   authority,
@@ -49,6 +50,7 @@ import {
   sha256Text,
   site,
   time,
+  workloadId,
 } from "../validate.ts";
 import { bootKey, keys, loanSeed, savedTransit } from "./snapshot_keys.ts";
 
@@ -138,6 +140,8 @@ export const endpoint: Check<Endpoint> = object({
   aliases,
   ports,
 }, {
+  workloadId,
+  hostname: alias,
   isHost: flag,
   hasPods: flag,
   isSpare: flag,

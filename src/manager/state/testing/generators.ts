@@ -344,11 +344,16 @@ export const GENERATORS = {
   "device.remove": ({ networkId, endpoint }) => [["device.add"], { networkId, name: endpoint }],
 
   "endpoints.create": ({ network, endpoint, host }) => [
-    `endpoint ${network}/${endpoint}@${host} ||aliases=web|ports=80:80|ports=81:80/ingress|isHost=yes`,
+    `endpoint ${network}/${endpoint}@${host} ||aliases=web|ports=80:80|ports=81:80/ingress|isHost=yes|workloadId=w1|hostname=web1`,
   ],
   "endpoint.rename": ({ pick, endpoint }) => [
     ["endpoints.create"],
-    { id: idOf(endpoint), name: pick("x6", "x1", null), aliases: pick([], ["web"]) },
+    {
+      id: idOf(endpoint),
+      name: pick("x6", "x1", null),
+      aliases: pick([], ["web"]),
+      ...pick({}, {}, { workloadId: "w2", hostname: pick("web2", null) }),
+    },
   ],
   "endpoints.delete": ({ endpoint }) => [["endpoints.create"], `drop ${endpoint}`],
   "containers.publish": ({ pick, network, networkId, host, fresh }) => [
