@@ -1,8 +1,9 @@
 import type { Logger } from "../base/mod.ts";
 import { createLockedApp } from "../host/api/mod.ts";
+import { serveLockedPlugin } from "../host/docker/mod.ts";
 import { serveOnSocket } from "../host/files/mod.ts";
 import type { LockableFiles } from "../lib/autolock/mod.ts";
-import { onStopSignal } from "../lib/sys/mod.ts";
+import { onStopSignal, systemClock } from "../lib/sys/mod.ts";
 import type { Directories } from "../model/mod.ts";
 import { AGENT_VERSION } from "./version.ts";
 
@@ -30,10 +31,11 @@ export async function untilUnlocked(
     options,
     createLockedApp({ reason, unlock }, { logger, agentVersion: AGENT_VERSION }),
   );
+  const plugin = serveLockedPlugin(files, systemClock, logger);
   logger.warn(reason);
   options.onWaiting?.(reason);
   await end.promise;
   removeListener();
-  await server.shutdown();
+  await Promise.all([server.shutdown(), plugin?.shutdown()]);
   return end.promise;
 }
