@@ -1,5 +1,5 @@
 /** The cause, if a filter has dropped a packet. */
-import { Cidr } from "../../base/mod.ts";
+import { Cidr, IpAddress } from "../../base/mod.ts";
 import type { DroppingRule, TraceRemedy, TraceSighting } from "../../model/mod.ts";
 import { CONNECTION_LIMITS, formatOpenOptions, shellWord } from "../mod.ts";
 import { bad, onHost, onManager, type TraceFinding } from "./finding.ts";
@@ -42,13 +42,15 @@ export function judgeDrop(leg: TraceLeg, station: Station, sighting: TraceSighti
     };
   }
   const program = rule.program === null ? "" : ` (${rule.program})`;
+  const source = sourceOf(leg, station, sighting);
+  const opening = openingOf(rule, sighting, source?.address);
   return {
     cause,
     step: bad(subject, `${dropped} by ${owner}${program}: ${ruleWords(rule)}`),
     summary: `The firewall ${
       workload === null ? `of ${hostname}` : where
-    }${program} drops ${what}.`,
-    remedy: { where, command: openingOf(rule, sighting) ?? listingOf(rule) },
+    }${program} drops ${what}.${opening !== null && source !== null ? ` ${source.advice}` : ""}`,
+    remedy: { where, command: opening ?? listingOf(rule) },
   };
 }
 
@@ -194,19 +196,48 @@ function packetWords({ plan, packet }: TraceLeg, sighting: TraceSighting): strin
   return packet === "probe" ? probe : `the answer to ${probe}`;
 }
 
+/**
+ * The source to admit, if the packet carries an overlay network; otherwise null. Whoever can send VXLAN to a host can claim to be
+ * its peer, so no command opens such a port to everyone.
+ */
+function sourceOf(
+  { sides }: TraceLeg,
+  { side }: Station,
+  { packet, isWrapped }: TraceSighting,
+): { readonly address: string; readonly advice: string } | null {
+  if (!isWrapped && packet !== "sealed") return null;
+  const { hostname, sight } = sides.find((one) => one !== side) ?? side;
+  // From another site, the packet may come through a NAT or a relay.
+  const address = sight.path === null ? sight.detail?.underlay?.address : undefined;
+  if (address === undefined) {
+    const advice = `Replace SOURCE with the address from which ${hostname} reaches it.`;
+    return { address: "SOURCE", advice };
+  }
+  const advice = `The command admits only ${hostname}. To admit a whole site, use its prefix.`;
+  return { address: `${IpAddress.parse(address)}`, advice };
+}
+
 /** Only for what the default of an incoming chain drops. Any other rule was written on purpose, and an opening would come after it. */
-function openingOf(rule: DroppingRule, sighting: TraceSighting): TraceRemedy["command"] | null {
-  const { hook, protocol, port, packet, isWrapped } = sighting;
-  const isOuter = isWrapped || packet === "sealed";
-  if (hook !== "input" || (!isOuter && packet !== "probe")) return null;
+function openingOf(
+  rule: DroppingRule,
+  { hook, protocol, port, packet }: TraceSighting,
+  source: string | undefined,
+): TraceRemedy["command"] | null {
+  if (hook !== "input" || (source === undefined && packet !== "probe")) return null;
   const name = protocol === PROTOCOLS.tcp ? "tcp" : protocol === PROTOCOLS.udp ? "udp" : null;
-  const isEsp = protocol === PROTOCOLS.esp;
+  const isEsp = protocol === PROTOCOLS.esp && source !== undefined;
   if (!isEsp && (name === null || port === null)) return null;
   if (rule.program === "ufw" && !rule.chain.includes("-user-")) {
-    return isEsp ? "ufw allow proto esp from any" : `ufw allow ${port}/${name}`;
+    if (source === undefined) return `ufw allow ${port}/${name}`;
+    return `ufw allow from ${source} to any ${isEsp ? "proto esp" : `port ${port} proto ${name}`}`;
   }
   if (rule.program !== "firewalld" || rule.chain.endsWith("_deny")) return null;
-  const option = isEsp ? "--add-protocol=esp" : `--add-port=${port}/${name}`;
+  const what = isEsp ? "protocol value=esp" : `port port=${port} protocol=${name}`;
+  const option = source === undefined
+    ? `--add-port=${port}/${name}`
+    : `--add-rich-rule='rule family=ipv${
+      source.includes(":") ? 6 : 4
+    } source address=${source} ${what} accept'`;
   return `firewall-cmd ${option} && firewall-cmd --permanent ${option}`;
 }
 

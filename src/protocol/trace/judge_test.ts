@@ -75,7 +75,11 @@ Deno.test("a packet that is lost between the hosts gets the cause that their ker
       "underlay",
       /drops ESP/,
     ],
-    [judged(sent(), sightOf({ host: [sealed] })), "host-firewall", /ufw allow proto esp/],
+    [
+      judged(sent(), sightOf({ host: [sealed] })),
+      "host-firewall",
+      /Replace SOURCE [^]*ufw allow from SOURCE to any proto esp/,
+    ],
     [
       judged(sent(), sightOf({ host: { counted: [count("XfrmInNoStates")] } })),
       "key",

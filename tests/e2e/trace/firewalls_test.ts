@@ -21,7 +21,7 @@ Deno.test("a trace names ufw and firewalld, and its command opens them", (t) =>
           "far near 80",
           "host-firewall",
           /bad host1: .*\(ufw\): table ip filter, chain INPUT, its policy/,
-          /on host1: ufw allow 19999\/udp$/,
+          /on host1: ufw allow from 192\.0\.2\.2 to any port 19999 proto udp$/,
         ),
       );
       await isHealthy(one, "far near 80");
@@ -47,7 +47,7 @@ Deno.test("a trace names ufw and firewalld, and its command opens them", (t) =>
           "near far 80",
           "host-firewall",
           /bad host2: .*\(firewalld\): table inet firewalld/,
-          /--add-port=19999\/udp/,
+          /source address=192\.0\.2\.1 port port=19999 protocol=udp accept/,
         ),
       );
       await isHealthy(one, "near far 80");
