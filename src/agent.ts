@@ -39,7 +39,7 @@ function restoreHome(): void {
 
 async function loadExecHost(): Promise<ExecHost> {
   const { becomeCommand, BlockingUnixStream, ...sys } = await import("./lib/sys/mod.ts");
-  const { prepareWorkload } = await import("./agent/setup/workload_namespace.ts");
+  const { prepareWorkload } = await import("./host/netns/mod.ts");
   return {
     becomeCommand: (options) =>
       becomeCommand({

@@ -30,6 +30,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "lib/paths": "lib/esp",
   "lib/netlink": "",
   "lib/wireguard": "lib/netlink",
+  "lib/journal": "",
   "lib/layout": "",
   "lib/probe": "",
   "lib/sqlite": "",
@@ -37,7 +38,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "lib/tls": "lib/ca lib/probe",
   "lib/autolock": "lib/esp",
   // The transport throws netlink's OverrunError, because only the socket sees the overrun.
-  "lib/sys": "lib/netlink",
+  "lib/sys": "lib/journal lib/netlink",
 
   "lib/releases": "lib/sys",
   "protocol": "",
@@ -109,6 +110,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "host/metrics": "health kernel:type protocol protocol/http:type",
   "host/trace":
     "host:type host/counters host/files host/machine host/names kernel kernel/far kernel/gateway protocol protocol/schema protocol/trace lib/netlink lib/sys",
+  "host/netns": "host/files lib/layout lib/netlink lib/sys",
   "host/service": "host/files lib/layout lib/sys",
 
   "host/upgrade":
@@ -118,7 +120,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "clients/dashboard": "health protocol protocol/schema:type lib/sys",
   "clients/spec": "protocol protocol/http protocol/schema",
   "clients/cli":
-    "clients/cni clients/dashboard clients/login clients/spec health protocol protocol/http:type protocol/schema:type lib/autolock lib/ca lib/layout lib/esp lib/releases",
+    "clients/cni clients/dashboard clients/login clients/spec health protocol protocol/http:type protocol/schema:type lib/autolock lib/ca lib/journal lib/layout lib/esp lib/releases",
 };
 
 /**

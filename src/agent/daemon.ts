@@ -9,7 +9,7 @@ import {
   readCheckedRecord,
   resumeProxy,
 } from "../host/mod.ts";
-import { adoptStateDirectory, checkContainer } from "../host/service/mod.ts";
+import { adoptStateDirectory, checkContainer, OtherServices } from "../host/service/mod.ts";
 import { parseGivenAddress } from "../host/underlay/mod.ts";
 import { LockableFiles } from "../lib/autolock/mod.ts";
 import { createLogger, lockFile, onStopSignal, systemClock, systemRandom } from "../lib/sys/mod.ts";
@@ -70,6 +70,9 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
   protectDirectory(options);
   forgetJoin(options);
   adoptStateDirectory(options, (line) => logger.warn(line));
+  const others = OtherServices.ofService(options, (line) => logger.warn(line));
+  others?.excludeLinks();
+  others?.followAutolock(files);
   logger.info("The agent starts", {
     version: AGENT_VERSION,
     node: record.nodeId,
@@ -102,7 +105,10 @@ export async function runDaemon(options: DaemonOptions): Promise<number> {
     files,
     directory: paths.store,
     logger,
-    onAutolock: () => agent?.factsChanged(),
+    onAutolock: () => {
+      others?.followAutolock(files);
+      agent?.factsChanged();
+    },
     onPackets: (stream) => agent === null ? stream.close() : host.farPaths.accept(stream),
     onStranger: (address) => agent?.consider(address),
     stop: (code) => stop.resolve(code),

@@ -38,8 +38,7 @@ export const lifecycle: Lifecycle = {
     const { releasePackage, usePackage } = await import("./setup/package.ts");
     await (change === "installed" ? usePackage : releasePackage)(usual, say);
   },
-  namedWorkload: async (name) =>
-    (await import("./setup/workload_namespace.ts")).namedWorkload(name),
+  namedWorkload: async (name) => (await import("../host/netns/mod.ts")).namedWorkload(name),
   run: (options) => needingRoot("run the agent", () => runAndTell(options)),
   checkLeave: async (directories) =>
     (await import("../host/service/mod.ts")).checkLeave(directories),

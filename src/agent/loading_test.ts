@@ -85,16 +85,17 @@ Deno.test("a joining host loads neither the agent's code nor that of the manager
 
 Deno.test("a short command loads no module of Node and no large library", async () => {
   // `exec` loads the last two. Loading a module of Node takes up to 30 ms.
-  const entries = ["src/agent.ts", "src/lib/sys/mod.ts", "src/agent/setup/workload_namespace.ts"];
+  const entries = ["src/agent.ts", "src/lib/sys/mod.ts", "src/host/netns/mod.ts"];
   const loaded = (await Promise.all(entries.map(loadedBy))).flat();
   const light = await matching(loaded, [
     /^src\/agent\.ts$/,
     /^src\/agent\/version\.ts$/,
-    /^src\/agent\/setup\/workload_namespace\.ts$/,
     /^src\/base\//,
     /^src\/clients\/cli\//,
     /^src\/health\//,
     /^src\/host\/files\//,
+    /^src\/host\/netns\//,
+    /^src\/lib\/journal\//,
     /^src\/lib\/layout\//,
     /^src\/lib\/netlink\//,
     /^src\/lib\/sys\//,

@@ -256,6 +256,7 @@ export class ManagerRole implements OwnLeader {
     this.#fault = null;
     removeStore(this.#options.directory);
     this.#options.files.forgetStore();
+    this.#options.onAutolock?.();
   }
 }
 

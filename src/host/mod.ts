@@ -21,6 +21,7 @@
  * | `docker` | is Docker's network driver and IPAM driver |
  * | `discovery` | lists the containers of all hosts for proxies, through a subset of Docker's API |
  * | `kubernetes` | makes the host a node of a pod network |
+ * | `netns` | prepares the namespaces of `agent exec` and `agent netns add` |
  * | `names` | answers workloads' DNS queries |
  * | `readiness` | determines which local workloads are ready |
  * | `liveness` | detects dead peers, and moves routes to standby routers |

@@ -48,6 +48,7 @@ export type * from "./host_interface.ts";
 export type * from "./kubernetes.ts";
 export type * from "./leader.ts";
 export type * from "./listings.ts";
+export type * from "./named_workload.ts";
 export type * from "./network_options.ts";
 export type * from "./operator.ts";
 export type * from "./pair_check.ts";

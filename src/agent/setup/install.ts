@@ -12,6 +12,7 @@ import {
   lastingProgram,
   ownCommand,
   ProgramFiles,
+  removeOwnRuntime,
   systemd,
 } from "../../host/service/mod.ts";
 import { StateLocation } from "../../lib/layout/mod.ts";
@@ -39,7 +40,7 @@ export function uninstallProgram(prefix: string): readonly string[] {
   if (isInUnit(installation)) {
     throw new Error(`The service is using ${installation.program}. Run \`agent leave\` first`);
   }
-  return [...installation.remove(), ...new StateLocation().uninstall()];
+  return [...installation.remove(), ...new StateLocation().uninstall(), ...removeOwnRuntime()];
 }
 
 /** A command line that starts this program after a reboot too. It installs the program if that is necessary. */

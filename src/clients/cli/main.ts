@@ -1,4 +1,5 @@
 import { oneLine, shortageOf, withoutTokens } from "../../base/mod.ts";
+import { withPriority } from "../../lib/journal/mod.ts";
 import { mayHaveLogin } from "./api/cluster_client.ts";
 import { CommandError, isDefect, NotRunningError } from "./errors.ts";
 import { EXIT_CODES } from "./exit.ts";
@@ -25,7 +26,8 @@ export async function main(args: readonly string[], ports: Ports): Promise<numbe
       ? (await import("./removal_note.ts")).removalBehind(error.socket)
       : null;
     const { stderr } = ports.process;
-    stderr.write(formatError(removal ?? withoutTokens(describe(error)) + hint, stderr.columns));
+    const text = formatError(removal ?? withoutTokens(describe(error)) + hint, stderr.columns);
+    stderr.write(stderr.isJournal ? withPriority("error", text) : text);
     return exitCodeOf(error);
   }
 }

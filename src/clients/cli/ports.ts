@@ -1,5 +1,5 @@
 import type { LogLevel } from "../../base/mod.ts";
-import type { Directories, Labels, RecoveryReport } from "../../model/mod.ts";
+import type { Directories, Labels, NamedWorkload, RecoveryReport } from "../../model/mod.ts";
 
 /** Options of a host that becomes a node. */
 export interface BeginOptions extends Directories {
@@ -135,20 +135,6 @@ export interface Lifecycle {
   namedWorkload(name: string): Promise<NamedWorkload>;
 }
 
-/** A network namespace with a name, for a workload. */
-export interface NamedWorkload {
-  /** `/run/netns/web`. */
-  readonly path: string;
-  /** Whether it exists now. A reboot ends it. */
-  exists(): boolean;
-  /** Makes it, without interfaces. @throws when it exists */
-  create(): void;
-  /** Writes the `resolv.conf` for its programs. */
-  setResolvConf(text: string): void;
-  /** Removes its name and its `resolv.conf`, if they exist. */
-  remove(): void;
-}
-
 /** A connection that blocks the thread while it waits. */
 export interface BlockingStream {
   /** Its descriptor, with the same number in the command that this process becomes. */
@@ -194,6 +180,8 @@ export interface TextOutput {
   write(text: string, style?: "black-on-white"): void;
   /** True after a write has found that the reader has closed the stream. */
   readonly isClosed?: boolean;
+  /** Whether the stream leads to systemd's journal. */
+  readonly isJournal?: boolean;
   /** Width of the terminal; undefined if the stream is a pipe or a file. */
   readonly columns?: number | undefined;
 }

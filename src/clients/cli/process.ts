@@ -1,4 +1,5 @@
 import { visible } from "../../base/mod.ts";
+import { isStderrJournal } from "../../lib/journal/mod.ts";
 import type { Process, TextOutput } from "./ports.ts";
 
 /** Maximum size of a token, a key, a certificate or a configuration that is read. */
@@ -59,6 +60,9 @@ const DEFAULT_COLUMNS = 80;
 function outputTo(stream: typeof Deno.stdout): TextOutput {
   const output = {
     isClosed: false,
+    get isJournal(): boolean {
+      return stream === Deno.stderr && isStderrJournal();
+    },
     get columns(): number | undefined {
       if (!stream.isTerminal()) return undefined;
       try {

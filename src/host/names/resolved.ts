@@ -28,6 +28,7 @@ const SOCKET = `${RESOLVED_DIRECTORY}/io.systemd.Resolve`;
 /** systemd has a link here for each unit that runs, and makes it anew at each start. */
 const UNITS = "/run/systemd/units";
 const INVOCATION = `${UNITS}/invocation:systemd-resolved.service`;
+const NETWORKD_LINKS = "/run/systemd/netif/links";
 
 type Link = Pick<HostInterface, "interface" | "networkName" | "nameServer">;
 
@@ -175,9 +176,13 @@ function readIndex(link: string): string | null {
   }
 }
 
-/** resolved replaces a link's file whenever its settings change. The content is private, so it is not read. */
+/**
+ * resolved replaces a link's file whenever its settings change. If networkd manages the link, it keeps the settings instead, and
+ * forgets them when it restarts. The content of both files is private, so it is not read.
+ */
 function stampOf(index: string, start = identifyStart()): string {
-  return `${index} ${start} ${identify(`${RESOLVED_DIRECTORY}/netif/${index}`)}`;
+  const files = [`${RESOLVED_DIRECTORY}/netif`, NETWORKD_LINKS].map((one) => `${one}/${index}`);
+  return [index, start, ...files.map(identify)].join(" ");
 }
 
 function identifyStart(): string {

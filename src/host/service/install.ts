@@ -6,6 +6,7 @@ import { isRoot } from "../../lib/sys/mod.ts";
 import type { Directories } from "../../model/mod.ts";
 import { JsonFile, pathsOf, StateFiles, StoreLevel } from "../files/mod.ts";
 import { InstalledService } from "./installed_service.ts";
+import { OtherServices } from "./other_services.ts";
 import { isSameFile, type ProgramFiles, versionOfProgram } from "./program_files.ts";
 import { Service } from "./service.ts";
 import { UNIT } from "./service_unit.ts";
@@ -71,6 +72,7 @@ export async function installInto(
   const paths = [...files.write(source), ...chosen ? location.select(chosen, "installation") : []];
   if (service !== null) {
     await service.preinstall([files.program]);
+    new OtherServices(say).excludeLinks();
     return [...paths, UNIT_PATH, PREINSTALLED_PATH];
   }
   return installed && await refreshUnit(installed, files.program, say)

@@ -12,7 +12,13 @@ export { isSameFile, ProgramFiles, versionOfProgram } from "./program_files.ts";
 export { installInto, type Replacement } from "./install.ts";
 export { InstalledService } from "./installed_service.ts";
 export { lastingProgram } from "./lasting_program.ts";
-export { adoptStateDirectory, fileFaults, releaseStateDirectory } from "./state_directory.ts";
+export {
+  adoptStateDirectory,
+  fileFaults,
+  releaseStateDirectory,
+  removeOwnRuntime,
+} from "./state_directory.ts";
+export { OtherServices } from "./other_services.ts";
 export { PendingService } from "./pending_service.ts";
 export { RunningAgent } from "./running_agent.ts";
 export { Service, type ServiceMachine } from "./service.ts";

@@ -9,7 +9,15 @@ import {
   StateLocation,
 } from "../../lib/layout/mod.ts";
 import type { Directories, KnownFault } from "../../model/mod.ts";
+import {
+  isThere,
+  JOINING_FILE,
+  pathsOf,
+  removeIfEmpty,
+  removeUnlessMounted,
+} from "../files/mod.ts";
 import { InstalledService } from "./installed_service.ts";
+import { RunningAgent } from "./running_agent.ts";
 import type { ServiceMachine } from "./service.ts";
 import { systemd } from "./systemd.ts";
 
@@ -38,6 +46,23 @@ export function adoptStateDirectory(directories: Directories, warn: (line: strin
 /** Undoes {@linkcode adoptStateDirectory}, while the directory still exists. */
 export function releaseStateDirectory({ stateDir }: Directories): void {
   new StateLocation().release(resolve(stateDir));
+}
+
+/**
+ * Removes the unpacked program that this process runs from, unless an agent needs it. Any command after `agent leave` unpacks it
+ * again. Call this last, because no further module can be loaded. Returns the paths that it has removed.
+ */
+export function removeOwnRuntime(executable: string = Deno.execPath()): readonly string[] {
+  const [, stateDir] = /^(.+)\/runtime\/[0-9a-f]{64}\/agent$/.exec(executable) ?? [];
+  if (stateDir === undefined) return [];
+  const directories = { ...DEFAULT_DIRECTORIES, stateDir };
+  const isInUse = ["node.json", JOINING_FILE].some((name) => isThere(`${stateDir}/${name}`)) ||
+    RunningAgent.find(directories) !== null;
+  if (isInUse) return [];
+  const { runtime } = pathsOf(directories);
+  removeUnlessMounted(runtime);
+  removeIfEmpty(stateDir);
+  return isThere(runtime) ? [] : [runtime];
 }
 
 /** Reports what is wrong with the places of the agent's files. */

@@ -73,6 +73,11 @@ export class LockableFiles {
     return lockKey !== null && this.#secrets === null ? keyIdOf(lockKey) : null;
   }
 
+  /** Whether the next start of the agent needs the unlock key. */
+  get isLockable(): boolean {
+    return this.#setting.lockKey !== null;
+  }
+
   /** Revision of the setting that this disk follows; 0: none. */
   get revision(): number {
     return this.#setting.revision;

@@ -6,6 +6,7 @@ import {
   type LogLevel,
   visible,
 } from "../../base/mod.ts";
+import { isStderrJournal, withPriority } from "../journal/mod.ts";
 import { type LogFiles, LogRotation } from "./log_rotation.ts";
 
 const LEVELS: readonly LogLevel[] = ["error", "warn", "info", "debug"];
@@ -23,15 +24,17 @@ export interface LoggerOptions {
 /**
  * A log of JSON lines: `{"time":…,"level":…,"message":…}` and the fields. A line that cannot be written (disk
  * full, reader gone) is dropped, because a failing log must not stop the program. The next line that can be
- * written has the number of dropped ones.
+ * written has the number of dropped ones. In the journal, each line has the priority of its level.
  *
  * ```ts
  * createLogger({ level: "info" }).with({ network: "shop" }).info("Sandbox made");
  * ```
  */
 export function createLogger({ level, write = writeToStderr, files }: LoggerOptions): Logger {
+  const isJournal = write === writeToStderr && isStderrJournal();
   const rotation = files && new LogRotation(files);
-  const sink = new LineSink((line) => {
+  const sink = new LineSink((level, text) => {
+    const line = encodeUtf8(isJournal ? withPriority(level, text) : text);
     rotation?.willWrite(line.length);
     write(line);
   });
@@ -73,23 +76,23 @@ class JsonLogger implements Logger {
     if (LEVELS.indexOf(level) > LEVELS.indexOf(this.#level)) return;
     // The fixed fields come first, for their order, and again last, so that no other field replaces them.
     const fixed = { time: new Date().toISOString(), level, message };
-    this.#sink.write({ ...fixed, ...this.#fields, ...fields, ...fixed });
+    this.#sink.write(level, { ...fixed, ...this.#fields, ...fields, ...fixed });
   }
 }
 
 /** Writes the lines of a log, and of all loggers made from it with `with`. */
 class LineSink {
-  readonly #write: (line: Bytes) => void;
+  readonly #write: (level: LogLevel, text: string) => void;
   #dropped = 0;
 
-  constructor(write: (line: Bytes) => void) {
+  constructor(write: (level: LogLevel, text: string) => void) {
     this.#write = write;
   }
 
-  write(line: LogFields): void {
+  write(level: LogLevel, line: LogFields): void {
     const droppedLines = this.#dropped === 0 ? undefined : this.#dropped;
     try {
-      this.#write(encodeUtf8(visible(JSON.stringify({ ...line, droppedLines })) + "\n"));
+      this.#write(level, visible(JSON.stringify({ ...line, droppedLines })) + "\n");
       this.#dropped = 0;
     } catch {
       this.#dropped++;

@@ -1,11 +1,11 @@
-import type { Attachment, AttachmentRequest } from "../../../../model/mod.ts";
+import type { Attachment, AttachmentRequest, NamedWorkload } from "../../../../model/mod.ts";
 import { AgentClient } from "../../api/client.ts";
 import { isAway, pause } from "../../api/poll.ts";
 import { resolvConf } from "../../become.ts";
 import { argument, command, flag, group, type Value } from "../../command.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { client, runDir } from "../../options.ts";
-import type { NamedWorkload, Ports } from "../../ports.ts";
+import type { Ports } from "../../ports.ts";
 import { note, print } from "../../print.ts";
 import { requestOf, workloadOptions } from "../../workload_options.ts";
 import { type Ensured, requireSameAttachment } from "./existing.ts";
@@ -13,6 +13,11 @@ import { listOfAttachments } from "./attachment.ts";
 
 /** How long `--wait` pauses between two attempts. */
 const RETRY_MS = 1_000;
+
+const NSCD_WARNING =
+  "Warning: this host runs nscd, which may keep programs under `ip netns exec` " +
+  "from resolving workloads' names. Use `agent exec`, or set `enable-cache hosts no` in " +
+  "/etc/nscd.conf";
 
 const namespaceName: Value<string> = {
   metavar: "NAMESPACE",
@@ -48,6 +53,7 @@ const add = command("add", {
     const make = ifNotExists ? ensure : attach;
     const attempt = () => make(new AgentClient(runDir), named, requestOf(workload));
     const made = await (wait ? untilAvailable(ports, attempt) : attempt());
+    if (named.hasNscd) note(ports, NSCD_WARNING);
     print(ports, format, made, () => made.interfaces.map(({ ip }) => `${ip}\n`).join(""));
     return EXIT_CODES.ok;
   },

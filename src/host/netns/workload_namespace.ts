@@ -1,5 +1,3 @@
-import type { NamedWorkload } from "../../clients/cli/mod.ts";
-import { readIfThere, removeIfEmpty, removeIfThere } from "../../host/files/mod.ts";
 import { isReadOnly } from "../../lib/layout/mod.ts";
 import { Connection, setLink } from "../../lib/netlink/mod.ts";
 import {
@@ -12,6 +10,9 @@ import {
   readSysctls,
   writeSysctl,
 } from "../../lib/sys/mod.ts";
+import type { NamedWorkload } from "../../model/mod.ts";
+import { isThere, readIfThere, removeIfEmpty, removeIfThere } from "../files/mod.ts";
+import { withoutResolved } from "./nsswitch.ts";
 
 /**
  * Settings that make a workload a host, not a router: a new namespace inherits IPv4 forwarding from the
@@ -26,7 +27,7 @@ const HOST_SETTINGS = [
   ["net/ipv6/conf/default/accept_ra", "0"],
 ] as const;
 
-/** First line of a named namespace's `resolv.conf`. It also says that the namespace is ours. */
+/** First line of a named namespace's files. In `resolv.conf`, it also says that the namespace is ours. */
 const MARK = "# `agent netns rm` removes this file.\n";
 
 /** Makes a new namespace fit for a workload. */
@@ -46,6 +47,8 @@ export function namedWorkload(name: string): NamedWorkload {
   const path = namedNamespacePath(name);
   const directory = `/etc/netns/${name}`;
   const file = `${directory}/resolv.conf`;
+  const nsswitch = `${directory}/nsswitch.conf`;
+  const removeNsswitch = () => readIfThere(nsswitch)?.startsWith(MARK) && removeIfThere(nsswitch);
   const exists = () => identifyNamedNamespace(name) !== null;
   const text = readIfThere(file);
   // A power cut can leave the file empty.
@@ -56,6 +59,7 @@ export function namedWorkload(name: string): NamedWorkload {
     Deno.writeTextFileSync(file, MARK + lines, { mode: 0o644 });
   return {
     path,
+    hasNscd: isThere("/run/nscd/socket"),
     exists,
     setResolvConf,
     create() {
@@ -67,11 +71,18 @@ export function namedWorkload(name: string): NamedWorkload {
       }
       Deno.mkdirSync(directory, { recursive: true });
       setResolvConf("");
+      // The host's file may have changed since an earlier boot. A power cut can leave ours empty.
+      removeNsswitch();
+      const sources = withoutResolved(readIfThere("/etc/nsswitch.conf") ?? "");
+      if (sources !== null && !readIfThere(nsswitch)) {
+        Deno.writeTextFileSync(nsswitch, MARK + sources, { mode: 0o644 });
+      }
       createNamedNamespace(name, prepareWorkload).close();
     },
     remove() {
       deleteNamedNamespace(name);
       removeIfThere(file);
+      removeNsswitch();
       removeIfEmpty(directory);
     },
   };
