@@ -142,5 +142,5 @@ Deno.test("a wrong command line is refused with its cause", () => {
   assert.throws(() => request("--failed --continue"), /give only one/);
   assert.throws(() => request("e2e a b"), /second filter/);
   assert.throws(() => request("--form auto"), /none of self-extracting, compiled/);
-  assert.throws(() => request("e2e --release sid"), /only the suites containers and apps/);
+  assert.throws(() => request("e2e --release sid"), /only the suites containers, apps/);
 });

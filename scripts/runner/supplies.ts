@@ -61,6 +61,7 @@ const recipes = {
   "bare-debian": () => [["--bare-debian", "bookworm"], ["--bare-debian", "trixie"]],
   browser: () => [["--for", "page"]],
   "etcd-image": () => [["--image-root", "etcd-server+etcd-client"]],
+  "full-systemd-root": () => [["--systemd-root", runtimesRelease() || "trixie", "full"]],
   /** The address ::1. It cannot be fetched, and many containers lack it. */
   ipv6: () => [],
   keepalived: () => [["--keepalived"]],
@@ -83,6 +84,7 @@ const recipes = {
   runtimes: () => [["--host-programs"], ["--host-programs", runtimesRelease()]],
   servers: () => [["--for", "guest-lab", "--server-image"]],
   strongswan: () => [["--strongswan"]],
+  "systemd-root": () => [["--systemd-root", runtimesRelease() || "trixie"]],
   tinyproxy: () => [["--program", "tinyproxy-bin", "usr/bin/tinyproxy"]],
   unbound: () => [["--program", "unbound+libevent-2.1-7+libprotobuf-c1", "usr/sbin/unbound"]],
   traefik: () => [["--traefik"]],
