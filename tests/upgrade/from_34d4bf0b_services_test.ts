@@ -1,4 +1,4 @@
-// needs: root vxlan nft
+// needs: root vxlan nft by-name
 // uses: 34d4bf0b
 import { Level } from "../../src/protocol/mod.ts";
 import { upgradeServiceAndBorder } from "./service_and_border.ts";

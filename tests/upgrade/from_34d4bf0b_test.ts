@@ -1,4 +1,4 @@
-// needs: root netns vxlan esp nft rules
+// needs: root netns vxlan esp nft rules by-name
 // uses: 34d4bf0b
 import { Level } from "../../src/protocol/mod.ts";
 import { upgradeTwoSites } from "./two_sites.ts";

@@ -1,5 +1,5 @@
 // needs: root vxlan by-name
-// uses: c7976cd a1c3dc2 648144cf 529dc90d bc230115 9322af8d 75097bd5 34d4bf0b
+// uses: c7976cd a1c3dc2 648144cf 529dc90d bc230115 9322af8d 75097bd5 34d4bf0b d7d01ab6
 import assert from "node:assert/strict";
 import { withHosts } from "../lab/cluster/cluster.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
@@ -62,6 +62,7 @@ for (
     "9322af8d",
     "75097bd5",
     "34d4bf0b",
+    "d7d01ab6",
   ]
 ) {
   Deno.test(`commands go on working with a running agent of ${release}`, async () => {

@@ -13,7 +13,7 @@ import { openBackup, parseRecoveryKey, recoverAnyStore } from "../../../src/mana
 import type { ClusterState } from "../../../src/manager/state/mod.ts";
 import { formatOf, type Recording, stateIn, unpack } from "./recordings.ts";
 
-const LEVELS = { c7976cd: 2, a1c3dc2: 2, ab4493af: 8, "648144cf": 9, "529dc90d": 10, bc230115: 11, "9322af8d": 12, "75097bd5": 13, "34d4bf0b": 14 };
+const LEVELS = { c7976cd: 2, a1c3dc2: 2, ab4493af: 8, "648144cf": 9, "529dc90d": 10, bc230115: 11, "9322af8d": 12, "75097bd5": 13, "34d4bf0b": 14, d7d01ab6: 15 };
 
 /** The state has what the API of the release has said. */
 function assertWhole(state: ClusterState, { objects, token }: Recording, level: number): void {
