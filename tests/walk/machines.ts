@@ -16,7 +16,7 @@ import { watchRefusals, WITNESS_TABLE } from "./refusals.ts";
 import type { Walk } from "./walk.ts";
 import { serve } from "./workloads.ts";
 
-const PROBE_SOURCE = fileURLToPath(new URL("probe.py", import.meta.url));
+export const PROBE_SOURCE = fileURLToPath(new URL("probe.py", import.meta.url));
 /** The address of {@linkcode LAN.via} on the LAN. */
 const LAN_ROUTER = "192.168.7.2";
 /** How long a power cut waits. By the manual, the last quarter of a second may be missing on the disk. */
