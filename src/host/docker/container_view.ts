@@ -1,4 +1,4 @@
-import { type DockerContainer, engine, type ListedContainer } from "./engine.ts";
+import { type DockerContainer, engine, type ListedContainer } from "./engine/engine.ts";
 
 /** What dockerd has last said of its containers. Names, warnings and health all go by it, so a container is inspected once for all. */
 export class ContainerView {

@@ -2,7 +2,7 @@ import { constants } from "node:os";
 import { type Clock, RepeatingTask } from "../../base/mod.ts";
 import type { WorkloadTrouble } from "../../model/mod.ts";
 import type { ContainerView } from "./container_view.ts";
-import { type ContainerEvent, type DockerContainer, dockerdRuns, engine } from "./engine.ts";
+import { type ContainerEvent, type DockerContainer, dockerdRuns, engine } from "./engine/engine.ts";
 import { CONTAINER_PREFIX } from "./host.ts";
 
 /** How long to wait before dockerd is asked again: at first, and at most. */

@@ -12,7 +12,7 @@ import {
   type engine,
   isRunning,
   type ListedContainer,
-} from "./engine.ts";
+} from "./engine/engine.ts";
 
 /** Name of the file in the state directory. */
 export const LOST_NETWORKS_FILE = "docker-starts";

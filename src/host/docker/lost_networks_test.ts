@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { HandClock } from "../../base/testing/clock.ts";
 import { keepingLogger } from "../../base/testing/logger.ts";
 import { findLack } from "./declared.ts";
-import { driverMethods } from "./driver.ts";
-import { engine } from "./engine.ts";
+import { driverMethods } from "./driver/driver.ts";
+import { engine } from "./engine/engine.ts";
 import { LOST_NETWORKS_FILE, LostNetworks } from "./lost_networks.ts";
 import { reconnectStopped } from "./pruned.ts";
-import { StartingContainers } from "./starting.ts";
+import { StartingContainers } from "./workarounds/starting.ts";
 import { PASSING, startStranded } from "./stranded.ts";
 
 const ID = "78fe0cf63cd6".padEnd(64, "0");

@@ -5,7 +5,7 @@
 import { Cidr, type Id } from "../../base/mod.ts";
 import type { JoinableNetwork } from "../../model/mod.ts";
 import { subnetsOf } from "../../protocol/mod.ts";
-import { type DockerNetwork, engine } from "./engine.ts";
+import { type DockerNetwork, engine } from "./engine/engine.ts";
 
 /** A bridge and a network. */
 export interface Overlap {

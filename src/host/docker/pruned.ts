@@ -3,11 +3,16 @@
  * makes the network again, but Docker gives it a new id. Stopped containers have the old one, and would not start.
  */
 import { type Logger, messageOf } from "../../base/mod.ts";
-import { type DockerNetwork, engine, hasRestartPolicy, type ListedContainer } from "./engine.ts";
+import {
+  type DockerNetwork,
+  engine,
+  hasRestartPolicy,
+  type ListedContainer,
+} from "./engine/engine.ts";
 import { DRIVER } from "./host.ts";
-import { composeServiceOf } from "./identity.ts";
+import { composeServiceOf } from "./names/identity.ts";
 import type { LostNetworks } from "./lost_networks.ts";
-import { isOfCompose } from "./networks.ts";
+import { isOfCompose } from "./plan/networks.ts";
 
 /** The networks that Compose has made, as Docker last had them. Compose takes a copy with the same labels for its own. */
 export class ComposeNetworks {

@@ -6,7 +6,7 @@ import * as z from "zod";
 import { type Logger, messageOf } from "../../base/mod.ts";
 import { JsonFile } from "../files/mod.ts";
 import type { NodeFiles } from "../mod.ts";
-import { engine } from "./engine.ts";
+import { engine } from "./engine/engine.ts";
 import { CONTAINER_PREFIX, dockerAttachments, type DockerHost, DRIVER } from "./host.ts";
 
 /** Exists from a rejoin until all containers are connected again. It has their settings, which a disconnect erases in Docker. */

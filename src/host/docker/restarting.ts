@@ -2,7 +2,7 @@ import * as z from "zod";
 import type { Id } from "../../base/mod.ts";
 import { JsonFile } from "../files/mod.ts";
 import type { NodeFiles } from "../mod.ts";
-import type { KnownContainer } from "./identity.ts";
+import type { KnownContainer } from "./names/identity.ts";
 
 /** Name of the file in the state directory. */
 export const RESTARTING_FILE = "docker-restarting";

@@ -1,8 +1,8 @@
 import * as z from "zod";
 import { JsonFile } from "../../files/mod.ts";
 import type { NodeFiles } from "../../mod.ts";
-import type { DockerContainer, DockerEndpoint, DockerNetwork } from "../engine.ts";
-import { composeServiceOf, isSameProject } from "../identity.ts";
+import type { DockerContainer, DockerEndpoint, DockerNetwork } from "../engine/engine.ts";
+import { composeServiceOf, isSameProject } from "../names/identity.ts";
 
 /** Name of the file in the state directory. */
 export const FIRST_NETWORKS_FILE = "docker-networks";

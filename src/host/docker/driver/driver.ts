@@ -23,17 +23,17 @@ import {
   messageOf,
   parseMac,
   present,
-} from "../../base/mod.ts";
-import type { Attachment, AttachmentInterface, JoinableNetwork } from "../../model/mod.ts";
-import { IPV4_GROUPS, subnetsBeside, subnetsOf } from "../../protocol/mod.ts";
+} from "../../../base/mod.ts";
+import type { Attachment, AttachmentInterface, JoinableNetwork } from "../../../model/mod.ts";
+import { IPV4_GROUPS, subnetsBeside, subnetsOf } from "../../../protocol/mod.ts";
 import { type AddressTurns } from "./address_turns.ts";
-import { CONTAINER_PREFIX, type DockerHost, hasCode } from "./host.ts";
-import type { HostsFiles } from "./hosts_files.ts";
-import { firstNames, type KnownContainer } from "./identity.ts";
+import { CONTAINER_PREFIX, type DockerHost, hasCode } from "../host.ts";
+import type { HostsFiles } from "../workarounds/hosts_files.ts";
+import { firstNames, type KnownContainer } from "../names/identity.ts";
 import { networkCall, poolCall, type Pools, readPoolId } from "./pools.ts";
 import { IDLE_METHODS, type Methods } from "./protocol.ts";
-import type { Identified } from "./starting.ts";
-import { PASSING } from "./stranded.ts";
+import type { Identified } from "../workarounds/starting.ts";
+import { PASSING } from "../stranded.ts";
 
 /** The option in which Docker 29 sends the name of the container. */
 const NAME_OPTION = "com.docker.network.endpoint.name";

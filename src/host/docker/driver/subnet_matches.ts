@@ -11,8 +11,8 @@ import { type Clock, type Id, pause } from "../../../base/mod.ts";
 import type { JoinableNetwork } from "../../../model/mod.ts";
 import { JsonFile } from "../../files/mod.ts";
 import type { NodeFiles } from "../../mod.ts";
-import type { DockerNetwork } from "../engine.ts";
-import { describeMismatch, isMismatch } from "../networks.ts";
+import type { DockerNetwork } from "../engine/engine.ts";
+import { describeMismatch, isMismatch } from "../plan/networks.ts";
 import { PASSING } from "../stranded.ts";
 
 /** Name of the file in the state directory. */

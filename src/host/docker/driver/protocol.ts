@@ -1,6 +1,6 @@
 /** Docker's plugin protocol: each call is a POST of JSON to `/<Interface>.<Method>` on the plugin's socket. */
-import { type JsonObject, messageOf } from "../../base/mod.ts";
-import { DRIVER } from "./host.ts";
+import { type JsonObject, messageOf } from "../../../base/mod.ts";
+import { DRIVER } from "../host.ts";
 
 const PLUGINS = "/run/docker/plugins";
 /** dockerd looks here when a network names the driver. */

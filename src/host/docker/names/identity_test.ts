@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { containerHostnameIn } from "../../base/mod.ts";
-import { ruleNamesOf } from "../../protocol/mod.ts";
+import { containerHostnameIn } from "../../../base/mod.ts";
+import { ruleNamesOf } from "../../../protocol/mod.ts";
 import { endpointNames, serviceAliasOf } from "./identity.ts";
-import { namedContainer } from "./name_warnings.ts";
+import { namedContainer } from "../plan/name_warnings.ts";
 
 const ID = "0123456789ab";
 

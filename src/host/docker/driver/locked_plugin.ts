@@ -8,11 +8,11 @@ import {
   type LastingServer,
   type Logger,
   messageOf,
-} from "../../base/mod.ts";
-import type { NodeFiles } from "../mod.ts";
-import { isDockerEnabled } from "./docker_setting.ts";
+} from "../../../base/mod.ts";
+import type { NodeFiles } from "../../mod.ts";
+import { isDockerEnabled } from "../docker_setting.ts";
 import { IDLE_METHODS, type Methods, servePlugin } from "./protocol.ts";
-import { PASSING } from "./stranded.ts";
+import { PASSING } from "../stranded.ts";
 
 const refuse = (): never => {
   throw new Error(`${PASSING.locked}. Run \`agent unlock\``);

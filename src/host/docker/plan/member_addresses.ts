@@ -2,11 +2,11 @@
  * Finds the members of a clustered application that get new addresses at a boot. A program such as Redis Cluster stores its
  * peers' addresses with its data, and cannot find them again when all have changed. Pure.
  */
-import { type Grouping, grouping, type Id, itemOf } from "../../base/mod.ts";
-import type { EndpointNames, KnownFault, ProjectedNetwork } from "../../model/mod.ts";
-import { memberStemOf, namesOf } from "../../protocol/mod.ts";
-import type { DockerContainer, DockerEndpoint } from "./engine.ts";
-import type { RestartingContainer } from "./restarting.ts";
+import { type Grouping, grouping, type Id, itemOf } from "../../../base/mod.ts";
+import type { EndpointNames, KnownFault, ProjectedNetwork } from "../../../model/mod.ts";
+import { memberStemOf, namesOf } from "../../../protocol/mod.ts";
+import type { DockerContainer, DockerEndpoint } from "../engine/engine.ts";
+import type { RestartingContainer } from "../restarting.ts";
 
 /** `true` says that a container's address may change. */
 const DYNAMIC_ADDRESS_LABEL = "agent.dynamic-address";

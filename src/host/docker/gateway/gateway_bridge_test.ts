@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { driverMethods } from "./driver.ts";
+import { driverMethods } from "../driver/driver.ts";
 import { GatewayBridge } from "./gateway_bridge.ts";
 
 const BY_HAND = { Id: "0123456789abcdef".repeat(4), Name: "docker_gwbridge", Driver: "bridge" };

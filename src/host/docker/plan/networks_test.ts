@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { DockerNetwork } from "./engine.ts";
+import type { DockerNetwork } from "../engine/engine.ts";
 import { planNetworks } from "./networks.ts";
 
 const SHOP = { id: "new", name: "shop", subnet: "10.64.0.0/24", internal: false, encrypted: true };

@@ -3,7 +3,7 @@
  *
  * It speaks HTTP/1.0, so the body of a response is never chunked and ends with the connection (RFC 9112, sections 6.1 and 9.3).
  */
-import { type Bytes, concatBytes, encodeUtf8 } from "../../base/mod.ts";
+import { type Bytes, concatBytes, encodeUtf8 } from "../../../base/mod.ts";
 
 const READ_BYTES = 16 * 1024;
 

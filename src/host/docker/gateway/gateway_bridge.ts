@@ -9,11 +9,11 @@
  * 3. Otherwise the network may have been replaced. The driver refuses the container, and `stranded.ts` starts it later.
  */
 import * as z from "zod";
-import { type Clock, isSameJson, pause } from "../../base/mod.ts";
-import { DOCKER_GATEWAY } from "../../protocol/mod.ts";
-import { JsonFile, jsonLine } from "../files/mod.ts";
-import type { DockerKernel, NodeFiles } from "../mod.ts";
-import type { DockerNetwork } from "./engine.ts";
+import { type Clock, isSameJson, pause } from "../../../base/mod.ts";
+import { DOCKER_GATEWAY } from "../../../protocol/mod.ts";
+import { JsonFile, jsonLine } from "../../files/mod.ts";
+import type { DockerKernel, NodeFiles } from "../../mod.ts";
+import type { DockerNetwork } from "../engine/engine.ts";
 
 /** Name of the file in the state directory. */
 export const GATEWAY_FILE = "docker-gateway";

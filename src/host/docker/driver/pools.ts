@@ -8,7 +8,7 @@
  *
  * Unless the user has given the subnet, dockerd repeats the first call for ever while the answer overlaps a route of the host.
  *
- * No call has the name of the Docker network, so `compose/subnet_matches.ts` checks it later.
+ * No call has the name of the Docker network, so `subnet_matches.ts` checks it later.
  */
 import * as z from "zod";
 import {
@@ -22,10 +22,10 @@ import {
   type JsonObject,
   protectiveOptions,
   quote,
-} from "../../base/mod.ts";
-import type { JoinableNetwork } from "../../model/mod.ts";
-import { clusterNameOf, nameServerIn, parseDriverOptions } from "../../protocol/mod.ts";
-import { type DockerHost, DRIVER, hasCode } from "./host.ts";
+} from "../../../base/mod.ts";
+import type { JoinableNetwork } from "../../../model/mod.ts";
+import { clusterNameOf, nameServerIn, parseDriverOptions } from "../../../protocol/mod.ts";
+import { type DockerHost, DRIVER, hasCode } from "../host.ts";
 
 const BY_HAND =
   `docker network create -d ${DRIVER} --ipam-driver ${DRIVER} --ipam-opt network=NAME NAME`;

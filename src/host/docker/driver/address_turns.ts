@@ -2,7 +2,7 @@
  * On a Docker network with IPv6, dockerd requests that address in a second call, which does not say for whom. It has to follow from
  * the IPv4 address. So the containers of a network take turns from the answer to the first call until dockerd's next one.
  */
-import type { Cancel, Clock, Id } from "../../base/mod.ts";
+import type { Cancel, Clock, Id } from "../../../base/mod.ts";
 
 /** How long a turn lasts if dockerd gives the container up. It does nothing slow between the two calls. */
 const TURN_MS = 2_000;

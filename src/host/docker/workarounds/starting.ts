@@ -8,12 +8,12 @@
  * If several start at the same moment, only a fixed address tells them apart. A guess could give one the address of a different one,
  * to which clients still connect. So they get new addresses, all but the last.
  */
-import { type Clock, type Id, type Logger, pause } from "../../base/mod.ts";
-import { type DockerNetwork, type engine, type ListedContainer } from "./engine.ts";
-import { COMPOSE_LABEL, type KnownContainer, serviceAliasOf } from "./identity.ts";
-import type { LostNetworks } from "./lost_networks.ts";
-import { type ClusterNetwork, leadsTo } from "./networks.ts";
-import type { RestartingContainers } from "./restarting.ts";
+import { type Clock, type Id, type Logger, pause } from "../../../base/mod.ts";
+import { type DockerNetwork, type engine, type ListedContainer } from "../engine/engine.ts";
+import { COMPOSE_LABEL, type KnownContainer, serviceAliasOf } from "../names/identity.ts";
+import type { LostNetworks } from "../lost_networks.ts";
+import { type ClusterNetwork, leadsTo } from "../plan/networks.ts";
+import type { RestartingContainers } from "../restarting.ts";
 
 /** How long dockerd may take for an answer that needs no lock. While it starts, it answers nothing. */
 const ANSWER_MS = 2_000;

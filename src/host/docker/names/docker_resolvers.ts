@@ -1,11 +1,21 @@
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import { messageOf, RepeatingTask } from "../../base/mod.ts";
-import { type DirectoryWatch, SyscallError, systemClock, type Watcher } from "../../lib/sys/mod.ts";
-import { intercept, type Interception, INTERCEPTION_PORT, type NameServer } from "../names/mod.ts";
-import type { ContainerView } from "./container_view.ts";
+import { messageOf, RepeatingTask } from "../../../base/mod.ts";
+import {
+  type DirectoryWatch,
+  SyscallError,
+  systemClock,
+  type Watcher,
+} from "../../../lib/sys/mod.ts";
+import {
+  intercept,
+  type Interception,
+  INTERCEPTION_PORT,
+  type NameServer,
+} from "../../names/mod.ts";
+import type { ContainerView } from "../container_view.ts";
 import { DockerNames } from "./docker_names.ts";
-import type { ContainerResolvers } from "./host.ts";
+import type { ContainerResolvers } from "../host.ts";
 
 /** A container of Docker asks dockerd at this address. A driver cannot name a different server. */
 export const DOCKERD = "127.0.0.11";

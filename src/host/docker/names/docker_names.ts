@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import * as z from "zod";
-import type { Clock } from "../../base/mod.ts";
-import { inTime } from "../dataplane/mod.ts";
-import type { RuntimeContainer, RuntimeNames } from "../names/mod.ts";
-import type { ContainerView } from "./container_view.ts";
-import { type DockerContainer, dockerdRuns } from "./engine.ts";
-import { nameOf } from "./starting.ts";
+import type { Clock } from "../../../base/mod.ts";
+import { inTime } from "../../dataplane/mod.ts";
+import type { RuntimeContainer, RuntimeNames } from "../../names/mod.ts";
+import type { ContainerView } from "../container_view.ts";
+import { type DockerContainer, dockerdRuns } from "../engine/engine.ts";
+import { nameOf } from "../workarounds/starting.ts";
 
 /** How long a look at dockerd is good for further questions. */
 const FRESH_MS = 100;

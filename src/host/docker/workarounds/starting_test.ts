@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import type { Clock } from "../../base/mod.ts";
-import { keepingLogger, type LogLine } from "../../base/testing/logger.ts";
-import { systemClock } from "../../lib/sys/mod.ts";
-import type { DockerNetwork, ListedContainer } from "./engine.ts";
-import { firstNames } from "./identity.ts";
+import type { Clock } from "../../../base/mod.ts";
+import { keepingLogger, type LogLine } from "../../../base/testing/logger.ts";
+import { systemClock } from "../../../lib/sys/mod.ts";
+import type { DockerNetwork, ListedContainer } from "../engine/engine.ts";
+import { firstNames } from "../names/identity.ts";
 import { StartingContainers, type StartingEngine } from "./starting.ts";
 
 const SHOP = { id: "cluster's id", name: "shop" };

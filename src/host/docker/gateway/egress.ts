@@ -1,9 +1,9 @@
 /** Explains why the containers on Docker's gateway bridge have no egress. Docker and the administrator provide that, not the agent. */
 import { existsSync, readFileSync } from "node:fs";
-import type { Cancel } from "../../base/mod.ts";
-import { DOCKER_GATEWAY } from "../../protocol/mod.ts";
-import type { DockerKernel } from "../mod.ts";
-import { dockerdRuns, PID_FILE } from "./engine.ts";
+import type { Cancel } from "../../../base/mod.ts";
+import { DOCKER_GATEWAY } from "../../../protocol/mod.ts";
+import type { DockerKernel } from "../../mod.ts";
+import { dockerdRuns, PID_FILE } from "../engine/engine.ts";
 import type { GatewayBridge } from "./gateway_bridge.ts";
 
 const CONFIG_FILE = "/etc/docker/daemon.json";

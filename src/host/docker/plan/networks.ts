@@ -1,10 +1,10 @@
 /** Keeps a Docker network for each chosen network of the cluster. */
-import { messageOf } from "../../base/mod.ts";
-import type { DockerStatus, JoinableNetwork } from "../../model/mod.ts";
-import { clusterNameOf } from "../../protocol/mod.ts";
-import { type DockerNetwork, engine } from "./engine.ts";
-import { DRIVER } from "./host.ts";
-import { isSamePrefix } from "./pools.ts";
+import { messageOf } from "../../../base/mod.ts";
+import type { DockerStatus, JoinableNetwork } from "../../../model/mod.ts";
+import { clusterNameOf } from "../../../protocol/mod.ts";
+import { type DockerNetwork, engine } from "../engine/engine.ts";
+import { DRIVER } from "../host.ts";
+import { isSamePrefix } from "../driver/pools.ts";
 
 /** Marks the Docker networks that the agent has made. Its value is the id of the cluster's network. */
 const LABEL = "agent.network";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { containerNames } from "../../base/mod.ts";
+import { containerNames } from "../../../base/mod.ts";
 import { namedContainer, nameWarnings } from "./name_warnings.ts";
 
 const VOLUME = { Type: "volume", RW: true };

@@ -1,9 +1,9 @@
 /** Names of a container that do not mean on other hosts what its owner would expect. Pure. */
-import { BY_NAME } from "../../protocol/mod.ts";
-import { isAlias, isContainerId, itemOf, MAX_ALIASES } from "../../base/mod.ts";
-import type { EndpointNames, ProjectedNetwork } from "../../model/mod.ts";
-import type { DockerContainer, DockerEndpoint } from "./engine.ts";
-import { isHook } from "./identity.ts";
+import { BY_NAME } from "../../../protocol/mod.ts";
+import { isAlias, isContainerId, itemOf, MAX_ALIASES } from "../../../base/mod.ts";
+import type { EndpointNames, ProjectedNetwork } from "../../../model/mod.ts";
+import type { DockerContainer, DockerEndpoint } from "../engine/engine.ts";
+import { isHook } from "../names/identity.ts";
 
 /** `true` says that a container is meant to share its names, although it has volumes. */
 const REPLICA_LABEL = "agent.replica";

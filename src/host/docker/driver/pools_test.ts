@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { HandClock } from "../../base/testing/clock.ts";
+import { HandClock } from "../../../base/testing/clock.ts";
 import { Pools } from "./pools.ts";
 
 const VAULT = { id: "v", name: "vault", subnet: "10.64.0.0/24", encrypted: true, internal: false };

@@ -1,8 +1,8 @@
 /** The names of a container's endpoint. They decide about its address, too: the leader remembers that by the name. */
-import { containerNames, isContainerId } from "../../base/mod.ts";
-import type { EndpointNames, WorkloadIdentity } from "../../model/mod.ts";
-import { ipv4OnlyAliasOf, oneOffAliasOf } from "../../protocol/mod.ts";
-import type { DockerContainer, DockerEndpoint } from "./engine.ts";
+import { containerNames, isContainerId } from "../../../base/mod.ts";
+import type { EndpointNames, WorkloadIdentity } from "../../../model/mod.ts";
+import { ipv4OnlyAliasOf, oneOffAliasOf } from "../../../protocol/mod.ts";
+import type { DockerContainer, DockerEndpoint } from "../engine/engine.ts";
 
 /** Compose gives it to each container of a service. */
 export const COMPOSE_LABEL = "com.docker.compose.service";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { HandClock } from "../../../base/testing/clock.ts";
-import { driverMethods } from "../driver.ts";
-import { Pools } from "../pools.ts";
+import { driverMethods } from "./driver.ts";
+import { Pools } from "./pools.ts";
 import { SUBNET_MATCHES_FILE, SubnetMatches } from "./subnet_matches.ts";
 
 const CRM = { id: "c", name: "crm_default", subnet: "10.64.0.0/24", compose: true };

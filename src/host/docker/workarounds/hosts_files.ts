@@ -8,7 +8,7 @@
  * Neither call names the container, and dockerd may not answer questions yet. The files themselves show which one has the address.
  */
 import { Buffer } from "node:buffer";
-import type { Clock } from "../../base/mod.ts";
+import type { Clock } from "../../../base/mod.ts";
 
 /** Maximum size of a hosts file that is read. A container can write to its own. */
 const MAX_BYTES = 1024 * 1024;
