@@ -337,8 +337,12 @@ export interface CommandBodies
   readonly "operator.extend": { readonly id: Id; readonly lifetimeMs?: number };
   /** The join tokens that it has made are deleted, too. */
   readonly "operator.delete": { readonly id: Id; readonly ifRevision?: number };
-  /** Rejected while the network has other endpoints than spares. Its routes and rules are deleted, too. */
-  readonly "network.delete": { readonly id: Id; readonly ifRevision?: number };
+  /** Rejected while the network has other endpoints than spares, unless `force` deletes them. Its routes and rules are deleted, too. */
+  readonly "network.delete": {
+    readonly id: Id;
+    readonly ifRevision?: number;
+    readonly force?: boolean;
+  };
   /** Its endpoint need not exist. For a route that exists with the same endpoint, it sets `keepsSource` and `source`. */
   readonly "route.add": TagCondition & NewNetworkRoute;
   /** Rejected for the prefix of a node that has pods. With `nodeId`, only the router on that node goes. */

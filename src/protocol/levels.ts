@@ -161,6 +161,7 @@ export const Level = {
    * Release 0.10.0. Each change of a format until that release belongs to this level.
    *
    * - The state remembers the IDs of deleted networks, and a host can ask about one.
+   * - One command deletes a network together with its endpoints.
    * - An endpoint has a workload ID and a hostname. A listed container names its node.
    */
   workloads: 16,

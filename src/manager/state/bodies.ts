@@ -222,7 +222,7 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
   "operator.login": object({ id, spkiHash: sha256Text }, {}),
   "operator.extend": object({ id }, { lifetimeMs: integer(...DURATIONS_MS.lifetime) }),
   "operator.delete": identified,
-  "network.delete": identified,
+  "network.delete": object({ id }, { ifRevision: revision, force: flag }),
   "route.add": withTag(newRoute),
   "route.delete": withTag(object({ networkId: id, prefix: routePrefix }, { nodeId: id })),
   "rules.change": withTag(ruleChange),

@@ -280,6 +280,13 @@ export const networkFields = {
 export const networkRequest = named("NetworkRequest", shape(networkFields));
 export type NetworkRequest = z.output<typeof networkRequest>;
 
+export const networkDeletionQuery = shape({
+  force: [
+    z.enum(["true", "false"]).optional(),
+    "If true, delete the network's endpoints in the same step. Their workloads lose their interfaces.",
+  ],
+});
+
 export const networksQuery = shape({
   ...pageFields,
   label: [

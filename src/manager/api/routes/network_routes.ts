@@ -19,6 +19,7 @@ import {
 import type { NetworkView } from "../../../protocol/schema/mod.ts";
 import {
   joinableNetwork,
+  networkDeletionQuery,
   networkExistence,
   networkPatch,
   networkRequest,
@@ -366,21 +367,21 @@ const deleteNetwork = clusterRoute({
   method: "DELETE",
   path: "/v1/networks/{network}",
   operationId: "deleteNetwork",
-  summary: "Delete a network that has no endpoints",
+  summary: "Delete a network; without `force`, it must have no endpoints",
   access: "operator",
   scope: "networks",
   status: 204,
   conditional: "if-match",
-  problems: ["not-found", "revision-mismatch", "in-use"],
+  problems: ["not-found", "revision-mismatch", "in-use", "upgrade-needed"],
   body: nothing,
-  query: noQuery,
+  query: networkDeletionQuery,
   reply: nothing,
   handle: async (call) => {
     const found = new Found(await call.context.control.leader().read(), call);
     const { id } = found.network(call.param, IN_PATH);
     await submit(call, {
       kind: "network.delete",
-      body: { id, ...found.revisionAsked() },
+      body: { id, ...found.revisionAsked(), ...(call.query.force === "true" && { force: true }) },
     }, { found, fieldOf: idFromPath });
     return { body: undefined };
   },

@@ -1,6 +1,6 @@
 import { canonicalJson, type Id, quote } from "../../../base/mod.ts";
 import type { CommandBodies, Endpoint, Network, NetworkKeys } from "../../../model/mod.ts";
-import { withoutOptions } from "../../../protocol/mod.ts";
+import { Level, withoutOptions } from "../../../protocol/mod.ts";
 import { checkBody } from "../bodies.ts";
 import type { Decide, Decision } from "../decision.ts";
 import { firstKeys } from "../keys/holders.ts";
@@ -181,19 +181,19 @@ export const deleteNetwork: Decide<"network.delete"> = (tables, body) => {
   }
   const { endpoints, hosts } = tables.networkIndex(network.id);
   const inTheWay = endpoints.ordered().filter(holdsNetwork);
-  if (inTheWay.length > 0) {
+  if (inTheWay.length > 0 && body.force !== true) {
     rejectInUse(
       inTheWay,
       `The network ${network.name} has endpoints (${inTheWay.length}). Delete them first` +
+        (tables.level >= Level.workloads ? ", or add --force to disconnect their workloads" : "") +
         howHostsLeave(network, [...hosts.values()]),
     );
   }
   return {
     commit: (revision) => {
-      // All hosts hear of a subnet that goes, and so of these spares and kept places.
-      dropEndpoints(tables, endpoints.ordered(), []);
+      const nodes = dropEndpoints(tables, endpoints.ordered(), []);
       tables.deleteNetwork(findNetwork(tables, network.id));
-      const nodes = releaseKeys(tables, network, revision);
+      for (const nodeId of releaseKeys(tables, network, revision)) nodes.add(nodeId);
       return { value: { id: network.id }, touched: { nodes, subnets: true } };
     },
   };

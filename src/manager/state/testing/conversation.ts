@@ -295,7 +295,10 @@ export class StateConversation {
         };
       }
       case "delete":
-        return { kind: "network.delete", body: { id, ...ifRevision } };
+        return {
+          kind: "network.delete",
+          body: { id, ...ifRevision, ...(words[1] === "force" && { force: true }) },
+        };
       case "route": {
         const [via = "", node = ""] = (words[2] ?? "").split("@");
         const target = { nodeId: this.id(node), via: via || null };

@@ -242,7 +242,7 @@ export const GENERATORS = {
     ...pick({}, {}, { set: "s1" }, { set: "s2" }, { set: "s1", exclusive: pick(true, false) }),
     services: pick([], [{ name: "x1", ports: [{ protocol: "tcp", port: 80 }] }]),
   }],
-  "network.delete": ({ network }) => [`delete ${network}`],
+  "network.delete": ({ network, pick }) => [`delete ${network}${pick("", "", " force")}`],
   "network.rotate": ({ state }) => [`rotate e ${epochOf(state, "e") + 1}`],
   "network.retire": ({ state }) => [["network.rotate"], `retire e ${epochOf(state, "e")}`],
 

@@ -4,20 +4,11 @@ import type { AllowedNodesRequest, EndpointView } from "../../../../protocol/sch
 import type { AgentClient } from "../../api/client.ts";
 import { clusterClient } from "../../api/cluster_client.ts";
 import { noneIfLimited } from "../../api/limited_operator.ts";
-import {
-  argument,
-  command,
-  flag,
-  group,
-  option,
-  repeatedOption,
-  severalArguments,
-} from "../../command.ts";
+import { argument, command, flag, group, option, repeatedOption } from "../../command.ts";
 import { CommandError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import { client, duration, integer, labelOptions, reference, text } from "../../options.ts";
 import { note, print } from "../../print.ts";
-import { removeEach } from "../../remove.ts";
 import { formatRecords } from "../record/record_text.ts";
 import { formatLabels, formatTable } from "../../table.ts";
 import { dockerOptions, mergeDriverOptions } from "./docker_options.ts";
@@ -25,6 +16,7 @@ import { ENDPOINT_HEADINGS, endpointRow, namesOf } from "./endpoint_rows.ts";
 import { ensureNetwork } from "./existing.ts";
 import { check, formatNewestCheck, newestCheck } from "./network_check.ts";
 import { extensionOptions, extensionsOf } from "./network_extensions.ts";
+import { rm } from "./network_rm.ts";
 import { rotate } from "./network_rotate.ts";
 import { formatNetwork, formatWithoutWayOut } from "./network_text.ts";
 import { allowUnguarded, idsOf, update } from "./network_update.ts";
@@ -236,19 +228,6 @@ const inspect = command("inspect", {
         (records.length === 0 ? "" : `\n${formatRecords(records, names)}`),
     );
     return EXIT_CODES.ok;
-  },
-});
-
-const rm = command("rm", {
-  brief: "Remove networks that have no endpoints, along with their routes.",
-  examples: ["agent network rm shop"],
-  parameters: {
-    ...client,
-    networks: severalArguments(reference("NETWORK"), "Network names or IDs."),
-  },
-  run: async (ports, { runDir, format, networks }) => {
-    const agent = await clusterClient(ports, runDir);
-    return removeEach(ports, format, networks, (network) => agent.deleteNetwork(network));
   },
 });
 
