@@ -15,7 +15,7 @@ const OF_ONE_HOST = "the endpoints of one host, or of one port";
 
 /** How many walks each file has, and why that is right. */
 export const walkers: Readonly<Record<string, readonly [walks: number, why: string]>> = {
-  "src/host/api/host_routes.ts": [1, ON_REQUEST],
+  "src/host/api/shown_projection.ts": [1, ON_REQUEST],
   "src/host/devices/device_requests.ts": [1, ON_REQUEST],
   "src/host/discovery/docker_api.ts": [1, ON_REQUEST],
   "src/host/discovery/docker_views.ts": [1, ON_REQUEST],

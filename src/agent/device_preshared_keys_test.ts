@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
-import { decodeUtf8, walk } from "../base/mod.ts";
+import { decodeUtf8, encodeNews, walk } from "../base/mod.ts";
 import { checkupOf } from "../health/mod.ts";
-import { decodeSnapshot, encodeSnapshot } from "../manager/state/mod.ts";
+import {
+  decodeSnapshot,
+  encodeSnapshot,
+  NOTHING_INSTALLED,
+  project,
+} from "../manager/state/mod.ts";
 import { projectWhole } from "../manager/state/testing/projection.ts";
 import { Level } from "../protocol/mod.ts";
 import { Scene } from "./testing/cli_scene.ts";
@@ -257,4 +262,16 @@ Deno.test("a bad pre-shared key or option is refused without quoting the key, an
   assert.doesNotMatch(stderr, /MMMM/);
   assert.match((await scene.run("device inspect pos alice")).stderr, /needs the PresharedKey line/);
   assert.deepEqual([scene.control.state.revision, scene.written], [revision, {}]);
+});
+
+Deno.test("a device host that has just fallen back gets no pre-shared key, although its stored level allows one", async () => {
+  await using scene = await pos();
+  const { key } = await issue(scene, "add pos alice");
+  const { id } = projectionOf(scene, "host2").node;
+  const sentTo = (level) => {
+    const made = project(scene.control.state, id, NOTHING_INSTALLED, undefined, undefined, level);
+    return decodeUtf8(encodeNews(made, null));
+  };
+  assert(sentTo(Level.applications).includes(key));
+  assert(sentTo(0).includes('"alice"') && !sentTo(0).includes(key));
 });

@@ -295,8 +295,12 @@ export interface CommandBodies
   readonly "transit.rotate": CommandBodies["network.rotate"];
   /** As `network.retire`. */
   readonly "transit.retire": CommandBodies["network.retire"];
-  /** Stores the seed from which all loan secrets are derived. Does nothing if the cluster already has one. */
+  /** Stores the seed of the static loan secrets, which hosts of 0.9.0 need. A seed that is only withdrawn is handed out again instead. */
   readonly "loans.seed": { readonly id: Id; readonly secret: string };
+  /** Begins the loan chains, unless they have begun. `staticId` names the static secrets if there is no seed for them yet. */
+  readonly "loans.chain": { readonly id: Id; readonly secret: string; readonly staticId: Id };
+  /** All hosts have confirmed this revision. Withdraws the static loan secrets from them or, the second time, deletes their seed. */
+  readonly "loans.retire": { readonly confirmed: number };
   /** The node's host has a new boot key. `incarnation` is that in which it was reported. */
   readonly "node.publish-key": {
     readonly id: Id;

@@ -163,6 +163,7 @@ export const Level = {
    * - The state remembers the IDs of deleted networks, and a host can ask about one.
    * - One command deletes a network together with its endpoints.
    * - An endpoint has a workload ID and a hostname. A listed container names its node.
+   * - Each network has a chain of loan secrets, and the static loan secrets can be retired.
    */
   workloads: 16,
 } as const;

@@ -432,16 +432,20 @@ Deno.test("status, plan, projection and health are the host's own", async () => 
       internal: false,
       encryption: {
         slot: 5,
-        epochs: [{ epoch: 3, secret: hashOf("the secret") }],
+        epochs: [{ epoch: 3, secret: hashOf("the secret"), loanSecret: hashOf("the secret") }],
+        ofLaterRelease: hashOf("the secret"),
         borrowed: [{ nodeId: "a".repeat(26), epoch: 4, secret: hashOf("the secret") }],
         holders: [],
         upTo: 0,
       },
       endpoints: [],
+      ofLaterRelease: hashOf("the secret"),
     }],
+    ofLaterRelease: hashOf("the secret"),
     ingress: [],
     ingressHosts: [],
     transit: {
+      ofLaterRelease: hashOf("the secret"),
       id: client.host.control.newId(),
       port: 20006,
       encryption: {

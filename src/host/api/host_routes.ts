@@ -1,5 +1,3 @@
-import { walk } from "../../base/mod.ts";
-import type { ProjectedEncryption, Projection } from "../../model/mod.ts";
 import { ApiProblem, type Route } from "../../protocol/http/mod.ts";
 import { healthView } from "../../protocol/schema/cluster.ts";
 import {
@@ -15,10 +13,10 @@ import {
   planView,
   projection,
 } from "../../protocol/schema/host.ts";
-import type { ProjectionView } from "../../protocol/schema/mod.ts";
 import { ipsecViewOf } from "../../protocol/schema/node.ts";
 import { noQuery, nothing } from "../../protocol/schema/parts.ts";
 import { type HostContext, hostRoute } from "./host_context.ts";
+import { shownOf } from "./shown_projection.ts";
 
 const getStatus = hostRoute({
   method: "GET",
@@ -181,27 +179,6 @@ const getHealth = hostRoute({
   reply: healthView,
   handle: () => ({ body: { status: "ok" } }),
 });
-
-/** Removes all secrets. Only the kernel needs them, so not even this host's root sees them here. */
-function shownOf(
-  { transit, tunnels: _, listings: __, publishedContainers: ___, ...rest }: Projection,
-): ProjectionView {
-  const { loanSecrets: _loanSecrets, ...projection } = rest;
-  const networks = projection.networks.map(({ encryption, ...network }) => ({
-    ...network,
-    endpoints: walk(network.endpoints),
-    encryption: encryption === null ? null : withoutSecrets(encryption),
-  }));
-  if (transit === undefined) return { ...projection, networks };
-  const encryption = withoutSecrets(transit.encryption);
-  return { ...projection, networks, transit: { ...transit, encryption } };
-}
-
-function withoutSecrets(
-  { borrowed: _, ...encryption }: ProjectedEncryption,
-): NonNullable<ProjectionView["transit"]>["encryption"] {
-  return { ...encryption, epochs: encryption.epochs.map(({ epoch }) => epoch) };
-}
 
 /** Routes about this host alone, except attachments. */
 export const hostRoutes: readonly Route<HostContext>[] = [

@@ -254,6 +254,18 @@ export class PeerExchange {
         addressOf: (peer) => this.#sourceOf(peer)?.address ?? null,
         send: (datagram, peer) =>
           this.#line.send(datagram, peer, this.#sourceOf(peer) ?? "projected"),
+        onClassicalLoan: ({ address, shared }, loans) =>
+          this.#options.logger.warn(
+            "An epoch was lent under X25519 alone, so a future quantum computer could recover it " +
+              "from a recording. Upgrade both hosts, and connect them to a leader",
+            {
+              peer: address,
+              epochs: shared.flatMap(({ id, name }) =>
+                loans[id] ? `${name} ${loans[id].epoch}` : []
+              )
+                .join(", "),
+            },
+          ),
       }, { projection, ownKey, isAlone, isMoving });
     }
     const isVouched = isAlone && this.word.keys.keys().some((id) => this.#keys?.peers.has(id));

@@ -90,7 +90,13 @@ export {
   type Party,
   SA_KEY_BYTES,
 } from "./key_schedule.ts";
-export { deriveLoanSecret, type MaskKeys, maskSecret } from "./loan_mask.ts";
+export {
+  advanceLoanSecret,
+  beginLoanChain,
+  deriveLoanSecret,
+  type MaskKeys,
+  maskSecret,
+} from "./loan_mask.ts";
 export {
   decodeSpi,
   encodeSpi,

@@ -192,6 +192,8 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
   "network.rotate": rotation,
   "network.retire": retirement,
   "loans.seed": object({ id, secret: key32 }, {}),
+  "loans.chain": object({ id, secret: key32, staticId: id }, {}),
+  "loans.retire": object({ confirmed: revision }, {}),
   "transit.open": object({ id, secret: key32 }, {}),
   "transit.close": object({ id }, {}),
   "transit.rotate": rotation,

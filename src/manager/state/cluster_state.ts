@@ -46,7 +46,7 @@ import { networkMtuBytes, refusalOfVtep, type SizedNetwork } from "./nodes/under
 import type { Applied } from "./applied.ts";
 import { applyEntry, wouldChange } from "./apply_entry.ts";
 import { automaticPrefix, type PrefixNeed } from "./automatic_prefix.ts";
-import { needsLoanSeed } from "./keys/loan_seed.ts";
+import { type LoanStep, nextLoanStep } from "./keys/loan_seed.ts";
 import { needsTransit } from "./keys/transit.ts";
 import { withheldNetworks } from "./restrictions.ts";
 import { type NameClaim, nameHolders } from "./networks/endpoint_names.ts";
@@ -209,9 +209,9 @@ export class ClusterState {
     return revisionOf(this.#tables, holder);
   }
 
-  /** Whether the cluster has keys, and no loan seed yet although its format level allows one. */
-  get needsLoanSeed(): boolean {
-    return needsLoanSeed(this.#tables);
+  /** The change of the loan secrets that the leader should write next; null: none. */
+  get nextLoanStep(): LoanStep | null {
+    return nextLoanStep(this.#tables);
   }
 
   /** The transit keys; null while they are closed. */

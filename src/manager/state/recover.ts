@@ -41,7 +41,7 @@ export const recoverCluster: Decide<"cluster.recover"> = (tables, body) => {
   return {
     commit: (revision) => {
       discardTransit(tables, revision);
-      tables.keys.setLoanSeed(null);
+      tables.keys.loans.clear();
       let removedEndpoints = 0;
       for (const manager of leaving) {
         removedEndpoints += dropMember(tables, manager, revision).endpoints;

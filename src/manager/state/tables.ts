@@ -93,10 +93,8 @@ export interface NetworkPiece extends Piece {
 
 /** What projections show of a network. Each is made when the first host needs it. */
 export interface ProjectedViews {
-  /** For the hosts of hubs. */
-  whole?: NetworkPiece;
-  /** For the hubs' hosts that set a fixed source. It differs from `whole` only in its level. */
-  withSource?: NetworkPiece;
+  /** For the hosts of hubs, by the options that they were made with. */
+  whole?: Map<string, NetworkPiece>;
   /** What all spokes share. */
   ofHubs?: HubsPart;
 }
@@ -204,8 +202,8 @@ export class Tables {
   /** Makes them for a further site. It is out of date while that map is empty. */
   subnetsOfSite: ((site: string) => Piece) | null = null;
   readonly sites: SiteIndex = new SiteIndex();
-  /** The transit keys as the hosts of hubs see them; null when they have changed since it was made. */
-  projectedTransit: TransitPiece | null = null;
+  /** The transit keys as the hosts of hubs see them; null when they have changed since these were made. */
+  projectedTransit: Partial<Record<"withLoanSecret" | "without", TransitPiece>> | null = null;
   readonly memberLists: ScopedLists<MemberLists> = new ScopedLists();
   /** Grows with each change of the sites, the transit keys or a published service, which all projections show. It is not replicated. */
   commonChanges = 0;
@@ -313,6 +311,7 @@ export class Tables {
     for (const address of addressesOf(node)) count(this.memberAddresses, address, 1);
     if (node.role === "manager") this.managers.set(node.id, node);
     this.#replaceInSites(old, node);
+    this.keys.loans.replaceNode(old, node);
     if (old !== undefined && spokeOf(old) !== spokeOf(node)) {
       this.projectedSubnets.clear();
       this.setCluster(this.#cluster);
@@ -351,6 +350,7 @@ export class Tables {
     this.lastContacts.delete(node.id);
     this.rollouts.deleteTurn(node.id);
     this.#replaceInSites(node, undefined);
+    this.keys.loans.replaceNode(node, undefined);
     this.#nodeIndex.delete(node.id);
     this.projectedSubnets.clear();
     this.ports.projected = null;

@@ -94,7 +94,7 @@ Deno.test("a till that was off over the weekend", (t) =>
         "no packet and no secret was in the clear, and no key was used twice",
         async () => {
           await wire.sees(/ESP/);
-          assert(await wire.contains('"hybridLends"'), "the capture has the loan");
+          assert(await wire.contains('"chainedLends"'), "the capture has the loan");
           assert(!await wire.contains(MARKER) && !await wire.contains(secret));
           assert(ledger.check() > 0);
         },

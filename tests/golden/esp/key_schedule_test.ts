@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { decodeHex, encodeHex, SecretBytes } from "../../../src/base/mod.ts";
-import { agreeKey, bootKeyPair, contextDigest, deriveLoanSecret, deriveSaKey, keyContext, maskSecret } from "../../../src/lib/esp/mod.ts";
+import { advanceLoanSecret, agreeKey, beginLoanChain, bootKeyPair, contextDigest, deriveLoanSecret, deriveSaKey, keyContext, maskSecret } from "../../../src/lib/esp/mod.ts";
 
 /** The blocks of vectors.txt: a name and a value a line. */
 function readVectors(): Map<string, string>[] {
@@ -15,7 +15,8 @@ function readVectors(): Map<string, string>[] {
   ).filter((vector) => vector.size > 0);
 }
 
-const vectors = readVectors();
+const vectors = readVectors().filter((block) => block.has("vector"));
+const chains = readVectors().filter((block) => block.has("chain"));
 
 for (const vector of vectors) {
   const get = (name: string): string => {
@@ -58,4 +59,17 @@ for (const vector of vectors) {
 Deno.test("golden: each part of the context changes the key", () => {
   assert.ok(vectors.length >= 14);
   assert.equal(new Set(vectors.map((vector) => vector.get("key"))).size, vectors.length);
+});
+
+Deno.test("golden: openssl derives the same loan chains", () => {
+  assert.equal(chains.length, 3);
+  for (const chain of chains) {
+    const { first, nextSeed } = beginLoanChain(decodeHex(chain.get("seed")));
+    assert.equal(encodeHex(nextSeed), chain.get("next-seed"));
+    for (const steps of [0, 1, 2, 7, 100]) {
+      assert.equal(encodeHex(advanceLoanSecret(first, steps)), chain.get(`after-${steps}`));
+    }
+    assert.equal(encodeHex(advanceLoanSecret(decodeHex(chain.get("after-7")), 93)), chain.get("after-100"));
+    assert.throws(() => advanceLoanSecret(first, -1), RangeError);
+  }
 });

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Derives keys of SAs and masks of loans a second time, with openssl and coreutils alone, as vectors.txt beside this.
+# Derives keys of SAs, loan secrets and masks of loans a second time, with openssl and coreutils alone, as vectors.txt beside this.
 # Usage: tests/golden/esp/record.sh
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -16,6 +16,20 @@ public() { openssl pkey -inform der -in "$work/$1.key" -pubout -outform der | ta
 # hkdf KEY SALT INFO prints 32 bytes.
 hkdf() {
   openssl kdf -keylen 32 -kdfopt digest:SHA2-256 -kdfopt hexkey:"$1" -kdfopt hexsalt:"$2" -kdfopt hexinfo:"$3" -binary HKDF | hex
+}
+# hmac KEY TEXT prints 32 bytes.
+hmac() { echo -n "$2" | openssl mac -digest SHA2-256 -macopt hexkey:"$1" -binary HMAC | hex; }
+
+# chain NAME SEED prints the first values of the loan chain that begins with this seed, and the seed of the next chain.
+chain() {
+  local value steps
+  value=$(hmac "$2" agent/loan-chain/first/1)
+  printf 'chain %s\nseed %s\nnext-seed %s\n' "$1" "$2" "$(hmac "$2" agent/loan-chain/next/1)"
+  for steps in $(seq 0 100); do
+    case $steps in 0 | 1 | 2 | 7 | 100) echo "after-$steps $value" ;; esac
+    value=$(hmac "$value" agent/loan-chain/next/1)
+  done
+  echo
 }
 
 # vector NAME SECRET CLUSTER INCARNATION NETWORK EPOCH SENDER RECEIVER SENDER-PRIVATE RECEIVER-PRIVATE [LABEL]
@@ -86,4 +100,7 @@ a=aaaaaaaaaaaaaaaaaaaaaaaaai b=aaaaaaaaaaaaaaaaaaaaaaaaae c=pmzwey3ejbxw2zlqn5ug
   vector rebooted-receiver "$mixed" $cluster $incarnation $network 1 $a $b $one $three
   vector other-receiver "$mixed" $cluster $incarnation $network 1 $a $c $one $two
   vector far "$mixed" $cluster $incarnation $network 1 $a $b $one $two agent/esp/far/1
+  chain mixed-seed $seed
+  chain zero-seed $zeros
+  chain ones-seed $ones
 } >"$here/vectors.txt"

@@ -22,7 +22,7 @@ export function loansIn(capture) {
   );
   const loans = [...lines].flatMap(([, json]) => {
     const { from, to, bootKey, peerKey, ...message } = JSON.parse(json);
-    return ["lends", "hybridLends"].flatMap((field) =>
+    return ["lends", "hybridLends", "chainedLends"].flatMap((field) =>
       Object.entries(message[field] ?? {}).map(([networkId, { epoch, secret }]) => (
         { field, from, to, bootKey, peerKey, networkId, epoch, secret }
       ))

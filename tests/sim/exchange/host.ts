@@ -81,6 +81,8 @@ export class Host {
   links: LinkExchange | null;
   memory: Memory;
   disk: Projection | null = null;
+  /** The epochs that it has logged as lent under X25519 alone. */
+  readonly classicalLoans: number[] = [];
   /** Whether the run directory refuses writes. */
   isFull = false;
   exchange: KeyExchange | null = null;
@@ -240,6 +242,7 @@ export class Host {
       pairings: this.memory.pairings,
       storePairings: (pairings) => void (this.memory.pairings = new Map(pairings)),
       pairOf: () => this.memory.pair,
+      onClassicalLoan: (_, loans) => this.classicalLoans.push(loans[NETWORK].epoch),
       addressOf: ({ address }) => address,
       installed: () => this.#installed,
       send: (datagram, { address }) => world.send(datagram, this.vtepAddress, address),

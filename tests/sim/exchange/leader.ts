@@ -1,5 +1,10 @@
-import { encodeBase64url, type Id, type Random } from "../../../src/base/mod.ts";
-import { LIVE_EPOCHS_MAX, nextEpoch, retiringEpochs } from "../../../src/lib/esp/mod.ts";
+import { decodeBase64url, encodeBase64url, type Id, type Random } from "../../../src/base/mod.ts";
+import {
+  advanceLoanSecret,
+  LIVE_EPOCHS_MAX,
+  nextEpoch,
+  retiringEpochs,
+} from "../../../src/lib/esp/mod.ts";
 import type { EncryptionStatus, Projection } from "../../../src/model/mod.ts";
 
 export const NETWORK: Id = "n".repeat(25) + "a";
@@ -17,6 +22,8 @@ export interface Member {
   state?: "left";
   /** True while it runs release 0.8.0, and so gets no loan secrets. */
   isOld?: boolean;
+  /** True while it runs release 0.9.0, and so gets no loan chain. */
+  isStatic?: boolean;
 }
 
 /** The managers of a cluster with one encrypted network. */
@@ -29,6 +36,8 @@ export class Leader {
     seedId: "s".repeat(25) + "a",
     secrets: [{ id: NETWORK, secret: "L".repeat(42) + "A" }],
   };
+  /** The value of the loan chain for the newest epoch. */
+  loanSecret = "C".repeat(42) + "A";
   readonly #random: Random;
   #revision = 0;
 
@@ -59,6 +68,8 @@ export class Leader {
   rotate(): void {
     if (this.epochs.length >= LIVE_EPOCHS_MAX) return;
     const [epoch, secret] = [nextEpoch(this.epochs), encodeBase64url(this.#random.bytes(32))];
+    const steps = epoch - (this.epochs[0]?.epoch ?? epoch);
+    this.loanSecret = encodeBase64url(advanceLoanSecret(decodeBase64url(this.loanSecret), steps));
     const older = this.epochs.map((one) => ({ ...one, supersededMs: 0 }));
     this.epochs = [{ epoch, secret, supersededMs: null }, ...older];
   }
@@ -80,8 +91,11 @@ export class Leader {
     const own = this.members.get(id);
     if (own === undefined) return null;
     const all = [...this.members.values()].sort((one, other) => one.nodeId < other.nodeId ? -1 : 1);
-    const epochs = this.epochs.map(({ epoch, secret }) => ({ epoch, secret }));
-    const holders = all.map(({ report: _, isOld: __, ...member }) => ({
+    const hasChain = !own.isOld && !own.isStatic;
+    const epochs = this.epochs.map(({ epoch, secret }, place) => (
+      { epoch, secret, ...(hasChain && place === 0 && { loanSecret: this.loanSecret }) }
+    ));
+    const holders = all.map(({ report: _, isOld: __, isStatic: ___, ...member }) => ({
       ...member,
       state: member.state ?? "attached" as const,
     }));
@@ -116,6 +130,7 @@ export class Leader {
       ...{ ingress: [], ingressHosts: [], retained: [], goneUpTo: 0, digest: "" },
       installed: [{ networkId: NETWORK, members }],
       ...(!own.isOld && { loanSecrets: this.loanSecrets }),
+      ...(hasChain && { loanChainId: "h".repeat(25) + "a" }),
     };
   }
 }

@@ -35,7 +35,7 @@ export function afterWeekend(rotations: number, before: (scene: Scene) => void =
 export const messageOf = ({ bytes }: Datagram): KeyMessage =>
   present(decodeMessage(bytes), "a message").message;
 export const lendsOf = (datagram: Datagram) =>
-  messageOf(datagram).hybridLends ?? messageOf(datagram).lends;
+  messageOf(datagram).chainedLends ?? messageOf(datagram).hybridLends ?? messageOf(datagram).lends;
 export const loansIn = ({ recording }: Site): readonly Datagram[] => recording.filter(lendsOf);
 export const epochTo = (from: Host, to: Host): number | undefined =>
   from.memory.sending.get(to.nodeId)?.epoch;

@@ -552,6 +552,8 @@ export const EXEMPTIONS: Readonly<Record<string, readonly CommandKind[]>> = {
       "transit.rotate",
       "transit.retire",
       "loans.seed",
+      "loans.chain",
+      "loans.retire",
     ],
   "A restore or a recovery cancels all rollouts": [
     "rollout.start",

@@ -98,8 +98,9 @@ const PROJECTION: Rows<Projection> = {
   // An epoch retires when all hosts have reported the next one, so all disks must have that by then.
   transit: (_, projection) =>
     exchangedKeysOf(projection).map(({ id, encryption }) => `${id} ${encryption.epochs[0]?.epoch}`),
-  // A host that boots without its loan secrets would have to borrow under X25519 alone.
-  loanSecrets: ({ loanSecrets }) => [loanSecrets?.seedId ?? "none"],
+  // A host that boots without its loan secrets cannot borrow, and the leader relies on its report to retire the static ones.
+  loanSecrets: ({ loanSecrets }) => [`${loanSecrets?.seedId} ${!loanSecrets?.secrets.length}`],
+  loanChainId: "urgent",
   // `off` deletes the copies.
   workAlone: "lazy",
   cipher: "lazy",

@@ -7,6 +7,7 @@
  *   earlier. But a lost member or right, and a new epoch, are on the disk before the kernel has them, and so before the leader is told.
  *
  * A large copy is written as edits. At its end, the agent writes it whole, so that an earlier release can read it.
+ * It also does so soon after a rotation, because the base of the edits has the secrets that were replaced.
  * A copy that cannot be written is deleted, which also works on a full disk.
  */
 import {
@@ -23,6 +24,7 @@ import { DamagedFileError, EditedFile, PROJECTION_FILE } from "../../files/mod.t
 import type { NodeRecord } from "../../identity/identity.ts";
 import type { BootKeys } from "../../keys/boot_keys.ts";
 import type { LeaderProjection, NodeFiles, RunFiles } from "../../ports.ts";
+import { encryptionIn } from "../keys/peers.ts";
 import type { AttachmentStore } from "../../workloads/attachment_store.ts";
 import { afterBoot } from "./after_boot.ts";
 import { keepsGrants } from "./grants.ts";
@@ -41,6 +43,8 @@ const LONGEST_WAIT_MS = 60_000;
 const DISK_BYTES_PER_MS = 10;
 /** Minimum time between two such writes of edits, which are too small to limit their own rate. */
 const EDITS_REST_MS = 6_000;
+/** How long the base of a large copy may keep replaced secrets. A hub with many networks rotates one of them every few minutes. */
+const PURGE_MS = 600_000;
 /** How long to wait after a write has failed. */
 const RETRY_MS = 5_000;
 
@@ -84,6 +88,7 @@ const DIRECTORIES = { run: "the run directory", disk: "the state directory" } as
 export class KeptProjection {
   readonly #options: KeptProjectionOptions;
   readonly #writes: Readonly<Record<Place, RepeatingTask>>;
+  readonly #purge: RepeatingTask;
   /** Null: nothing is kept. */
   readonly #files: Readonly<Record<Place, EditedFile<ProjectionFile>>> | null;
   readonly #faults = new Map<Place, string>();
@@ -104,6 +109,9 @@ export class KeptProjection {
       run: new RepeatingTask(options.clock, () => this.#write("run")),
       disk: new RepeatingTask(options.clock, () => this.#write("disk")),
     };
+    this.#purge = new RepeatingTask(options.clock, () => {
+      for (const place of ["run", "disk"] as const) this.#write(place, { isWhole: true });
+    });
     const { files, runFiles } = options;
     const plain = { encode: encodeProjectionFile, decode: decodeProjectionFile };
     this.#files = runFiles === undefined ? null : {
@@ -137,6 +145,10 @@ export class KeptProjection {
   keep(projection: LeaderProjection, revision = 0): void {
     if (this.#options.runFiles === undefined) return;
     if (projection.workAlone === "off") return this.discard();
+    const isSplit = this.#files?.run.isSplit || this.#files?.disk.isSplit;
+    if (isSplit && this.#newest !== null && losesLoanSecret(this.#newest, projection)) {
+      this.#purge.later(PURGE_MS);
+    }
     this.#found = null;
     this.#newest = projection;
     this.#revision = revision;
@@ -158,9 +170,10 @@ export class KeptProjection {
   /** Writes what the copies lack, and stops. */
   close(): void {
     for (const place of ["run", "disk"] as const) {
-      this.#write(place, { isLast: true });
+      this.#write(place, { isWhole: true });
       this.#writes[place].close();
     }
+    this.#purge.close();
     this.#newest = null;
   }
 
@@ -224,19 +237,19 @@ export class KeptProjection {
     }
   }
 
-  #write(place: Place, { isLast = false }: { readonly isLast?: boolean } = {}): void {
+  #write(place: Place, { isWhole = false }: { readonly isWhole?: boolean } = {}): void {
     const [projection, file] = [this.#newest, this.#files?.[place]];
     if (projection === null || file === undefined) return;
-    const mustJoin = isLast && file.isSplit;
+    const mustJoin = isWhole && file.isSplit;
     if (!this.#unwritten.has(place) && !mustJoin) return;
     try {
       this.#options.store.mark();
       const content = place === "run" ? projection : afterBoot(projection);
       const value = { bootId: this.#options.bootId, projection: content, revision: this.#revision };
-      if (mustJoin || (isLast && place === "run")) file.writeWhole(value);
+      if (mustJoin || (isWhole && place === "run")) file.writeWhole(value);
       else if (place === "run") file.write(value);
       else if (!isSameJson(content, this.#onDisk?.content)) {
-        if (isLast) file.writeWhole(value);
+        if (isWhole) file.writeWhole(value);
         else this.#rest(file.write(value), file);
       }
       if (place === "disk") this.#onDisk = { content, granted: projection };
@@ -280,4 +293,12 @@ export class KeptProjection {
 function isUrgent({ content, granted }: DiskCopy, projection: Projection): boolean {
   // A copy of an earlier boot would be used if the one in the run directory were lost.
   return content === null || !keepsGrants(granted, projection);
+}
+
+function losesLoanSecret(before: Projection, after: Projection): boolean {
+  if (before.loanSecrets?.secrets.length && !after.loanSecrets?.secrets.length) return true;
+  return [...before.networks, before.transit].some((one) =>
+    one?.encryption &&
+    one.encryption.epochs[0]?.loanSecret !== encryptionIn(after, one.id)?.epochs[0]?.loanSecret
+  );
 }

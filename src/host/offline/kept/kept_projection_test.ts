@@ -204,6 +204,21 @@ Deno.test("a large copy is not used without its edits, which may have removed a 
   assert.match(booted.fault, /state directory is damaged/);
 });
 
+Deno.test("a replaced loan secret does not stay in the base of a large copy", () => {
+  const first = projectionWith(PEERS, keysOf(1));
+  const withSecret = (epoch, loanSecret) => {
+    const [network] = first.networks;
+    const encryption = { ...network.encryption, epochs: [{ epoch, secret: "hush", loanSecret }] };
+    return { ...first, networks: [{ ...network, encryption }] };
+  };
+  const { kept, run, disk, clock } = hostWith(withSecret(1, "earlier"));
+  const have = (text) => [run, disk].map((one) => one.text.includes(text));
+  kept.keep(withSecret(2, "later"));
+  assert.deepEqual(have("earlier"), [true, true]);
+  clock.pass(600_000);
+  assert.deepEqual([...have("earlier"), ...have("later")], [false, false, true, true]);
+});
+
 Deno.test("an agent that ends leaves large copies in the format of the releases before", () => {
   const first = projectionWith(PEERS);
   const { kept, run, disk } = hostWith(first);

@@ -12,7 +12,8 @@ const WORDS: Readonly<Record<ClosedPair["reason"], (peer: ClosedPair["peer"]) =>
   "no-sas": ({ address }) => `${address} is reachable, but has not set up this network.`,
   "no-common-epoch": ({ address }) =>
     `${address} has no epoch in common with this host, because one of them missed a key ` +
-    "rotation. Reboot either host. Both must run version 0.5.0 or later.",
+    "rotation. Reboot either host. Both must run version 0.5.0 or later. If one has gone back " +
+    "to 0.9.0, upgrade it first, or connect both to a leader.",
   "set-back": ({ address }) =>
     `${address} knows of keys that this host has forgotten. If this machine was rolled ` +
     "back to a snapshot, reboot it.",

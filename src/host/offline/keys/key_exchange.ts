@@ -44,6 +44,7 @@ import type { NodeSigner } from "../../../lib/ca/mod.ts";
 import { type BootKeyPair, isWeakKey } from "../../../lib/esp/mod.ts";
 import type { EncryptionStatus, Projection } from "../../../model/mod.ts";
 import { BOOT_KEY_PACE, receivedFrom } from "../../../protocol/mod.ts";
+import { loanNamesOf } from "./loan_secrets.ts";
 import {
   awaitsRequest,
   type LoanParties,
@@ -52,7 +53,13 @@ import {
   withLoans,
   withNamedSecrets,
 } from "./loans.ts";
-import { decodeMessage, encodeMessage, type EpochsByNetwork, type KeyMessage } from "./message.ts";
+import {
+  decodeMessage,
+  encodeMessage,
+  type EpochsByNetwork,
+  type KeyMessage,
+  type SecretByNetwork,
+} from "./message.ts";
 import {
   encryptionIn,
   type ExchangePeer,
@@ -111,6 +118,8 @@ export interface KeyExchangeOptions {
   installed(): InstalledSas;
   /** The datagram may be lost. */
   send(datagram: Bytes, to: ExchangePeer): void;
+  /** A loan under X25519 alone is on the wire, in either direction. Called once for each offer. */
+  onClassicalLoan?(peer: ExchangePeer, loans: SecretByNetwork): void;
 }
 
 /** All else that the exchange depends on. */
@@ -133,7 +142,7 @@ export interface ClosedPair {
 /** What a process remembers of its talk with one peer. */
 interface Talk {
   challenge: Id;
-  /** The peer's keys and the name of its loan secrets, as they were known when the challenge was drawn. */
+  /** The peer's keys and the names of its loan secrets, as they were known when the challenge was drawn. */
   drawnFor: string;
   /** The peer's challenge in its last fresh message. */
   echo: Id | null;
@@ -144,6 +153,8 @@ interface Talk {
   sent: { readonly message: KeyMessage; readonly datagrams: () => readonly Bytes[] } | null;
   /** The peer knows of SAs of this host that this host does not remember. */
   isSetBack: boolean;
+  /** The last offers that were passed to `onClassicalLoan`, by direction. */
+  readonly classical: { sent?: string; received?: string };
 }
 
 /** The exchange of one host, in one incarnation. */
@@ -241,6 +252,7 @@ export class KeyExchange {
     const isNewKey = message.bootKey !== this.#keyOf(peer);
     if (isNewKey && !this.#mayTakeKey(peer, message)) return;
     if (!this.#take(peer, message)) return;
+    this.#noteClassical(peer, "received", message);
     // An answer asks only after news, or two hosts without a common epoch would never pause.
     const asks = (isNewKey || message.nonce !== echo) && this.#lacks(peer);
     if (message.asks || asks) this.#send(peer, message.nonce, { asks });
@@ -380,8 +392,8 @@ export class KeyExchange {
   }
 
   #talkWith(peer: ExchangePeer): Talk {
-    const seedId = this.#statements.get(peer.nodeId)?.seedId ?? null;
-    const drawnFor = `${peer.projectedKey} ${this.#keyOf(peer)} ${seedId}`;
+    const { seedId = null, chainId = null } = this.#statements.get(peer.nodeId) ?? {};
+    const drawnFor = `${peer.projectedKey} ${this.#keyOf(peer)} ${seedId} ${chainId}`;
     const known = this.#talks.get(peer.nodeId);
     if (known?.drawnFor === drawnFor) return known;
     const talk: Talk = {
@@ -392,6 +404,7 @@ export class KeyExchange {
       doubtSinceMs: null,
       sent: known?.sent ?? null,
       isSetBack: false,
+      classical: known?.classical ?? {},
     };
     this.#talks.set(peer.nodeId, talk);
     return talk;
@@ -507,14 +520,13 @@ export class KeyExchange {
     const receives = isWaiting ? {} : this.#receivesFrom(peer);
     const isPaired = this.#isPaired(peer, statement);
     const parties = statement?.behind && statement.ownKey === ownKey && this.#loanParties(peer);
-    const seedId = projection.loanSecrets?.seedId;
     const message: KeyMessage = {
       from: projection.node.id,
       to: peer.nodeId,
       bootKey: ownKey,
       peerKey: this.#keyOf(peer),
       receives,
-      ...(!isPaired && { newest: newestEpochs(peer, receives), ...(seedId && { seedId }) }),
+      ...(!isPaired && { newest: newestEpochs(peer, receives), ...loanNamesOf(projection) }),
       ...(parties && !isWaiting && loansTo(statement, parties)),
       isPaired,
       nonce: talk.challenge,
@@ -528,5 +540,13 @@ export class KeyExchange {
       };
     }
     for (const datagram of talk.sent.datagrams()) this.#options.send(datagram, peer);
+    this.#noteClassical(peer, "sent", message);
+  }
+
+  #noteClassical(peer: ExchangePeer, way: keyof Talk["classical"], { lends }: KeyMessage): void {
+    if (lends === undefined) return;
+    const [{ classical }, offer] = [this.#talkWith(peer), JSON.stringify(lends)];
+    if (classical[way] !== offer) this.#options.onClassicalLoan?.(peer, lends);
+    classical[way] = offer;
   }
 }

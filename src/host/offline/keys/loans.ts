@@ -10,18 +10,11 @@
  * Both hosts agree to a loan only when two boot keys meet: before either has heard of an SA of the other under them. A machine
  * that was set back to a snapshot would otherwise borrow an epoch again, and install keys that it has used.
  *
- * The borrower's request names its loan secrets. If the lender has the same ones, the loan is hybrid: its mask depends on them,
- * and so resists a quantum computer. Otherwise the mask depends on X25519 alone, so that an older host still reconnects.
- * Nobody on the wire can force that weaker form. A request is signed and must be fresh, and the lender draws a new challenge
- * when the name changes, which makes all earlier requests stale.
+ * The borrower's request names its loan secrets, and the lender uses the strongest form that both have: see `loan_secrets.ts`.
+ * Nobody on the wire can force a weaker form. A request is signed and must be fresh, and the lender draws a new challenge
+ * when a name changes, which makes all earlier requests stale.
  */
-import {
-  decodeBase64url,
-  encodeBase64url,
-  findOrdered,
-  type Id,
-  SecretBytes,
-} from "../../../base/mod.ts";
+import { decodeBase64url, encodeBase64url, type Id } from "../../../base/mod.ts";
 import {
   agreeKey,
   type BootKeyPair,
@@ -30,6 +23,7 @@ import {
   maskSecret,
 } from "../../../lib/esp/mod.ts";
 import type { Projection } from "../../../model/mod.ts";
+import { commonForm, type LoanForm, loanNamesOf, loanSecretOf } from "./loan_secrets.ts";
 import type { EpochByNetwork, EpochsByNetwork, KeyMessage, SecretByNetwork } from "./message.ts";
 import { encryptionIn, type ExchangePeer, holderIn } from "./peers.ts";
 import type { Statement } from "./statements.ts";
@@ -53,16 +47,16 @@ export function newestEpochs({ shared }: ExchangePeer, receives: EpochsByNetwork
 }
 
 /** The fields of a message that offer loans. */
-type Offer = Pick<KeyMessage, "lends" | "hybridLends" | "seedId">;
+type Offer = Pick<KeyMessage, "lends" | "hybridLends" | "chainedLends" | "seedId" | "chainId">;
 
 /** The statement with the loans that a fresh message asks for and brings. The two keys have just met. The first loan stays. */
 export function withLoans(
   statement: Statement,
-  { newest, receives, lends = {}, hybridLends, seedId, peerKey }: KeyMessage,
+  message: KeyMessage,
   parties: LoanParties,
 ): Statement {
-  const isHybrid = hybridLends !== undefined && hasSecrets(parties.projection, seedId);
-  const loans = isHybrid ? hybridLends : lends;
+  const { newest, receives, peerKey } = message;
+  const { form, loans = {} } = readOffer(message, parties.projection);
   const behind: Record<Id, number> = {};
   const offered: Record<Id, SecretByNetwork[Id]> = {};
   for (const { id, epochs: [own = 0] } of parties.peer.shared) {
@@ -72,7 +66,7 @@ export function withLoans(
     if (loan !== undefined && loan.epoch > own) offered[id] = loan;
   }
   const borrowed = statement.borrowed ??
-    masked(offered, { way: "from-peer", isHybrid }, statement, parties);
+    masked(offered, { way: "from-peer", form }, statement, parties);
   return {
     ...statement,
     ...(Object.keys(behind).length > 0 && { behind }),
@@ -80,11 +74,29 @@ export function withLoans(
   };
 }
 
+/** The loans of a message that this host can unmask. */
+function readOffer(
+  { lends, hybridLends, chainedLends, seedId, chainId }: Offer,
+  projection: Projection,
+): { readonly form: LoanForm; readonly loans: SecretByNetwork | undefined } {
+  const own = loanNamesOf(projection);
+  if (chainedLends && chainId && chainId === own.chainId) {
+    return { form: "chained", loans: chainedLends };
+  }
+  if (hybridLends && seedId && seedId === own.seedId) return { form: "static", loans: hybridLends };
+  return { form: "classical", loans: lends };
+}
+
 /** The statement with the loan secrets that a fresh message names, if the peer is due a loan. */
-export function withNamedSecrets(statement: Statement, { newest, seedId }: KeyMessage): Statement {
+export function withNamedSecrets(
+  statement: Statement,
+  { newest, seedId, chainId }: KeyMessage,
+): Statement {
   const { behind, ...rest } = statement;
   if (behind === undefined) return statement;
-  if (newest !== undefined) return { ...statement, seedId: seedId ?? null };
+  if (newest !== undefined) {
+    return { ...statement, seedId: seedId ?? null, chainId: chainId ?? null };
+  }
   // This message is no request: the peer accepts no further loan under these two keys.
   return awaitsRequest(statement) ? rest : statement;
 }
@@ -94,13 +106,14 @@ export function withNamedSecrets(statement: Statement, { newest, seedId }: KeyMe
  * keeps quiet about its SAs, because a peer that has heard of them accepts no loan. The request is missing in these cases:
  *
  * - The peer has only spoken of an earlier key of this host.
- * - This host was upgraded, and its older program has ignored the name in the request.
- * - A stale request has a different name than the last fresh one, for instance because the peer has fallen back to 0.8.0.
+ * - This host was upgraded, and its older program has ignored a name in the request.
+ * - A stale request has different names than the last fresh one, for instance because the peer has fallen back to an older release.
  */
 export function awaitsRequest(statement: Statement | undefined, stale?: KeyMessage): boolean {
   if (statement?.behind === undefined) return statement?.isOneSided === true;
-  if (stale?.newest === undefined) return statement.seedId === undefined;
-  return statement.seedId !== (stale.seedId ?? null);
+  const { seedId, chainId } = statement;
+  if (stale?.newest === undefined) return seedId === undefined || chainId === undefined;
+  return seedId !== (stale.seedId ?? null) || chainId !== (stale.chainId ?? null);
 }
 
 /** The loans for a peer. An offer stands until the peer says that it has a newer epoch. */
@@ -121,40 +134,36 @@ export function loansTo(statement: Statement, parties: LoanParties): Offer {
     );
     due[id] = { ...newest, ...(cipher !== "aes-gcm" && { cipher }) };
   }
-  const { seedId } = statement;
-  const isHybrid = hasSecrets(parties.projection, seedId);
-  const loans = masked(due, { way: "to-peer", isHybrid }, statement, parties);
-  if (loans === undefined) return {};
-  return isHybrid ? { seedId, hybridLends: loans } : { lends: loans };
+  const form = commonForm(parties.projection, statement);
+  const loans = form && masked(due, { way: "to-peer", form }, statement, parties);
+  if (!loans) return {};
+  if (form === "classical") return { lends: loans };
+  const names = loanNamesOf(parties.projection);
+  return form === "chained" ? { ...names, chainedLends: loans } : { ...names, hybridLends: loans };
 }
 
-/** Whether this host has the loan secrets that a peer has named. */
-function hasSecrets({ loanSecrets }: Projection, seedId: Id | null | undefined): seedId is Id {
-  return loanSecrets !== undefined && loanSecrets.seedId === seedId;
-}
-
-/** Masks or unmasks secrets, and returns undefined if there are none. A hybrid loan leaves out a network without a loan secret. */
+/** Masks or unmasks secrets, and returns undefined if there are none. It leaves out a network whose loan secret this host lacks. */
 function masked(
   secrets: SecretByNetwork,
-  { way, isHybrid }: { readonly way: "to-peer" | "from-peer"; readonly isHybrid: boolean },
+  { way, form }: { readonly way: "to-peer" | "from-peer"; readonly form: LoanForm },
   { bootKey }: Statement,
-  { projection: { clusterId, incarnation, node, loanSecrets }, own, peer }: LoanParties,
+  { projection, own, peer }: LoanParties,
 ): SecretByNetwork | undefined {
   if (Object.keys(secrets).length === 0) return undefined;
+  const { clusterId, incarnation, node } = projection;
   const here = { id: node.id, bootPublicKey: own.publicKey };
   const there = { id: peer.nodeId, bootPublicKey: decodeBase64url(bootKey) };
   const [sender, receiver] = way === "to-peer" ? [here, there] : [there, here];
   const agreed = agreeKey(own, there.bootPublicKey);
   const result: Record<Id, SecretByNetwork[Id]> = {};
   for (const [networkId, { epoch, secret, cipher }] of Object.entries(secrets)) {
-    const lasting = findOrdered(loanSecrets?.secrets ?? [], ({ id }) => id, networkId);
-    if (isHybrid && lasting === null) continue;
-    const loanSecret = isHybrid && lasting
-      ? new SecretBytes(decodeBase64url(lasting.secret))
-      : null;
+    const loanSecret = form === "classical"
+      ? null
+      : loanSecretOf(projection, form, { networkId, epoch });
+    if (form !== "classical" && loanSecret === null) continue;
     const context = keyContext({ clusterId, incarnation, networkId, epoch, sender, receiver });
     const bytes = maskSecret(decodeBase64url(secret), { agreed, loanSecret }, context);
     result[networkId] = { epoch, secret: encodeBase64url(bytes), ...(cipher && { cipher }) };
   }
-  return result;
+  return Object.keys(result).length > 0 ? result : undefined;
 }

@@ -37,15 +37,19 @@ export interface KeyMessage extends Divisible {
   readonly asks: boolean;
   /** Present while the sender would borrow epochs: its newest one of each network of which `receives` has none. */
   readonly newest?: EpochByNetwork;
-  /** Names the sender's loan secrets, if it has any. It accompanies `newest` and `hybridLends`. */
+  /** Names the sender's static loan secrets, if it has any. It accompanies `newest` and `hybridLends`. */
   readonly seedId?: Id;
+  /** Names the sender's loan chains, if it has any. It accompanies `newest` and `chainedLends`. */
+  readonly chainId?: Id;
   /** The epochs that the sender lends, masked with the two boot keys alone. */
   readonly lends?: SecretByNetwork;
   /**
-   * The epochs that the sender lends, masked with the two boot keys and the loan secrets. They have their own field because a
-   * borrower may have just fallen back to 0.8.0, which would unmask them to wrong secrets.
+   * The epochs that the sender lends, masked with the two boot keys and the static loan secrets. Each form has its own field
+   * because a borrower may have just fallen back to an older release, which would unmask them to wrong secrets.
    */
   readonly hybridLends?: SecretByNetwork;
+  /** The epochs that the sender lends, masked with the two boot keys and their values of the loan chains. */
+  readonly chainedLends?: SecretByNetwork;
 }
 
 /** The datagram of a message. */
@@ -97,10 +101,11 @@ function is32Bytes(value: unknown): value is string {
 function isMessage(value: unknown): value is KeyMessage {
   if (!isObject(value)) return false;
   const { from, to, bootKey, peerKey, receives, isPaired, nonce, echo, asks } = value;
-  const { newest = {}, lends = {}, hybridLends = {}, seedId = nonce } = value;
-  return [from, to, nonce, seedId, echo === null ? nonce : echo].every((id) =>
+  const { newest = {}, lends = {}, hybridLends = {}, chainedLends = {} } = value;
+  const { seedId = nonce, chainId = nonce } = value;
+  return [from, to, nonce, seedId, chainId, echo === null ? nonce : echo].every((id) =>
     typeof id === "string" && isId(id)
   ) && isBootKey(bootKey) && (peerKey === null || isBootKey(peerKey)) &&
     isEpochsByNetwork(receives) && typeof isPaired === "boolean" && typeof asks === "boolean" &&
-    isEpochByNetwork(newest) && isSecretByNetwork(lends) && isSecretByNetwork(hybridLends);
+    isEpochByNetwork(newest) && [lends, hybridLends, chainedLends].every(isSecretByNetwork);
 }

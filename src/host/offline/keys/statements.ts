@@ -41,10 +41,12 @@ export interface Statement {
   /** The peer's newest epochs when these two keys met, where this host had newer ones. Absent: none. */
   readonly behind?: EpochByNetwork;
   /**
-   * The loan secrets that the peer named in its last request for a loan; null if it named none. It accompanies `behind`, except
+   * The static loan secrets that the peer named in its last request for a loan; null if it named none. It accompanies `behind`, except
    * in a statement that a program before 0.9.0 has stored.
    */
   readonly seedId?: Id | null;
+  /** The same for its loan chains, which no program before 0.10.0 has stored. */
+  readonly chainId?: Id | null;
   /** What the peer has lent for these two keys. Absent: nothing. */
   readonly borrowed?: SecretByNetwork;
 }
@@ -64,7 +66,7 @@ export function isStatement(value: unknown): value is Statement {
     (value.projectedKey === null || typeof value.projectedKey === "string") &&
     isEpochsByNetwork(value.receives) &&
     (value.behind === undefined || isEpochByNetwork(value.behind)) &&
-    (value.seedId === undefined || value.seedId === null || typeof value.seedId === "string") &&
+    [value.seedId, value.chainId].every((id) => typeof (id ?? "") === "string") &&
     (value.borrowed === undefined || isSecretByNetwork(value.borrowed));
 }
 

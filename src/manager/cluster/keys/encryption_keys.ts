@@ -78,6 +78,11 @@ export class EncryptionKeys {
     return this.#refresh(new Set([...networkIds].flatMap((id) => this.#epochs.takeConcerned(id))));
   }
 
+  /** This is the host's projection of the present state, which it may have already. */
+  projected(nodeId: Id, digest: string): void {
+    this.#loanSeeder.projected(nodeId, digest);
+  }
+
   /** A projection is sent. */
   sent(nodeId: Id, digest: string, goneUpTo: number): void {
     this.#freed.sent(nodeId, digest, goneUpTo);
@@ -98,6 +103,7 @@ export class EncryptionKeys {
     this.#refresher.gained(gained);
     this.#refresher.lost(lost);
     if (any.length > 0) this.#rotation.checkSoon();
+    this.#loanSeeder.heard(nodeId, report);
     await this.#reencryption.heard(nodeId, report);
   }
 
@@ -123,6 +129,7 @@ export class EncryptionKeys {
       this.#epochs.remove(nodeId);
       this.#bootKeys.forget(nodeId);
       this.#freed.forget(nodeId);
+      this.#loanSeeder.forget(nodeId);
     }
     const isDue = changed.removedNodes.size > 0 || this.#log.state.transit?.keys.rotation === "due";
     if (isDue) this.#rotation.checkSoon();

@@ -3,7 +3,7 @@ import type { Network, NodeReport, Switchover } from "../../../model/mod.ts";
 import { siteOf } from "../../../protocol/mod.ts";
 import type { NetworkChecks } from "../check/network_checks.ts";
 import type { LeaderLog } from "../leader_log.ts";
-import { Confirmations } from "../nodes/confirmations.ts";
+import { Confirmations, isKeptOnDisk } from "../nodes/confirmations.ts";
 import {
   decideStep,
   failedHosts,
@@ -52,10 +52,9 @@ export class Switchovers {
     if (switchovers.size > 0) this.#confirmations.sent(nodeId, digest, revision);
   }
 
-  /** A host writes a step to its disk before its kernel gets it, or else it has that fault. A first report has no faults yet. */
-  heard(nodeId: Id, { applied, hostFaults }: Pick<NodeReport, "applied" | "hostFaults">): void {
-    if (!hostFaults?.every(({ code }) => code !== "projection-not-kept")) return;
-    if (this.#confirmations.applied(nodeId, applied)) this.changed();
+  /** A host writes a step to its disk before its kernel gets it. */
+  heard(nodeId: Id, report: Pick<NodeReport, "applied" | "hostFaults">): void {
+    if (isKeptOnDisk(report) && this.#confirmations.applied(nodeId, report.applied)) this.changed();
   }
 
   /** The state has changed. */

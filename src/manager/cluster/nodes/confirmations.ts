@@ -1,4 +1,5 @@
 import type { Id } from "../../../base/mod.ts";
+import type { NodeReport } from "../../../model/mod.ts";
 
 /** Maximum number of digests kept for a node: the last two projections, and those of a second stream. */
 const KEPT_DIGESTS = 8;
@@ -39,4 +40,9 @@ export class Confirmations {
     this.#sent.delete(nodeId);
     this.#applied.delete(nodeId);
   }
+}
+
+/** Whether a host's disk has each urgent change that its kernel has. Otherwise it has a fault. A first report has no faults yet. */
+export function isKeptOnDisk({ hostFaults }: Pick<NodeReport, "hostFaults">): boolean {
+  return hostFaults?.every(({ code }) => code !== "projection-not-kept") ?? false;
 }

@@ -1,8 +1,9 @@
 import { type Id, LiveList, type Piece } from "../../../base/mod.ts";
 import type { DeviceGateway, ProjectedDevice, StoredDevice } from "../../../model/mod.ts";
+import { Level } from "../../../protocol/mod.ts";
 
 /** The read-only side of a {@linkcode DeviceTable}. */
-export type NetworkDevices = Readonly<Omit<DeviceTable, "put" | "delete" | "pieces">>;
+export type NetworkDevices = Readonly<Omit<DeviceTable, "put" | "delete" | "piecesFor">>;
 
 /** The gateway and the devices of one network, indexed so that a change never visits other devices. */
 export class DeviceTable {
@@ -10,7 +11,8 @@ export class DeviceTable {
   readonly #byName = new Map<string, StoredDevice>();
   readonly #byIp = new Map<string, StoredDevice>();
   readonly #byKey = new Map<string, StoredDevice>();
-  #projected: LiveList<StoredDevice> | null = null;
+  /** By whether they have the pre-shared keys. */
+  readonly #projected = new Map<boolean, LiveList<StoredDevice>>();
 
   constructor(gateway: DeviceGateway) {
     this.gateway = gateway;
@@ -20,14 +22,20 @@ export class DeviceTable {
     return this.#byName.size;
   }
 
-  /** The devices as their host receives them. */
-  get pieces(): readonly Piece[] {
-    this.#projected ??= new LiveList<StoredDevice>({
-      ofGroup: (name) => [this.named(name) ?? []].flat(),
-      idOf: ({ id }) => id,
-      show: projectDevice,
-    }, this.#byName.keys());
-    return this.#projected.pieces;
+  /**
+   * The devices as a host of this format level receives them. One that cannot use pre-shared keys gets none, because before 0.6.0
+   * its TLS has no post-quantum key exchange.
+   */
+  piecesFor(level: number): readonly Piece[] {
+    return this.#projected.getOrInsertComputed(
+      level >= Level.applications,
+      (hasKeys) =>
+        new LiveList<StoredDevice>({
+          ofGroup: (name) => [this.named(name) ?? []].flat(),
+          idOf: ({ id }) => id,
+          show: (device) => projectDevice(device, { hasKeys }),
+        }, this.#byName.keys()),
+    ).pieces;
   }
 
   /** Oldest first. */
@@ -62,21 +70,24 @@ export class DeviceTable {
     this.#byName.set(device.name, device);
     this.#byIp.set(device.ip, device);
     this.#byKey.set(device.publicKey, device);
-    this.#projected?.touch(device.name);
+    for (const list of this.#projected.values()) list.touch(device.name);
   }
 
   delete({ name, ip, publicKey }: StoredDevice): void {
     this.#byName.delete(name);
     this.#byIp.delete(ip);
     this.#byKey.delete(publicKey);
-    this.#projected?.touch(name);
+    for (const list of this.#projected.values()) list.touch(name);
   }
 }
 
-function projectDevice(device: StoredDevice): ProjectedDevice {
+function projectDevice(
+  device: StoredDevice,
+  { hasKeys }: { readonly hasKeys: boolean },
+): ProjectedDevice {
   const { id, name, publicKey, ip, renewedAtMs, expiresAtMs, ended, presharedKey: key } = device;
   const refused = { id, name, publicKey, ip, renewedAtMs, expiresAtMs: 0 };
-  if (ended) return refused;
+  if (ended || (key !== undefined && !hasKeys)) return refused;
   return key === undefined
     ? { ...refused, expiresAtMs }
     : { ...refused, preshared: { key, expiresAtMs } };

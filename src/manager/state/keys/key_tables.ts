@@ -3,17 +3,12 @@ import { SLOTS } from "../../../lib/esp/mod.ts";
 import type { NetworkKeys, WaitingNumber } from "../../../model/mod.ts";
 import { RoundRobin } from "../networks/round_robin.ts";
 import { changedHolders, holderOf } from "./holders.ts";
+import { LoanTables } from "./loan_tables.ts";
 
 const INDEXES = 65535;
 
 /** A slot or an index that is in use. */
 export type UsedNumber = Pick<WaitingNumber, "kind" | "number">;
-
-/** The random value from which all loan secrets are derived, with its public id. See `loan_seed.ts`. */
-export interface LoanSeed {
-  readonly id: Id;
-  readonly secret: string;
-}
 
 /**
  * Data of encrypted networks that is kept apart from the objects that people see: secrets, which no outcome
@@ -22,9 +17,7 @@ export interface LoanSeed {
 export class KeyTables {
   readonly slots: RoundRobin = new RoundRobin(0, SLOTS - 1, SLOTS);
   readonly indexes: RoundRobin = new RoundRobin(1, INDEXES, INDEXES);
-  /** The loan secrets that have been derived so far, by network. This is a cache, and is not replicated. */
-  readonly loanSecrets: Map<Id, string> = new Map();
-  #loanSeed: LoanSeed | null = null;
+  readonly loans: LoanTables = new LoanTables();
   readonly #secrets = new Map<Id, ReadonlyMap<number, string>>();
   /** Slots and indexes that are no longer in use, but may still be in SAs. */
   readonly #waiting = new Map<string, WaitingNumber>();
@@ -44,21 +37,12 @@ export class KeyTables {
 
   setSecrets(networkId: Id, secrets: ReadonlyMap<number, string>): void {
     this.#secrets.set(networkId, secrets);
+    this.loans.advance(networkId, Math.max(...secrets.keys()));
   }
 
   forgetSecrets(networkId: Id): void {
     this.#secrets.delete(networkId);
-    this.loanSecrets.delete(networkId);
-  }
-
-  /** Null until the leader has created it. */
-  get loanSeed(): LoanSeed | null {
-    return this.#loanSeed;
-  }
-
-  setLoanSeed(seed: LoanSeed | null): void {
-    this.#loanSeed = seed;
-    this.loanSecrets.clear();
+    this.loans.forget(networkId);
   }
 
   /** Networks of which a node is a holder, or was one and may have SAs. */

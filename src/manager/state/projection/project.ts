@@ -2,7 +2,7 @@ import { type Id, makePiece, namePieces, type Piece, present } from "../../../ba
 import type { Endpoint, Projection } from "../../../model/mod.ts";
 import { Level, OWN_LEVEL, siteOf, type Spoke, spokeOf } from "../../../protocol/mod.ts";
 import { type ClusterState, internalsOf } from "../cluster_state.ts";
-import { projectLoanSecrets } from "../keys/loan_seed.ts";
+import { loanChainFor, projectStaticSecrets } from "../keys/loan_seed.ts";
 import { projectListings } from "../listings/listings.ts";
 import { enforces, networksWithSourceOn } from "../restrictions.ts";
 import { keepsPlaces } from "../networks/kept_places.ts";
@@ -50,10 +50,13 @@ export function project(
     (knowsSites(node) || !projectNetwork(tables, id, spoke).isFar)
   );
   const sites = projectSites(tables, node);
-  const transit = projectTransit(tables, node);
+  const level = Math.min(readerLevel, node.facts.featureLevel);
+  const loanChainId = loanChainFor(tables, level);
+  const hasLoanSecret = loanChainId !== null;
+  const transit = projectTransit(tables, node, { hasLoanSecret });
   const withSource = networksWithSourceOn(tables, nodeId);
   const networks = ids.map((id) =>
-    projectNetwork(tables, id, spoke, { setsSource: withSource.has(id) })
+    projectNetwork(tables, id, spoke, { setsSource: withSource.has(id), hasLoanSecret })
   );
   const levelled = networks.filter(({ level }) => level > Level.rules);
   const extended = networks.filter(({ level }) => level === Level.rules);
@@ -66,9 +69,8 @@ export function project(
     .sort((one, other) => one.networkId < other.networkId ? -1 : 1);
   const installed = keyed
     .flatMap((known) => source.installed(known.networkId, node.isSpoke ? known : undefined) ?? []);
-  const level = Math.min(readerLevel, node.facts.featureLevel);
-  const loanSecrets = projectLoanSecrets(tables, level, keyed.map(({ networkId }) => networkId));
-  const tunnels = projectTunnels(tables, node, ids);
+  const loanSecrets = projectStaticSecrets(tables, level, keyed.map(({ networkId }) => networkId));
+  const tunnels = projectTunnels(tables, node, level, ids);
   const listings = projectListings(tables, node, ids);
   const ingress = projectIngress(tables, node, serving);
   const addresses = projectSubnets(tables, siteOf(node));
@@ -113,6 +115,7 @@ export function project(
     ...(sites !== null && { sites: sites.value }),
     ...(transit !== null && { transits: namePieces([transit]) }),
     ...(loanSecrets !== null && { loanSecrets: loanSecrets.value }),
+    ...(hasLoanSecret && keyed.length > 0 && { loanChainId }),
     retained: namePieces(retained),
     installed: namePieces(installed),
     ...(absent.length > 0 && { absent: namePieces(absent) }),

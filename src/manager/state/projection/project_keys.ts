@@ -65,18 +65,25 @@ export interface Pieced {
   readonly pieces: readonly Piece[];
 }
 
+/** Which secrets a host gets beside those of the epochs. */
+export interface SecretOptions {
+  /** Whether the newest epoch has its loan secret. Only for a host for which `loanChainFor` has an id. */
+  readonly hasLoanSecret?: boolean;
+}
+
 /** A {@linkcode ProjectedEncryption}. It has the secrets, so it is only for attached holders. */
 export function projectEncryption(
   tables: Tables,
   networkId: Id,
   keys: NetworkKeys,
   parts: readonly LiveList<KeyHolder>[],
+  options: SecretOptions,
 ): Pieced & { readonly known: KnownHolders } {
   const pieces = parts.flatMap((part) => part.pieces);
   const upTo = Math.max(...parts.map((part) => part.highestRank));
   const value = {
     slot: keys.slot,
-    epochs: projectEpochs(tables, networkId, keys),
+    epochs: projectEpochs(tables, networkId, keys, options),
     holders: namePieces(pieces),
     upTo,
   };
@@ -113,11 +120,14 @@ function projectEpochs(
   tables: Tables,
   networkId: Id,
   { epochs }: NetworkKeys,
+  { hasLoanSecret = false }: SecretOptions,
 ): ProjectedEncryption["epochs"] {
   const secrets = tables.keys.secretsOf(networkId);
+  const value = hasLoanSecret ? tables.keys.loans.values.get(networkId) : undefined;
   return epochs.map(({ epoch }) => ({
     epoch,
     secret: present(secrets.get(epoch), "The secret of an epoch"),
+    ...(value?.epoch === epoch && { loanSecret: value.secret }),
   }));
 }
 

@@ -7,33 +7,34 @@ import { areInSeveralSites } from "../nodes/sites.ts";
 import { networkMtuBytes } from "../nodes/underlay.ts";
 import type { NetworkPiece, Tables } from "../tables.ts";
 import { type ListsPart, partsOfSpoke, wholePart } from "./network_parts.ts";
-import { encryptedPort, projectEncryption } from "./project_keys.ts";
+import { encryptedPort, projectEncryption, type SecretOptions } from "./project_keys.ts";
 import { projectBorder, projectRules } from "./project_rules.ts";
 import { projectServices } from "./project_services.ts";
 
-/**
- * A list with this network alone, as the hosts of the hubs or of a spoke see it.
- *
- * @param options `setsSource`: the host is a router with a fixed source. If it has just gone back to an older program, that must
- * leave the network out, although the leader does not know yet.
- */
+/** What differs between the hosts of a network. */
+interface NetworkOptions extends SecretOptions {
+  /**
+   * Whether the host is a router with a fixed source. If it has just gone back to an older program, that must leave the network
+   * out, although the leader does not know yet.
+   */
+  readonly setsSource?: boolean;
+}
+
+/** A list with this network alone, as the hosts of the hubs or of a spoke see it. */
 export function projectNetwork(
   tables: Tables,
   networkId: Id,
   spoke: Spoke,
-  { setsSource = false }: { readonly setsSource?: boolean } = {},
+  options: NetworkOptions = {},
 ): NetworkPiece {
-  const least = setsSource ? FIXED_SOURCE.level : 0;
   if (spoke !== undefined) {
-    return makeNetwork(tables, networkId, partsOfSpoke(tables, networkId, spoke), spoke, least);
+    return makeNetwork(tables, networkId, partsOfSpoke(tables, networkId, spoke), spoke, options);
   }
   const views = tables.networkIndex(networkId).projected ??= {};
-  return views[setsSource ? "withSource" : "whole"] ??= makeNetwork(
-    tables,
-    networkId,
-    [wholePart(tables, networkId)],
-    spoke,
-    least,
+  const { setsSource = false, hasLoanSecret = false } = options;
+  return (views.whole ??= new Map()).getOrInsertComputed(
+    `${setsSource} ${hasLoanSecret}`,
+    () => makeNetwork(tables, networkId, [wholePart(tables, networkId)], spoke, options),
   );
 }
 
@@ -42,7 +43,7 @@ function makeNetwork(
   networkId: Id,
   parts: readonly ListsPart[],
   spoke: Spoke,
-  leastLevel: number,
+  options: NetworkOptions,
 ): NetworkPiece {
   const network = present(tables.networks.get(networkId), "The network of an endpoint");
   const { id, name, vni, subnet, internal, keys, unguardedNodes, kubernetes, spare } = network;
@@ -51,12 +52,14 @@ function makeNetwork(
   const routes = parts.flatMap((part) => part.routes.pieces);
   // A lone host has no peer, and needs none.
   const signers = nodes.length < 2 ? [] : parts.flatMap((part) => part.signers.pieces);
-  const encryption = keys && projectEncryption(tables, id, keys, parts.map((part) => part.holders));
+  const holders = parts.map((part) => part.holders);
+  const encryption = keys && projectEncryption(tables, id, keys, holders, options);
   const services = projectServices(tables, networkId, spoke);
   const records = parts.flatMap((part) => projectRecords(part.records));
   const lists = parts.map((part) => part.rules);
   const rules = projectRules(network, lists, nodes);
   const border = projectBorder(network, lists, nodes);
+  const leastLevel = options.setsSource ? FIXED_SOURCE.level : 0;
   const level = Math.max(leastLevel, levelNeededFor(tables, network));
   const hasSpares = spare !== undefined || parts.some((part) => part.endpoints.highestRank > 0);
   const spareHosts = hasSpares ? parts.flatMap((part) => part.spareHosts.pieces) : null;

@@ -11,6 +11,7 @@ import {
   type KnownHolders,
   type Pieced,
   projectEncryption,
+  type SecretOptions,
   usableBootKey,
 } from "./project_keys.ts";
 import { listOfScope, type Scope } from "./scoped_lists.ts";
@@ -46,21 +47,28 @@ export function projectSites(tables: Tables, node: Node): Pieced | null {
 }
 
 /** A list with the transit keys alone; null: the node is not a holder. */
-export function projectTransit(tables: Tables, node: Node): TransitPiece | null {
+export function projectTransit(
+  tables: Tables,
+  node: Node,
+  options: SecretOptions,
+): TransitPiece | null {
   const { transit } = tables;
   if (transit === null || holderOf(transit.keys, node.id) === null) return null;
   const spoke = spokeOf(node);
-  if (spoke !== undefined) return makeTransit(tables, transit, [undefined, spoke]);
-  return tables.projectedTransit ??= makeTransit(tables, transit, [null]);
+  if (spoke !== undefined) return makeTransit(tables, transit, [undefined, spoke], options);
+  const views = tables.projectedTransit ??= {};
+  const view = options.hasLoanSecret ? "withLoanSecret" : "without";
+  return views[view] ??= makeTransit(tables, transit, [null], options);
 }
 
 function makeTransit(
   tables: Tables,
   { id, keys }: Transit,
   scopes: readonly Scope[],
+  options: SecretOptions,
 ): TransitPiece {
   const parts = scopes.map((scope) => listsOf(tables, scope).holders);
-  const { value: encryption, pieces, known } = projectEncryption(tables, id, keys, parts);
+  const { value: encryption, pieces, known } = projectEncryption(tables, id, keys, parts, options);
   const port = encryptedPort(tables, keys);
   return { ...makePiece([{ id, port, encryption }], pieces), keyed: known };
 }

@@ -39,6 +39,7 @@ import {
 } from "./snapshot_checks.ts";
 import {
   networkSecrets,
+  restoreLoans,
   restoreNumbers,
   restoreSecrets,
   restoreTransit,
@@ -82,6 +83,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
   }));
   const contacts = [...tables.lastContacts.values()];
   const events = tables.events.save();
+  const { staticSeed, chains } = tables.keys.loans;
   const snapshot: Head & Omit<Lists, (typeof LATER_LISTS)[number]> = {
     v: tables.level,
     timeMs: tables.timeMs,
@@ -117,7 +119,8 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     ...(events.gaps.length > 0 && { eventGaps: events.gaps }),
     secrets: secretsOf(tables),
     ...(tables.transit !== null && { transit: saveTransit(tables, tables.transit) }),
-    ...(tables.keys.loanSeed !== null && { loanSeed: tables.keys.loanSeed }),
+    ...(staticSeed !== null && { loanSeed: staticSeed }),
+    ...(chains !== null && { loanChains: chains }),
     waiting: [...tables.keys.waiting],
     nodeIndexes: tables.keys.indexes.save(),
     slots: tables.keys.slots.save(),
@@ -310,7 +313,7 @@ function restoreHead(tables: Tables, from: Head): void {
   if (from.rollout !== undefined) tables.rollouts.restoreNewest(from.rollout);
   tables.setCluster(from.cluster);
   if (from.transit !== undefined) restoreTransit(tables, from.transit);
-  tables.keys.setLoanSeed(from.loanSeed ?? null);
+  restoreLoans(tables, from);
   restoreNumbers(tables, from);
   tables.vnis.restore(from.vnis, tables.networks.values().map(({ vni }) => vni));
 }

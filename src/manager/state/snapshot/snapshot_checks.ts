@@ -52,7 +52,7 @@ import {
   time,
   workloadId,
 } from "../validate.ts";
-import { bootKey, keys, loanSeed, savedTransit } from "./snapshot_keys.ts";
+import { bootKey, keys, loanChains, loanSeed, savedTransit } from "./snapshot_keys.ts";
 
 const ANY = Number.MAX_SAFE_INTEGER;
 
@@ -216,4 +216,4 @@ export const head = object({
   nodeIndexes: roundRobin(1, 65535),
   slots: roundRobin(0, SLOTS - 1),
   vnis: roundRobin(4096, 2 ** 24 - 1),
-}, { transit: savedTransit, loanSeed, rollout: savedRollout });
+}, { transit: savedTransit, loanSeed, loanChains, rollout: savedRollout });

@@ -1,8 +1,14 @@
 import { assert, type Id } from "../../../base/mod.ts";
 import { SLOTS } from "../../../lib/esp/mod.ts";
-import type { BootKey, NetworkKeys, Transit, WaitingNumber } from "../../../model/mod.ts";
-import { array, type Check, integer, nullable, object, oneOf, text } from "../check.ts";
-import type { LoanSeed } from "../keys/key_tables.ts";
+import type {
+  BootKey,
+  NetworkKeys,
+  ProjectedEpoch,
+  Transit,
+  WaitingNumber,
+} from "../../../model/mod.ts";
+import { array, type Check, flag, integer, nullable, object, oneOf, text } from "../check.ts";
+import type { ChainValue, LoanChains, LoanSeed } from "../keys/loan_tables.ts";
 import type { RoundRobinState } from "../networks/round_robin.ts";
 import { rotationIntervalMs } from "../settings.ts";
 import type { Tables } from "../tables.ts";
@@ -13,7 +19,7 @@ const ANY = Number.MAX_SAFE_INTEGER;
 /** Secrets of a network's epochs, newest first. */
 export interface NetworkSecrets {
   readonly networkId: Id;
-  readonly epochs: readonly { readonly epoch: number; readonly secret: string }[];
+  readonly epochs: readonly ProjectedEpoch[];
 }
 
 /** The transit keys with their secrets. */
@@ -22,7 +28,7 @@ export interface SavedTransit extends Transit {
 }
 
 const epoch = integer(1, ANY);
-const secrets = array(object({ epoch, secret: key32 }, {}), 1, 6);
+const secrets = array(object({ epoch, secret: key32 }, { loanSecret: key32 }), 1, 6);
 
 export const bootKey: Check<BootKey> = object({
   publicKey: key32,
@@ -51,6 +57,11 @@ export const savedTransit: Check<SavedTransit> = object({ id, keys, secrets }, {
 
 export const loanSeed: Check<LoanSeed> = object({ id, secret: key32 }, {});
 
+export const loanChains: Check<LoanChains> = object(
+  { id, seed: key32, staticId: id, isStaticWithdrawn: flag, revision },
+  {},
+);
+
 export const waitingNumber: Check<WaitingNumber> = object({
   kind: oneOf("slot", "index"),
   number: integer(0, 65535),
@@ -60,12 +71,14 @@ export const waitingNumber: Check<WaitingNumber> = object({
 
 /** The secrets of all networks as they are now. They are converted while they are read. */
 export function secretsOf({ keys, transit }: Tables): Iterable<NetworkSecrets> {
+  const values = new Map(keys.loans.values);
   return [...keys.secrets].values().filter(([id]) => id !== transit?.id)
-    .map(([networkId, secrets]) => ({ networkId, epochs: listOf(secrets) }));
+    .map(([networkId, secrets]) => ({ networkId, epochs: listOf(secrets, values.get(networkId)) }));
 }
 
-export function saveTransit(tables: Tables, transit: Transit): SavedTransit {
-  return { ...transit, secrets: listOf(tables.keys.secretsOf(transit.id)) };
+export function saveTransit({ keys }: Tables, transit: Transit): SavedTransit {
+  const { id } = transit;
+  return { ...transit, secrets: listOf(keys.secretsOf(id), keys.loans.values.get(id)) };
 }
 
 /**
@@ -80,7 +93,7 @@ export function restoreTransit(tables: Tables, { id, keys, secrets }: SavedTrans
     "a holder of the transit keys is a member",
   );
   tables.setTransit({ id, keys });
-  tables.keys.setSecrets(id, mapOf(secrets, keys));
+  putSecrets(tables, id, secrets, keys);
 }
 
 /**
@@ -97,7 +110,24 @@ export function restoreSecrets(tables: Tables, { networkId, epochs }: NetworkSec
     attached.length === nodes.size && attached.every(({ nodeId }) => nodes.has(nodeId)),
     "a node with an endpoint on an encrypted network is a holder of its keys",
   );
-  tables.keys.setSecrets(networkId, mapOf(epochs, keys));
+  putSecrets(tables, networkId, epochs, keys);
+}
+
+/**
+ * Restores the seeds of the loan secrets, after all secrets.
+ *
+ * @throws {InvariantError} when they do not match the networks' loan secrets
+ */
+export function restoreLoans(
+  { keys: { loans, secrets } }: Tables,
+  from: { readonly loanSeed?: LoanSeed; readonly loanChains?: LoanChains },
+): void {
+  loans.setStaticSeed(from.loanSeed ?? null);
+  loans.chains = from.loanChains ?? null;
+  assert(
+    loans.values.size === (loans.chains === null ? 0 : secrets.size),
+    "every encrypted network has a loan secret exactly if the loan chains have begun",
+  );
 }
 
 /**
@@ -120,15 +150,28 @@ export function restoreNumbers(
   tables.keys.slots.restore(from.slots, [...slots, ...waiting("slot")]);
 }
 
-function listOf(secrets: ReadonlyMap<number, string>): NetworkSecrets["epochs"] {
-  return [...secrets].map(([epoch, secret]) => ({ epoch, secret }));
+function listOf(
+  secrets: ReadonlyMap<number, string>,
+  value: ChainValue | undefined,
+): NetworkSecrets["epochs"] {
+  return [...secrets].map(([epoch, secret]) => (
+    { epoch, secret, ...(value?.epoch === epoch && { loanSecret: value.secret }) }
+  ));
 }
 
-function mapOf(listed: NetworkSecrets["epochs"], keys: NetworkKeys): ReadonlyMap<number, string> {
+function putSecrets(
+  tables: Tables,
+  id: Id,
+  listed: NetworkSecrets["epochs"],
+  keys: NetworkKeys,
+): void {
   const secrets = new Map(listed.map(({ epoch, secret }) => [epoch, secret]));
   assert(
     keys.epochs.map(({ epoch }) => epoch).join() === [...secrets.keys()].join(),
     "every epoch has a secret, and every secret an epoch",
   );
-  return secrets;
+  tables.keys.setSecrets(id, secrets);
+  const [newest] = listed;
+  if (newest?.loanSecret === undefined) return;
+  tables.keys.loans.values.set(id, { epoch: newest.epoch, secret: newest.loanSecret });
 }

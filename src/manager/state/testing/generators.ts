@@ -247,6 +247,10 @@ export const GENERATORS = {
   "network.retire": ({ state }) => [["network.rotate"], `retire e ${epochOf(state, "e")}`],
 
   "loans.seed": ({ pick }) => [{ id: idOf(pick("seed1", "seed2")), secret: hashOf("seed") }],
+  "loans.chain": () => [{ id: idOf("chain"), secret: hashOf("chain"), staticId: idOf("seed3") }],
+  "loans.retire": (
+    { pick },
+  ) => [["loans.seed"], ["loans.chain"], { confirmed: pick(0, 1_000_000) }],
 
   "transit.open": ({ host, site }) => [`place ${host} site=${site}`, "transit open transit"],
   "transit.close": (
