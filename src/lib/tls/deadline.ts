@@ -1,6 +1,14 @@
 import { type Cancel, type Clock, scheduleTimeout } from "../../base/mod.ts";
-import { lateAnswerError, timeoutError, TlsDialError } from "./dialing/dial_error.ts";
+import {
+  lateAnswerError,
+  lateHandshakeError,
+  timeoutError,
+  TlsDialError,
+} from "./dialing/dial_error.ts";
 import { proxySilence } from "./dialing/proxy.ts";
+
+/** How far a connection has come: TCP has not been accepted, TLS is under way, or TLS is complete. */
+export type DialStage = "connecting" | "handshake" | "established";
 
 /** Options of {@linkcode Deadline}. */
 export interface DeadlineOptions {
@@ -9,8 +17,8 @@ export interface DeadlineOptions {
   readonly address: string;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
-  /** Whether the host has accepted the TCP connection; by default that is not known. */
-  readonly isConnected?: () => boolean;
+  /** How far the connection has come by now. */
+  readonly stage: () => DialStage;
 }
 
 /** Ends an exchange on a timeout or when its caller aborts it, whichever is first. */
@@ -22,11 +30,11 @@ export class Deadline {
   readonly #onAbort: () => void;
   #listeners: ((error: Error) => void)[] = [];
 
-  constructor({ clock, address, timeoutMs, signal, isConnected }: DeadlineOptions) {
+  constructor({ clock, address, timeoutMs, signal, stage }: DeadlineOptions) {
     this.#cancelTimer = scheduleTimeout(
       clock,
       timeoutMs,
-      () => this.#end(silenceError(address, timeoutMs, { isLate: isConnected?.() ?? false })),
+      () => this.#end(silenceError(address, timeoutMs, stage())),
     );
     this.#onAbort = () => {
       const reason: unknown = signal?.reason;
@@ -64,13 +72,15 @@ export class Deadline {
   }
 }
 
-/** The error of a dial whose time has run out. `isLate`: the connection was accepted. */
-export function silenceError(
-  address: string,
-  timeoutMs: number,
-  { isLate }: { readonly isLate: boolean },
-): TlsDialError {
+const SILENCE_ERRORS = {
+  connecting: timeoutError,
+  handshake: lateHandshakeError,
+  established: lateAnswerError,
+} as const;
+
+/** The error of a dial whose time has run out. */
+export function silenceError(address: string, timeoutMs: number, stage: DialStage): TlsDialError {
   const ofProxy = proxySilence(address, timeoutMs);
-  if (ofProxy !== null) return new TlsDialError("timeout", address, ofProxy, { isLate });
-  return (isLate ? lateAnswerError : timeoutError)(address, timeoutMs);
+  if (ofProxy === null) return SILENCE_ERRORS[stage](address, timeoutMs);
+  return new TlsDialError("timeout", address, ofProxy, { isLate: stage !== "connecting" });
 }

@@ -5,7 +5,7 @@ import {
   plainDuration,
   scheduleTimeout,
 } from "../../../base/mod.ts";
-import { TlsDialError } from "./dial_error.ts";
+import { DROPPED_HANDSHAKE, TlsDialError } from "./dial_error.ts";
 import type { DialRoute } from "./dial_types.ts";
 import type { LookUp } from "./look_up.ts";
 import { dialTargetsOf, proxySilence } from "./proxy.ts";
@@ -113,7 +113,7 @@ function failureOf(
   const silenceAt = (tried: string): string => {
     if (isNamedAddress(tried)) return `The name server did not respond to a query for ${tried}`;
     return connected.has(tried)
-      ? `${tried} accepted the connection, but did not respond`
+      ? `${tried} accepted the connection, but did not finish the TLS handshake`
       : `No response from ${tried}`;
   };
   const reasons = [...faults].map(([tried, error]) =>
@@ -121,5 +121,6 @@ function failureOf(
       `${silenceAt(tried)} within ${plainDuration(timeoutMs)}`
   );
   const isLate = [...connected].some((tried) => faults.get(tried) === null);
+  if (isLate) reasons.push(`That manager is busy or has stopped, or ${DROPPED_HANDSHAKE}`);
   return new TlsDialError(code, address, reasons.join(". "), { isLate });
 }

@@ -114,7 +114,34 @@ export function timeoutError(address: string, timeoutMs: number): TlsDialError {
   );
 }
 
-/** The host has accepted the connection, so address and firewall are right. */
+/** The first message of a post-quantum handshake takes two packets. Some firewalls drop it, although they pass other TLS. */
+export const DROPPED_HANDSHAKE =
+  "a firewall on the path drops large packets or post-quantum TLS handshakes";
+
+/** The host has accepted the connection, and the TLS handshake has stalled. */
+export function lateHandshakeError(address: string, timeoutMs: number): TlsDialError {
+  return new TlsDialError(
+    "timeout",
+    address,
+    `${address} accepted the connection, but did not finish the TLS handshake within ` +
+      `${plainDuration(timeoutMs)}. That manager is busy or has stopped, or ${DROPPED_HANDSHAKE}`,
+    { isLate: true },
+  );
+}
+
+/** Explains an error that has ended an accepted connection before its TLS handshake was complete. Other errors stay as they are. */
+export function inHandshake<Cause>(address: string, cause: Cause): Cause | TlsDialError {
+  if (connectionError(address, cause)?.code !== "closed") return cause;
+  return new TlsDialError(
+    "closed",
+    address,
+    `Cannot talk to ${address}: the connection closed during the TLS handshake. If this happens ` +
+      `every time, check whether ${DROPPED_HANDSHAKE}`,
+    { cause },
+  );
+}
+
+/** The host has completed the TLS handshake, so address and firewall are right. */
 export function lateAnswerError(address: string, timeoutMs: number): TlsDialError {
   return new TlsDialError(
     "timeout",

@@ -7,7 +7,7 @@ import {
   PeerVerifier,
   type Trust,
 } from "../../ca/mod.ts";
-import { Deadline } from "../deadline.ts";
+import { Deadline, type DialStage } from "../deadline.ts";
 import { ConnectionTable } from "../listening/connection_table.ts";
 import type { ByteStream } from "../listening/upgrade.ts";
 import { outdatedPeerOf } from "../outdated.ts";
@@ -267,19 +267,20 @@ export class Dialer {
   ): Deadline {
     const { address, signal, timeoutMs = DEFAULT_TIMEOUT_MS } = request;
     const beganMs = this.#clock.monotonicMs();
-    const isConnected = () => {
+    const stage = (): DialStage => {
       const dialled = parseNamedAddress(address).address;
+      const stages = [...this.#connecting.values()].filter((to) => to.address === dialled)
+        .map((to) => to.stage);
+      if (stages.includes("handshake")) return "handshake";
       // The connection that is still being made may be that of a later request.
-      if ((this.#acceptedAtMs.get(dialled) ?? -Infinity) >= beganMs) return true;
-      return ![...this.#connecting].some(([socket, to]) =>
-        to.address === dialled && socket.connecting
-      );
+      if ((this.#acceptedAtMs.get(dialled) ?? -Infinity) >= beganMs) return "established";
+      return stages.includes("connecting") ? "connecting" : "established";
     };
     return new Deadline({
       clock: this.#clock,
       address,
       timeoutMs,
-      isConnected,
+      stage,
       ...(signal && { signal }),
     });
   }

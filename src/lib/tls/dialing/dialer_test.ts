@@ -168,6 +168,42 @@ test("each reason for a missing answer has its own code", async () => {
   dialer.closeAll();
 });
 
+test("only a stalled or cut handshake points to a firewall that drops post-quantum TLS", async () => {
+  const accepted = [];
+  const stalling = createTcpServer((socket) =>
+    socket.on("error", () => {}).once("data", () => accepted.push(socket))
+  );
+  const identity = { key: manager.identity.privateKeyPem, cert: manager.identity.certificatePem };
+  const busy = createTlsServer(
+    identity,
+    (socket) => socket.on("error", () => {}).once("data", () => accepted.push(socket)),
+  );
+  for (const server of [stalling, busy]) {
+    const address = `127.0.0.1:${await listening(server)}`;
+    for (const code of ["timeout", "closed"]) {
+      const hand = handClock();
+      const dialer = new Dialer({
+        identity: worker.identity,
+        trust: cluster.trust,
+        clock: hand.clock,
+      });
+      const errors = Promise.all([
+        failsWith(code, dialer.request({ address, ...GET_X, timeoutMs: 1000 })),
+        failsWith(code, fetchRootUnverified({ address, timeoutMs: 1000, clock: hand.clock })),
+      ]);
+      await eventually(() => accepted.length === 2);
+      if (code === "timeout") { for (let step = 0; step < 4; step++) hand.pass(250); }
+      else for (const socket of accepted) socket.destroy();
+      for (const { message } of await errors) {
+        assert.equal(/TLS handshake.*post-quantum/.test(message), server === stalling, message);
+      }
+      for (const socket of accepted.splice(0)) socket.destroy();
+      dialer.closeAll();
+    }
+    await new Promise<void>((resolve) => server.close(() => resolve()));
+  }
+});
+
 test("the answer 408 counts as no answer", async () => {
   const server = await recordingServer(manager, "408 Request Timeout");
   const { address } = server;

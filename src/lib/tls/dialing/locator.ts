@@ -100,7 +100,8 @@ export class Locator {
       address,
       timeoutMs: Math.min(timeoutMs, 2 * this.#searchMs(place)),
       // The search goes on, and the next request may find its result.
-      isConnected: () => place.accepted.size > 0 || place.searchTimes.ms > SEARCH_MS,
+      stage: () =>
+        place.accepted.size > 0 || place.searchTimes.ms > SEARCH_MS ? "handshake" : "connecting",
       ...(signal && { signal }),
     });
     return new Promise<string>((resolve, reject) => {

@@ -10,9 +10,16 @@ import {
 } from "../../../base/mod.ts";
 import type { ReplacedRoot } from "../../../model/mod.ts";
 import type { ShownRoots } from "../../ca/mod.ts";
-import { Deadline } from "../deadline.ts";
+import { Deadline, type DialStage } from "../deadline.ts";
 import { presentedCertificate } from "../listening/guest.ts";
-import { closedError, connectionError, protocolError, tooLargeError } from "./dial_error.ts";
+import {
+  closedError,
+  connectionError,
+  inHandshake,
+  protocolError,
+  type TlsDialError,
+  tooLargeError,
+} from "./dial_error.ts";
 import { blameProxy, wayTo } from "./proxy.ts";
 
 /** Options of {@linkcode fetchRootUnverified}. */
@@ -49,8 +56,10 @@ const MAX_BODY_BYTES = 192 * 1024;
 export function fetchRootUnverified(options: RootFetchOptions): Promise<UnverifiedRoot> {
   const { address } = options;
   const server = parseNamedAddress(address);
-  let isConnected = false;
-  const deadline = new Deadline({ ...options, isConnected: () => isConnected });
+  let stage: DialStage = "connecting";
+  const deadline = new Deadline({ ...options, stage: () => stage });
+  const explain = (error: TlsDialError) =>
+    stage === "handshake" ? inHandshake(address, error) : error;
   return new Promise<UnverifiedRoot>((resolve, reject) => {
     const sent = httpsRequest({
       ...wayTo(server),
@@ -63,14 +72,15 @@ export function fetchRootUnverified(options: RootFetchOptions): Promise<Unverifi
       servername: "",
     });
     sent.once("socket", (socket) => {
-      if (socket.connecting) socket.once("connect", () => isConnected = true);
+      if (socket.connecting) socket.once("connect", () => stage = "handshake");
+      socket.once("secureConnect", () => stage = "established");
     });
     deadline.onEnd((error) => {
       sent.destroy(error);
       reject(error);
     });
     sent.on("error", (cause) => {
-      reject(blameProxy(connectionError(address, cause) ?? protocolError(address, cause)));
+      reject(blameProxy(explain(connectionError(address, cause) ?? protocolError(address, cause))));
     });
     sent.once("response", (message) => {
       const parts: Uint8Array[] = [];
@@ -91,7 +101,7 @@ export function fetchRootUnverified(options: RootFetchOptions): Promise<Unverifi
         resolve({ status: message.statusCode ?? 0, body, serverCertificate: certificate });
       });
     });
-    sent.once("close", () => reject(closedError(address)));
+    sent.once("close", () => reject(explain(closedError(address))));
     sent.end();
   }).finally(() => deadline.cancel());
 }

@@ -4,7 +4,13 @@ import { type Bytes, type Id, parseNamedAddress } from "../../../base/mod.ts";
 import { managerServerName, parseMemberUri } from "../../ca/mod.ts";
 import { presentedCertificate } from "../listening/guest.ts";
 import type { TlsIdentity } from "../peer.ts";
-import { closedError, connectionError, protocolError, TlsDialError } from "./dial_error.ts";
+import {
+  closedError,
+  connectionError,
+  inHandshake,
+  protocolError,
+  TlsDialError,
+} from "./dial_error.ts";
 import { blameProxy, wayTo } from "./proxy.ts";
 
 /** Who looks, and for what. */
@@ -68,11 +74,12 @@ function certificateAt(
       socket.end(() => socket.destroy());
     });
     socket.on("error", (cause) => {
-      reject(blameProxy(connectionError(address, cause) ?? protocolError(address, cause)));
+      const error = connectionError(address, cause) ?? protocolError(address, cause);
+      reject(blameProxy(inHandshake(address, error)));
     });
     socket.once("close", () => {
       signal.removeEventListener("abort", abort);
-      reject(closedError(address));
+      reject(inHandshake(address, closedError(address)));
     });
   });
 }

@@ -24,12 +24,18 @@ import {
   type PeerVerifier,
   type Trust,
 } from "../../ca/mod.ts";
-import { silenceError } from "../deadline.ts";
+import { type DialStage, silenceError } from "../deadline.ts";
 import type { ConnectionTable, OpenConnection } from "../listening/connection_table.ts";
 import { presentedCertificate } from "../listening/guest.ts";
 import { OUTDATED_FOR_MS, outdatedPeerOf } from "../outdated.ts";
 import type { TlsIdentity } from "../peer.ts";
-import { closedError, notManagerError, rejectionError, TlsDialError } from "./dial_error.ts";
+import {
+  closedError,
+  inHandshake,
+  notManagerError,
+  rejectionError,
+  TlsDialError,
+} from "./dial_error.ts";
 import type { DialerOptions } from "./dial_types.ts";
 import { wayTo } from "./proxy.ts";
 
@@ -49,6 +55,7 @@ export interface DialedConnection extends OpenConnection {
 export interface Connecting {
   readonly agent: VerifiedAgent;
   readonly address: string;
+  stage: DialStage;
 }
 
 /** Options of {@linkcode VerifiedAgent}. */
@@ -151,7 +158,8 @@ export class VerifiedAgent extends Agent {
     const socket = connect(this.#connectionOptions(server));
     const beganMs = clock.monotonicMs();
     let connectMs = Infinity;
-    connecting.set(socket, { agent: this, address });
+    const attempt: Connecting = { agent: this, address, stage: "connecting" };
+    connecting.set(socket, attempt);
     let cancel: Cancel = () => {};
     const settle = (error: Error | null) => {
       if (!connecting.delete(socket)) return;
@@ -160,17 +168,20 @@ export class VerifiedAgent extends Agent {
       callback(error, socket);
     };
     const timeoutMs = CONNECT_TIMEOUT_MS + (this.#options.slackMs?.() ?? 0);
-    const onTimeout = () =>
-      settle(silenceError(address, timeoutMs, { isLate: !socket.connecting }));
+    const onTimeout = () => settle(silenceError(address, timeoutMs, attempt.stage));
     cancel = scheduleTimeout(clock, timeoutMs, onTimeout);
+    const fail = (error: Error) =>
+      settle(attempt.stage === "handshake" ? inHandshake(address, error) : error);
     // Never removed: without it, an error on an idle connection would be unhandled.
-    socket.on("error", settle);
+    socket.on("error", fail);
     socket.once("connect", () => {
+      attempt.stage = "handshake";
       connectMs = clock.monotonicMs() - beganMs;
       this.#options.onAccepted(address);
     });
-    socket.once("close", () => settle(closedError(address)));
+    socket.once("close", () => fail(closedError(address)));
     socket.once("secureConnect", async () => {
+      attempt.stage = "established";
       const certificate = presentedCertificate(socket) ?? new Uint8Array();
       const peer = this.#verify(address, certificate);
       if (peer instanceof Error) return settle(peer);
