@@ -275,3 +275,30 @@ Deno.test("a device host that has just fallen back gets no pre-shared key, altho
   assert(sentTo(Level.applications).includes(key));
   assert(sentTo(0).includes('"alice"') && !sentTo(0).includes(key));
 });
+
+Deno.test("renewals remember --no-preshared-key until --preshared-key, and doctor accepts that choice", async () => {
+  await using scene = await pos();
+  for (const first of ["add pos alice", "renew pos alice --new-key"]) {
+    await issue(scene, `${first} --no-preshared-key`);
+    await scene.must("device renew pos alice");
+    await issue(scene, `renew pos alice --public-key ${ONE}`);
+    const { key, stderr } = await issue(scene, "renew pos alice --new-key --keep-expiry");
+    assert.deepEqual([key, storedKey(scene.control.state)], [undefined, undefined]);
+    assert.match(stderr, /As before, the file has no pre-shared key/);
+    assert.equal((await doctorLine(scene)).notes, undefined);
+    const [copy] = decodeSnapshot(encodeSnapshot(scene.control.state)).devices.values();
+    assert(copy.named("alice").declinesPresharedKey);
+    assert((await issue(scene, "renew pos alice --new-key --preshared-key")).key);
+    assert((await issue(scene, "renew pos alice --new-key")).key);
+  }
+});
+
+Deno.test("beside managers of 0.9.0 that choice is not stored, and the next file says that it has a key", async () => {
+  await using scene = await pos(Level.applications);
+  await issue(scene, "add pos alice --no-preshared-key");
+  await issue(scene, "renew pos alice --new-key --no-preshared-key");
+  assert.doesNotMatch(snapshotOf(scene), /declines/);
+  const { key, stderr } = await issue(scene, "renew pos alice --new-key");
+  assert(key);
+  assert.match(stderr, /Unlike the old file, this one has a PresharedKey line/);
+});

@@ -29,11 +29,11 @@ export function deviceSummary({ devices = [] }: Observation): string {
   return `${all.filter(({ state }) => state !== "expired").length} of ${all.length} unexpired`;
 }
 
-/** For each network, the devices without a pre-shared key. It omits those without access, which a renewal would restore. */
+/** For each network, the devices without a pre-shared key. It omits those that decline one, and those without access, which a renewal would restore. */
 export function* deviceNotes({ devices = [] }: Observation): Iterable<CheckupNote> {
   for (const { access, items } of devices) {
-    const lacking = items.filter(({ state, hasPresharedKey }) =>
-      state === "active" && !hasPresharedKey
+    const lacking = items.filter(({ state, hasPresharedKey, declinesPresharedKey }) =>
+      state === "active" && !hasPresharedKey && !declinesPresharedKey
     );
     if (lacking.length === 0) continue;
     const obstacle = presharedKeyObstacle(access);

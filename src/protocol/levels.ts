@@ -164,6 +164,7 @@ export const Level = {
    * - One command deletes a network together with its endpoints.
    * - An endpoint has a workload ID and a hostname. A listed container names its node.
    * - Each network has a chain of loan secrets, and the static loan secrets can be retired.
+   * - A device remembers that it declines a pre-shared key.
    */
   workloads: 16,
 } as const;

@@ -154,9 +154,11 @@ export class DevicePart implements KernelPart {
     );
     const nowMs = this.#options.clock.nowMs();
     return devices.map((device) => {
-      const { lastHandshakeMs = null, receivedBytes = 0, sentBytes = 0 } =
-        lastUseOf(peers.get(device.publicKey)) ?? this.ledger.lastUseOf(device) ??
-          peers.get(device.publicKey) ?? {};
+      const peer = peers.get(device.publicKey);
+      // An earlier use must not hide handshakes that arrive now and fail.
+      const { lastHandshakeMs = null, receivedBytes = 0, sentBytes = 0 } = peer?.receivedBytes
+        ? peer
+        : lastUseOf(peer) ?? this.ledger.lastUseOf(device) ?? peer ?? {};
       const handshakeAgeMs = lastHandshakeMs === null ? null : Math.max(0, nowMs - lastHandshakeMs);
       return {
         id: device.id,

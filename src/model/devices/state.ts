@@ -91,6 +91,8 @@ export interface StoredDevice extends Omit<ProjectedDevice, "preshared"> {
   readonly operatorId: Id | null;
   /** The `PresharedKey` of its file, in padded base64. It must not appear in any outcome, event, view or log. */
   readonly presharedKey?: string;
+  /** True when its last file was issued without a pre-shared key on request. */
+  readonly declinesPresharedKey?: boolean;
 }
 
 /** A device in the outcome of a command. */
@@ -129,6 +131,7 @@ export interface DeviceCommands {
     | "lifetimeMs"
     | "operatorId"
     | "presharedKey"
+    | "declinesPresharedKey"
   >;
   /**
    * With `publicKey`, the device is issued a new file, and `presharedKey` sets or removes that file's pre-shared key. With

@@ -60,7 +60,9 @@ export interface TracedDevice {
     readonly ended?: { readonly reason: "expired" | "blocked" | "recovered" } | undefined;
     readonly allowedIps: readonly string[];
     readonly stale: readonly ("key" | "endpoint" | "prefixes")[];
-    readonly status: { readonly lastHandshakeAt: string | null } | null;
+    readonly status:
+      | { readonly lastHandshakeAt: string | null; readonly receivedBytes: number }
+      | null;
   };
   /** Its network's tunnel. */
   readonly access: {

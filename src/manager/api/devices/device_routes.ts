@@ -66,7 +66,8 @@ const add = clusterRoute({
         publicKey,
         lifetimeMs,
         dns,
-        ...(presharedKey !== undefined && { presharedKey }),
+        ...(presharedKey === null && { declinesPresharedKey: true }),
+        ...(presharedKey && { presharedKey }),
       },
     });
     return { body: await viewOfGrant(leader, valueOf("device.add", value)) };

@@ -10,7 +10,7 @@ import type {
   StoredDevice,
 } from "../../../model/mod.ts";
 import { ApiProblem } from "../../../protocol/http/mod.ts";
-import { formatDeviceFile, nameServerIn } from "../../../protocol/mod.ts";
+import { formatDeviceFile, Level, nameServerIn } from "../../../protocol/mod.ts";
 import type { DeviceAccessView, DeviceView, NetworkView } from "../../../protocol/schema/mod.ts";
 import { formatTime } from "../../../protocol/schema/parts.ts";
 import {
@@ -65,6 +65,7 @@ export class DeviceViews {
       nameServer: this.#nameServer(),
       deviceCount: this.devices.size,
       presharedKeySupport: this.presharedKeySupport,
+      canDeclinePresharedKey: this.#view.state.level >= Level.workloads,
     };
   }
 
@@ -96,6 +97,7 @@ export class DeviceViews {
       ip,
       publicKey,
       hasPresharedKey: device.hasPresharedKey ?? device.presharedKey !== undefined,
+      ...(device.declinesPresharedKey && { declinesPresharedKey: true }),
       dns,
       state: this.#stateOf(device, status),
       createdAt: formatTime(device.createdAtMs),

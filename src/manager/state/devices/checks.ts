@@ -89,7 +89,7 @@ export const deviceBodies: {
     expire: array(named.name, 1, Infinity),
   }),
   "devices.disable": object({ networkId: id }, { ...condition, force: flag }),
-  "device.add": object(added, { presharedKey }),
+  "device.add": object(added, { presharedKey, declinesPresharedKey: flag }),
   "device.renew": object({ ...named, operatorId }, {
     ...condition,
     publicKey: key,
@@ -133,4 +133,5 @@ export const savedDevice: Check<StoredDevice> = object({
   expiresSteadyMs: time,
   ended: object({ reason: oneOf("expired", "blocked", "recovered"), atMs: time }, {}),
   presharedKey,
+  declinesPresharedKey: flag,
 });

@@ -12,6 +12,7 @@ import { findDevices } from "./gateways.ts";
 import { expiryAfter, isPastDeadline, withEnd } from "./lifetimes.ts";
 import { deviceHostOf } from "./placement.ts";
 import {
+  declinesAfterRenewal,
   renewedPresharedKey,
   requirePresharedKeySupport,
   withoutPresharedKey,
@@ -56,7 +57,7 @@ export const addDevice: Decide<"device.add"> = (tables, body) => {
 export const renewDevice: Decide<"device.renew"> = (tables, body) => {
   const devices = findDevices(tables, body);
   const stored = devices.named(body.name) ?? rejectUnknown(tables, body);
-  const { ended, presharedKey: _, ...before } = stored;
+  const { ended, presharedKey: _, declinesPresharedKey: __, ...before } = stored;
   if (body.keepExpiry && body.lifetimeMs !== undefined) {
     rejectValue("/keepExpiry", "A renewal cannot both keep the expiry and set a new lifetime");
   }
@@ -72,6 +73,7 @@ export const renewDevice: Decide<"device.renew"> = (tables, body) => {
     ...before,
     ...(hasNewKey && { publicKey, operatorId }),
     ...(presharedKey !== undefined && { presharedKey }),
+    ...(declinesAfterRenewal(tables, stored, body) && { declinesPresharedKey: true }),
     profileId,
     lifetimeMs,
     // A host lifts only an earlier block, and the clock may have gone back since.

@@ -7,6 +7,7 @@ import type {
   PresharedKeySupport,
   StoredDevice,
 } from "../../../model/mod.ts";
+import { Level } from "../../../protocol/mod.ts";
 import { levelOf, PRESHARED_KEY } from "../levels.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
@@ -50,6 +51,16 @@ export function renewedPresharedKey(
     );
   }
   return presharedKey ?? undefined;
+}
+
+/** Whether a device declines a pre-shared key after a renewal. The last explicit choice stands. */
+export function declinesAfterRenewal(
+  { level }: Tables,
+  before: StoredDevice,
+  { presharedKey }: DeviceCommands["device.renew"],
+): boolean {
+  if (presharedKey === undefined) return before.declinesPresharedKey === true;
+  return presharedKey === null && level >= Level.workloads;
 }
 
 /** A device as the outcome of a command has it. Outcomes are remembered for retries, even after the device is removed. */

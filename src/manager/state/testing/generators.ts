@@ -322,7 +322,7 @@ export const GENERATORS = {
       dns: true,
       lifetimeMs: 60_000,
       operatorId: null,
-      ...pick({}, { presharedKey: keyOf(`preshared ${fresh}`) }),
+      ...pick({}, { presharedKey: keyOf(`preshared ${fresh}`) }, { declinesPresharedKey: true }),
     },
   ],
   "device.renew": ({ pick, networkId, endpoint }) => [

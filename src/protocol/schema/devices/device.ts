@@ -81,6 +81,10 @@ export const deviceAccessView = named(
       z.enum(["available", "managers-outdated", "host-outdated"]).optional(),
       "Whether a device can be given a `presharedKey`, or which programs predate 0.9.0. An outdated host admits no device that has one.",
     ],
+    canDeclinePresharedKey: [
+      z.boolean().optional(),
+      "Whether the cluster records a `presharedKey` of null. It needs managers of 0.10.0.",
+    ],
     warnings,
   }),
 );
@@ -94,7 +98,10 @@ export const deviceRequest = named(
     publicKey: [publicKey, PUBLIC_KEY],
     lifetimeMs: [lifetimeMs.optional(), "Time until the device expires (default: 90 days)."],
     dns: [z.boolean().optional(), `${DNS} True by default.`],
-    presharedKey: [presharedKey.optional(), PRESHARED_KEY],
+    presharedKey: [
+      presharedKey.nullable().optional(),
+      `${PRESHARED_KEY} Null records that the device declines one.`,
+    ],
   }),
 );
 export type DeviceRequest = z.output<typeof deviceRequest>;
@@ -117,7 +124,7 @@ export const deviceRenewal = named(
     ],
     presharedKey: [
       presharedKey.nullable().optional(),
-      `${PRESHARED_KEY} Requires \`publicKey\`. Null removes the key. If omitted, the key is kept unless \`publicKey\` changes.`,
+      `${PRESHARED_KEY} Requires \`publicKey\`. Null removes the key, and records that the device declines one. If omitted, the key is kept unless \`publicKey\` changes.`,
     ],
   }),
 );
@@ -133,6 +140,10 @@ export const deviceView = named(
     ip: [addressText, "Its address inside the tunnel."],
     publicKey: [publicKey, PUBLIC_KEY],
     hasPresharedKey: [z.boolean().optional(), "Whether its file has a `PresharedKey`."],
+    declinesPresharedKey: [
+      z.boolean().optional(),
+      "True if its last file was issued without a `PresharedKey` on request. `agent device renew` then adds none.",
+    ],
     dns: [z.boolean(), DNS],
     state: [
       z.enum(["active", "expired", "blocked"]),

@@ -215,7 +215,22 @@ function judgeFile(
 function judgeHandshake({ network, device, access, nowMs }: Source): TraceStep | TraceFinding {
   const { hostname, publicHost, port } = access;
   if (device.status === null) return unknown("tunnel", `${hostname} did not report its state`);
-  const { lastHandshakeAt } = device.status;
+  const { lastHandshakeAt, receivedBytes } = device.status;
+  const key = device.hasPresharedKey
+    ? "has the PresharedKey line of the file that was issued last"
+    : "has no PresharedKey line";
+  // WireGuard counts the first message of a handshake, and mixes the pre-shared key only into the second.
+  if (lastHandshakeAt === null && receivedBytes > 0) {
+    return {
+      cause: "key",
+      step: bad("tunnel", `${hostname} has answered its handshakes, but none was completed`),
+      summary: `${device.name} reaches ${hostname}, but probably has a different pre-shared key. ` +
+        `Check that the device ${key}, and that UDP replies from ${publicHost} reach it.`,
+    };
+  }
+  const changed = lastHandshakeAt === null
+    ? ""
+    : ` If its settings were changed, also check that it ${key}.`;
   const ageMs = lastHandshakeAt === null ? null : nowMs - Date.parse(lastHandshakeAt);
   const text = ageMs === null
     ? `no handshake with ${hostname}`
@@ -224,6 +239,6 @@ function judgeHandshake({ network, device, access, nowMs }: Source): TraceStep |
     cause: "underlay",
     step: bad("tunnel", text),
     summary: `${device.name} is not connected. Switch its tunnel off and on, and check that UDP ` +
-      `port ${port} of ${publicHost} reaches ${hostname}.`,
+      `port ${port} of ${publicHost} reaches ${hostname}.${changed}`,
   };
 }

@@ -96,6 +96,13 @@ Deno.test("a trace says why a device has no tunnel", async () => {
     [/^unknown .*old address/, { stale: ["endpoint"] }],
     [/^failed underlay.*no handshake.*port 51820/, { status: { lastHandshakeAt: null } }],
     [/^failed underlay.*4 minutes ago/, { status: { lastHandshakeAt: "2027-01-01T11:56:00Z" } }],
+    [/^failed key.*pre-shared key.*has the PresharedKey line/, {
+      hasPresharedKey: true,
+      status: { lastHandshakeAt: null, receivedBytes: 148 },
+    }, { presharedKeySupport: "available" }],
+    [/^failed key.*has no PresharedKey line/, {
+      status: { lastHandshakeAt: null, receivedBytes: 148 },
+    }],
     [/^unknown .*did not report/, { status: null }],
     [/^failed route.*no device host/, {}, { hostname: null }],
     [/^unknown .*on a manager.*trace device:alice web 80/, {}, { findDevice: undefined }],

@@ -50,9 +50,10 @@ const add = command("add", {
   },
   run: async (ports, { runDir, network, name, group, lifetimeMs, noDns, ...options }) => {
     const agent = await clusterClient(ports, runDir);
+    const access = await agent.deviceAccess(network);
     await issueFile(
       ports,
-      await agent.deviceAccess(network),
+      { access },
       options,
       (publicKey, presharedKey) =>
         agent.addDevice(network, {
@@ -61,7 +62,7 @@ const add = command("add", {
           lifetimeMs,
           dns: !noDns,
           publicKey,
-          presharedKey: presharedKey ?? undefined,
+          presharedKey: access.canDeclinePresharedKey ? presharedKey : presharedKey ?? undefined,
         }),
     );
     return EXIT_CODES.ok;
@@ -122,7 +123,10 @@ const renew = command("renew", {
     if (issuesFile) {
       await issueFile(
         ports,
-        await agent.deviceAccess(network),
+        {
+          access: await agent.deviceAccess(network),
+          before: await agent.device(network, name, { status: false }),
+        },
         options,
         (publicKey, presharedKey) =>
           agent.renewDevice(network, { ...renewal, publicKey, presharedKey }),

@@ -17,6 +17,7 @@ import { note, print } from "../../print.ts";
 import { formatDevice } from "./device_text.ts";
 import {
   choosePresharedKey,
+  type FileSubject,
   type PresharedKeyChoice,
   presharedKeyOptions,
 } from "./preshared_key.ts";
@@ -47,15 +48,16 @@ type FileOptions = Results<typeof fileOptions> & { readonly format: Format };
 /** Checks that the file can be delivered, has `register` store its public and pre-shared keys, and then delivers it. */
 export async function issueFile(
   ports: Ports,
-  access: DeviceAccessView,
+  subject: FileSubject,
   options: FileOptions,
   register: (publicKey: string, presharedKey: PresharedKeyChoice["key"]) => Promise<DeviceView>,
 ): Promise<void> {
+  const { access } = subject;
   const { qr, format, publicKey } = options;
   const { stdout } = ports.process;
   const path = options.output ?? (qr ? null : defaultPath(access));
   requireCompatible(options);
-  const preshared = choosePresharedKey(access, options);
+  const preshared = choosePresharedKey(subject, options);
   const complete = (text: string): string =>
     preshared.key ? withPresharedKey(text, preshared.key) : text;
   if (qr) await formatQrCode(complete(longestFile(access)), stdout.columns);
