@@ -9,7 +9,8 @@ export type StoredObjects = Readonly<Record<keyof typeof FIELDS, readonly Item[]
 
 const FIELDS = {
   networks: "id name vni subnet labels allowedNodes encrypted createdAt revision",
-  endpoints: "id networkId nodeId name ip mac createdAt revision",
+  // An endpoint gets a new revision when its host adds the workload ID after an upgrade.
+  endpoints: "id networkId nodeId name ip mac createdAt",
   nodes: "id hostname role labels controlAddress vtepAddress joinedAt",
   tokens: "id role usesLeft createdAt expiresAt revision",
 };
