@@ -9,8 +9,8 @@ import { HOST, type Host, type Step } from "../access/mod.ts";
 /** The table of firewalld. It exists while firewalld runs. */
 export const FIREWALLD = { family: "inet", name: "firewalld" } as const;
 
-/** The chain for forwarded packets that come from the zone `trusted`. */
-const TRUSTED = "filter_FWD_trusted";
+/** A rule leads the packets from an interface in the zone `trusted` to one of these chains. firewalld 2.5 uses the second. */
+const TRUSTED = ["filter_IN_trusted", "filter_IN_trusted_to_HOST"];
 
 /** How long firewalld is left alone after it has refused. */
 const PAUSE_MS = 60_000;
@@ -48,7 +48,9 @@ export class Firewalld {
     if (!hasNftTable(connection, FIREWALLD)) return [];
     const has = (...names: readonly string[]) =>
       connection.dump(dumpRulesWith(FIREWALLD, names)).length > 0;
-    if (aim === "open" ? has(this.#link) : !has(this.#link, TRUSTED)) return [];
+    if (aim === "open" ? has(this.#link) : !TRUSTED.some((chain) => has(this.#link, chain))) {
+      return [];
+    }
     const args = [
       "--zone=trusted",
       `--${aim === "open" ? "add" : "remove"}-interface=${this.#link}`,
