@@ -97,6 +97,27 @@ Deno.test("the agent works beside networkd, resolved and journald", (t) =>
     );
 
     await t.step(
+      "a command of `agent exec` keeps its names when the host replaces its link to resolved",
+      async () => {
+        await host.sh("systemd-run --unit sleeper agent exec shop -- sleep infinity");
+        const inside = "nsenter -t $(systemctl show -P MainPID sleeper) -m -n";
+        const hasNames = () => waitFor("a name", () => host.sh(`${inside} getent hosts web`));
+        await hasNames();
+        for (
+          const make of [
+            "ln -s /run/systemd/resolve/resolv.conf",
+            "cp /etc/resolv.conf",
+            "ln -s ../run/systemd/resolve/stub-resolv.conf",
+          ]
+        ) {
+          await host.sh(`${make} /etc/new; mv /etc/new /etc/resolv.conf`);
+          await hasNames();
+        }
+        await host.sh("systemctl stop sleeper");
+      },
+    );
+
+    await t.step(
       "the journal has the priority of each line, and the line itself is JSON",
       async () => {
         const linesAt = async (priority) =>

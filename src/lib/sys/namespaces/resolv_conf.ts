@@ -1,11 +1,8 @@
 /**
- * An `/etc/resolv.conf` for a command that shares the host's files. The command gets mounts of its own, and one
- * of them covers the file. There are two cases:
- *
- * - The file is a link into the directory of systemd-resolved. Then an empty directory covers that one.
- * - Otherwise a mount covers the file itself. The kernel removes it when the host renames a new file over the old
- *   one, as DHCP clients do. {@linkcode restoreResolvConfs} mounts it again. For that, the new text stays in a
- *   directory that only the command's mounts have.
+ * An `/etc/resolv.conf` for a command that shares the host's files. The command gets mounts of its own, and one of them covers
+ * the file, or its target if it is a link. That mount is lost when the host renames a new file over the old one, as DHCP clients do,
+ * or changes the link. {@linkcode restoreResolvConfs} mounts it again. For that, the text stays in a directory that only the
+ * command's mounts have.
  */
 import { encodeUtf8 } from "../../../base/mod.ts";
 import {
@@ -32,6 +29,10 @@ export const RESOLV_CONF = "/etc/resolv.conf";
 export const RESOLV_CONF_DIRECTORY = "resolv";
 /** The C library asks services of the host by sockets in these directories, before it reads the file. */
 const HOST_SERVICES = ["/run/systemd/resolve", "/run/nscd"];
+/** The files of systemd-resolved to which the host may link its own at any time. */
+const RESOLVED_FILES = ["stub-resolv.conf", "resolv.conf"].map((name) =>
+  `/run/systemd/resolve/${name}`
+);
 
 /**
  * Gives this process mounts of its own, with this text as `/etc/resolv.conf`. It cannot be undone. Mounts that the
@@ -46,12 +47,14 @@ export function useResolvConf(text: string, runDir: string): void {
   Deno.mkdirSync(directory, { recursive: true });
   check(libc.unshare(CLONE_NEWNS), "unshare");
   mount("none", "/", MS_REC | MS_SLAVE);
-  for (const service of HOST_SERVICES.filter(isDirectory)) coverDirectory(service);
-  const isCovered = HOST_SERVICES.some((service) => path.startsWith(`${service}/`));
-  if (!isCovered) coverDirectory(directory);
-  const file = isCovered ? path : `${directory}/resolv.conf`;
-  Deno.writeFileSync(file, encodeUtf8(text), { mode: 0o644 });
-  if (!isCovered) mount(file, path, MS_BIND);
+  const covered = [...HOST_SERVICES.filter(isDirectory), directory];
+  covered.forEach(coverDirectory);
+  const file = `${directory}/resolv.conf`;
+  for (const one of new Set([file, path, ...RESOLVED_FILES])) {
+    const isOwn = covered.some((parent) => one.startsWith(`${parent}/`));
+    if (isOwn) Deno.writeFileSync(one, encodeUtf8(text), { mode: 0o644 });
+  }
+  mount(file, path, MS_BIND);
 }
 
 /**

@@ -50,7 +50,7 @@ Deno.test("the C library cannot ask the host's services instead", async () => {
   const host = `echo host >/etc/resolv.conf && mkdir -p /run/systemd/resolve /run/nscd &&
     touch /run/systemd/resolve/io.systemd.Resolve /run/nscd/socket`;
   const list = `for (const name of ["systemd/resolve", "nscd"]) {
-    console.log([...Deno.readDirSync("/run/" + name)].length);
+    console.log([...Deno.readDirSync("/run/" + name)].filter((one) => !one.name.endsWith(".conf")).length);
   }`;
   assert.equal(await runOn(host, USE + list), "nameserver 10.64.0.1\n0\n0\n");
 });
