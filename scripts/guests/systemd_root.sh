@@ -21,7 +21,15 @@ for name in ip{,6}tables{,-save,-restore}; do ln -sf xtables-nft-multi "usr/sbin
 inside ldconfig
 echo 'g docker -' >usr/lib/sysusers.d/lab.conf
 inside systemd-sysusers
-if [ -d usr/share/ufw ]; then cp usr/share/ufw/ufw.conf usr/share/ufw/iptables/*.rules etc/ufw/; fi
+
+if [ -d etc/firewalld ]; then
+  ln -s org.fedoraproject.FirewallD1.server.policy.choice usr/share/polkit-1/actions/org.fedoraproject.FirewallD1.policy
+fi
+if [ -d etc/cloud ]; then
+  # A test may enable cloud-init. Its only source is a seed on the disk, so it never contacts a metadata service.
+  printf 'datasource_list: [NoCloud]\nnetwork: { config: disabled }\n' >etc/cloud/cloud.cfg.d/99_lab.cfg
+  : >etc/cloud/cloud-init.disabled
+fi
 
 # udev also hears of the machine's own devices, so it keeps only its rules for network interfaces.
 mkdir -p etc/udev/rules.d etc/systemd/system/systemd-udev-trigger.service.d

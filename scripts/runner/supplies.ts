@@ -60,6 +60,7 @@ const recipes = {
   avahi: () => [["--avahi"]],
   "bare-debian": () => [["--bare-debian", "bookworm"], ["--bare-debian", "trixie"]],
   browser: () => [["--for", "page"]],
+  "cloud-systemd-root": () => [["--systemd-root", runtimesRelease() || "trixie", "cloud"]],
   "etcd-image": () => [["--image-root", "etcd-server+etcd-client"]],
   "full-systemd-root": () => [["--systemd-root", runtimesRelease() || "trixie", "full"]],
   /** The address ::1. It cannot be fetched, and many containers lack it. */

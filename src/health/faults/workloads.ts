@@ -1,6 +1,10 @@
 import { listed, sentence } from "../wording.ts";
 import type { FaultRows } from "./row.ts";
 
+/** For a host's own interface, which is named after the host. dhcpcd gives it a link-local address. */
+const DHCPCD_ADVICE = "If this host runs dhcpcd, add `denyinterfaces agent0 ag-*` to the top of " +
+  "/etc/dhcpcd.conf, and restart it.";
+
 /** Faults of single workloads and of their runtimes. */
 export const WORKLOAD_FAULTS = {
   "endpoint-incomplete": {
@@ -32,7 +36,7 @@ export const WORKLOAD_FAULTS = {
       title: `The workload ${subject} on ${host} is sending from an address that is not its own`,
       text: `${network} dropped such packets in the last 5 minutes. The workload may send ` +
         `only from ${ip} and its own MAC address. Floating addresses and routed subnets do not ` +
-        "work: use an alias, or masquerade.",
+        `work: use an alias, or masquerade.${subject === host ? ` ${DHCPCD_ADVICE}` : ""}`,
       command: `${ssh}ip netns exec ${sandbox} tcpdump -neQ in -i ${port}`,
     }),
   },

@@ -60,10 +60,10 @@ export interface SystemdHostOptions {
 /** Options of a lab. */
 export interface SystemdLabOptions {
   /**
-   * Whether hosts also have NetworkManager, dhcpcd, firewalld, ufw, needrestart and nginx, all disabled. The test file must say
-   * `// uses: full-systemd-root`.
+   * `full` adds NetworkManager, dhcpcd, firewalld and needrestart, and `cloud` adds cloud-init and nginx, all disabled. The test file
+   * must name the system, as in `// uses: full-systemd-root`.
    */
-  readonly isFull?: boolean;
+  readonly system?: "full" | "cloud";
 }
 
 /** The hosts with systemd of a {@linkcode TestLab}. */
@@ -84,9 +84,9 @@ export class SystemdLab {
   static async within<T>(
     lab: TestLab,
     test: (lab: SystemdLab) => Promise<T>,
-    { isFull = false }: SystemdLabOptions = {},
+    options: SystemdLabOptions = {},
   ): Promise<T> {
-    const system = await unpackedTree("--systemd-root", RELEASE ?? "trixie", isFull ? "full" : "");
+    const system = await unpackedTree("--systemd-root", RELEASE ?? "trixie", options.system ?? "");
     const own = new SystemdLab(lab.underlay, system, Deno.makeTempDirSync());
     try {
       await own.#startRouter();
