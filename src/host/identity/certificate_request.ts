@@ -9,7 +9,7 @@ import {
 } from "../../base/mod.ts";
 import type { DialResponse } from "../../lib/tls/mod.ts";
 import type { CertifyRequest } from "../../model/mod.ts";
-import { NodeError } from "../../protocol/trust/mod.ts";
+import { followRedirects, NodeError } from "../../protocol/trust/mod.ts";
 import type { LeaderLink } from "../leader/leader_link.ts";
 import type { OwnLeader } from "../ports.ts";
 import type { IdentityStore } from "./identity.ts";
@@ -41,13 +41,15 @@ export async function askForCertificate(
       reason: messageOf(error),
     });
   }
-  let answer = await askLeader(request, options);
   // Followers refuse an unknown key too, but only the leader can look for an earlier one.
-  const leader = link.routes.leaderIn(answer.headers);
-  if (answer.status === 421 && leader !== null) {
-    link.tryFirst(leader);
-    answer = await askLeader(request, options);
-  }
+  const answer = await followRedirects(null, {
+    ask: (leader) => {
+      if (leader !== null) link.tryFirst(leader);
+      return askLeader(request, options);
+    },
+    redirectIn: (one) => link.routes.redirectIn(one),
+    maxRedirects: 1,
+  });
   return { status: answer.status, body: answer.json() };
 }
 

@@ -61,6 +61,13 @@ export class ManagerRoutes {
     return { id: manager.id, addresses: [...addresses], isOther };
   }
 
+  /** The address to which an answer redirects; null if it is no redirect, or names no leader. */
+  redirectIn(
+    { status, headers }: { readonly status: number; readonly headers: Headers },
+  ): string | null {
+    return status === 421 ? this.leaderIn(headers) : null;
+  }
+
   /** The address to dial for the leader that an answer names; null if it names none. */
   leaderIn(headers: Headers): string | null {
     const address = headers.get(Header.leader);

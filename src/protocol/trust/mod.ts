@@ -23,3 +23,4 @@ export {
 } from "./manager_routes.ts";
 export { JoinError, type JoinErrorCode, NodeError } from "./node_error.ts";
 export { fetchPinnedTrust, fetchRoots, followPin, resolveManager } from "./pinned_trust.ts";
+export { followRedirects, type RedirectedRequest } from "./redirects.ts";
