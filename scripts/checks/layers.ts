@@ -56,7 +56,8 @@ export const allowed: Readonly<Record<string, string>> = {
     "manager/state manager/store manager/c7976cd manager/api:type protocol protocol/schema:type protocol/trace lib/ca lib/esp lib/probe lib/releases lib/tls",
   "manager/api":
     "manager/state protocol protocol/http protocol/schema protocol/trace:type lib/releases",
-  "manager/access": "manager/state manager/cluster protocol protocol/trust lib/ca lib/sys lib/tls",
+  "manager/access":
+    "manager/state manager/cluster protocol protocol/http protocol/trust lib/ca lib/sys lib/tls",
 
   "kernel":
     "kernel/access kernel/border kernel/build kernel/bursts kernel/check kernel/far kernel/filters kernel/gateway kernel/host_interfaces kernel/host_namespace kernel/ipsec kernel/limits kernel/networks kernel/parts kernel/round kernel/rules kernel/services protocol lib/netlink lib/esp",
@@ -111,6 +112,8 @@ export const allowed: Readonly<Record<string, string>> = {
   "host/trace":
     "host:type host/counters host/files host/machine host/names kernel kernel/far kernel/gateway protocol protocol/schema protocol/trace lib/netlink lib/sys",
   "host/netns": "host/files lib/layout lib/netlink lib/sys",
+  "host/rejoin":
+    "host host/docker host/files host/kubernetes host/machine host/names host/service host/underlay protocol:type protocol/trust lib/sys",
   "host/service": "host/files lib/layout lib/sys",
 
   "host/upgrade":

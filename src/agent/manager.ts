@@ -25,6 +25,7 @@ import {
   type TlsIdentity,
 } from "../lib/tls/mod.ts";
 import {
+  answerUnlisted,
   KnownManagers,
   LeaderPolls,
   ManagerTrust,
@@ -304,6 +305,10 @@ export class Manager implements OwnLeader {
       isToldOfKey: ({ role, spkiHash }) =>
         ["manager", "worker"].includes(role) &&
         this.#plane.state.nodeBySpki(spkiHash) === undefined,
+      answerRefused: (request, peer) => {
+        const answer = answerUnlisted(this.#plane, request, peer);
+        return answer && known.describe(request, answer, store.leader?.id);
+      },
       handle: (request, peer, standing) =>
         this.#polls.serve(request, standing) ?? app.fetch(request, {
           principal: principalOf(this.#plane.state, peer),

@@ -41,6 +41,8 @@ export function* clusterNotices(observation: Observation): Iterable<Notice> {
   if (failure !== undefined) yield say.clusterUnread(failure);
   const rest = nodes.filter((node) => !isOffBox(node));
   for (const node of rest) yield* nodeNotices(node, observation);
+  const unlisted = observation.unlistedHosts?.map(({ hostname, address }) => hostname ?? address);
+  if (unlisted?.length) yield say.unlistedHosts(unlisted.sort());
   yield* hubNotices(observation);
   yield* managerNotices(observation);
   yield* siteNotices(observation);

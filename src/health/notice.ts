@@ -1,4 +1,4 @@
-import type { Attachment, HostStatus } from "../model/mod.ts";
+import type { Attachment, HostStatus, UnlistedHost } from "../model/mod.ts";
 import type {
   AuthorityView,
   ClusterView,
@@ -45,6 +45,8 @@ export interface Observation {
   readonly sites?: readonly SiteSummary[] | undefined;
   /** Number of hosts that wait for an approval. */
   readonly waitingHosts?: number | undefined;
+  /** The running hosts that a restore has lost, from format level 16 on. */
+  readonly unlistedHosts?: readonly UnlistedHost[] | undefined;
   /** Hosts that have never been given a release key, although others have. */
   readonly hostsWithoutKey?: readonly string[] | undefined;
   /** The newest rollout, if there was one. */

@@ -161,6 +161,16 @@ export const ephemeralAnswers = (host: string): Notice => ({
   command: `ssh ${host} agent status`,
 });
 
+export const unlistedHosts = (hosts: readonly string[]): Notice => ({
+  subject: "hosts",
+  tone: "bad",
+  title: `The restored cluster has no record of ${listed(hosts)}`,
+  text: "Such a host keeps its networks, but gets no updates or keys, and reaches no member. " +
+    "To bring it back, run `agent join` there with a new token. " +
+    "To keep it out and take its networks down, run `agent node rm`.",
+  command: "agent node ls --unlisted",
+});
+
 export const silentSpokes = (hosts: number, sites: readonly string[]): Notice => ({
   subject: "hosts",
   tone: "bad",

@@ -23,7 +23,7 @@ import type { HostAgentOptions } from "./host_agent_options.ts";
 import { IdentityStore, type NodeRecord } from "./identity/identity.ts";
 import { ManagerContact } from "./identity/manager_contact.ts";
 import { greetNamedManager } from "./identity/named_manager.ts";
-import { recordRemoval, removalFileIn } from "./identity/removal.ts";
+import { mustStayOut, recordRemoval, removalFileIn } from "./identity/removal.ts";
 import { Renewal } from "./identity/renewal.ts";
 import { OwnPlace } from "./identity/own_place.ts";
 import { Checker } from "./leader/checker.ts";
@@ -463,6 +463,7 @@ export class HostAgent {
         this.#reporter.sendSoon();
       },
       askMembership: () => this.#renewal.renew(),
+      isRemoved: mustStayOut(this.#options.files),
       onRemoved: () => {
         this.#requests.removed();
         this.#desired.removed();

@@ -10,6 +10,7 @@
  * | folder | what it does |
  * |---|---|
  * | `identity` | joins the cluster, and keeps and renews the node's certificate |
+ * | `rejoin` | replaces the node of an evicted or unlisted host |
  * | `leader` | finds the leader, receives projections, and sends requests |
  * | `report` | reports the host's status to the leader |
  * | `workloads` | attaches workloads, and stores their attachments |
@@ -70,13 +71,17 @@ export {
   ROOTS_FILE,
 } from "./identity/identity.ts";
 export { joinCluster, type JoinClusterOptions, parseTokenText } from "./identity/join.ts";
+export { type OnlyManager, writeOnlyManager } from "./identity/only_manager.ts";
 export { keepProxy, type ProxySources, replaceProxy, resumeProxy } from "./identity/own_proxy.ts";
 export {
-  mustRejoin,
+  findRejoinCause,
   readRemoval,
   type RejoinOptions,
   type RemovalPorts,
+  writeRemoval,
 } from "./identity/removal.ts";
+export { checkRejoin, type RejoinCheckOptions } from "./identity/rejoin_check.ts";
+export { keepPinsForRejoin } from "./offline/mod.ts";
 export { resolveManager } from "../protocol/trust/mod.ts";
 export { untilAnswered } from "./identity/reach_manager.ts";
 export {

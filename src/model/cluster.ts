@@ -127,6 +127,8 @@ export interface Token extends TokenGrants {
   readonly rootNumber?: number;
   /** A token with approval outlasts a root. `rootNumber` then follows, and this is the root that its text pins. */
   readonly pinnedRoot?: number;
+  /** A token with approval also outlasts a restore. This is the cluster's generation at its creation, from level 16 on; absent: 0. */
+  readonly generation?: number;
   /** Revision of the last change: a join is one. */
   readonly revision: number;
 }

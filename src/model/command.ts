@@ -231,6 +231,12 @@ export interface CommandBodies
     /** True if the leader removes a silent ephemeral node. */
     readonly isEviction?: boolean;
   };
+  /** Records an operator's removal of nodes that are not members, because they are evicted or unlisted. Their hosts then stay out. */
+  readonly "node.exclude": {
+    readonly ids: readonly Id[];
+    /** The hostname or ID that the operator has given. */
+    readonly name: string;
+  };
   /** Absent `subnet`: the next free one of the pool. Absent `mtuBytes`: what the underlay carries. */
   readonly "network.create": NetworkOptions & Avoidance & {
     readonly id: Id;

@@ -28,6 +28,8 @@ export interface FaultArguments {
   "reports-refused": "reason";
   /** The stream from the leader is down. The reason is empty until an attempt has failed. */
   "no-contact": "reason";
+  /** A restored leader has no record of this host. */
+  "unlisted": never;
   /** The HTTP proxy refuses the host's password, or the file with the proxy is not valid. */
   "proxy": "reason";
   /** The host goes on with its last projection. `held`: the number of ended workloads whose endpoints wait for them. `spares`: what is left on each network. */

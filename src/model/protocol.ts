@@ -140,6 +140,22 @@ export interface RemovalReply {
   readonly isMember: boolean;
   /** Whether the leader has removed it without an operator. Only evictions from format level 15 on are remembered. */
   readonly isEvicted: boolean;
+  /** Present if the request's header `Agent-Incarnation` names another incarnation, and this one has no record of the node. */
+  readonly isUnlisted?: true | undefined;
+}
+
+/** Body of `POST /v1/removals/{nodeId}/check-rejoin`: the parts of a {@linkcode JoinRequest} that need no probe. */
+export type RejoinCheck = Pick<
+  JoinRequest,
+  "v" | "secret" | "facts" | "labels" | "site" | "newSite" | "publicAddresses" | "nowMs"
+>;
+
+/** Answer to a {@linkcode RejoinCheck} that has found no obstacle. */
+export interface RejoinOutlook {
+  /** Version of the format. */
+  readonly v: 1;
+  /** Whether the host will have to wait for an approval. */
+  readonly needsApproval: boolean;
 }
 
 /** Answer to a {@linkcode CertifyRequest}. */

@@ -165,6 +165,8 @@ export const Level = {
    * - An endpoint has a workload ID and a hostname. A listed container names its node.
    * - Each network has a chain of loan secrets, and the static loan secrets can be retired.
    * - A device remembers that it declines a pre-shared key.
+   * - The state remembers operators' removals, the hostname of each evicted node, and the generation of a token with approval.
+   * - An operator can remove an evicted or unlisted host.
    */
   workloads: 16,
 } as const;

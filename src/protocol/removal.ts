@@ -8,7 +8,10 @@ const ADVICE: Readonly<Record<RemovalCause, string>> = {
   /** The leader has evicted the node. */
   automatic: "The removal was automatic, because this ephemeral host was unreachable. " +
     "Run `agent join` with a valid token to rejoin as a new node",
-  /** The leader has no such node, and remembers no eviction. */
+  /** A restored leader has no record of the node. Its host takes its networks down only when it rejoins. */
+  unlisted: "The cluster was restored from a state that does not list it. " +
+    "Run `agent join` with a token that was created after the restore",
+  /** An operator has removed the node. */
   deliberate: "The leader has no record of an automatic removal, so `agent join` alone does not " +
     "bring it back. If it should return, run `agent leave --force`, then `agent join`",
   /** The leader has the node, but not this host's key. */
@@ -21,7 +24,10 @@ const ADVICE: Readonly<Record<RemovalCause, string>> = {
 };
 
 /** Why a host is no longer a member. */
-export type RemovalCause = "automatic" | "deliberate" | "stale-key" | "unknown";
+export type RemovalCause = "automatic" | "unlisted" | "deliberate" | "stale-key" | "unknown";
+
+/** The causes after which a host may rejoin. */
+export type RejoinCause = Extract<RemovalCause, "automatic" | "unlisted">;
 
 /** The content of {@linkcode REMOVAL_FILE}. */
 export interface Removal {
@@ -29,6 +35,8 @@ export interface Removal {
   readonly cause: RemovalCause;
   /** When the host learned of it, by its own clock. Absent if the file is damaged. */
   readonly noticedAtMs?: number;
+  /** The node that was removed. Releases before 0.10.0 do not write it. */
+  readonly nodeId?: string;
 }
 
 /** Never throws, because a damaged file still means that the host was removed. */
@@ -36,12 +44,18 @@ export function parseRemoval(text: string): Removal {
   try {
     const file: unknown = JSON.parse(text);
     if (isObject(file) && isCause(file.cause) && typeof file.noticedAtMs === "number") {
-      return { cause: file.cause, noticedAtMs: file.noticedAtMs };
+      const { cause, noticedAtMs, nodeId } = file;
+      return { cause, noticedAtMs, ...(typeof nodeId === "string" && { nodeId }) };
     }
   } catch {
     // Handled like a file with an unknown cause.
   }
   return { cause: "unknown" };
+}
+
+/** Whether a repeated `agent join` may replace a node that has left for this reason. */
+export function allowsRejoin(cause: RemovalCause | undefined): cause is RejoinCause {
+  return cause === "automatic" || cause === "unlisted";
 }
 
 /** Says what has happened, and what to do. */

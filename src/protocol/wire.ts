@@ -1,3 +1,5 @@
+import type { Incarnation } from "../model/mod.ts";
+
 /**
  * Kinds of frames on the node stream, `GET /v1/self/projection`. One projection is outstanding at
  * a time: the next is sent after a report that names its digest as received.
@@ -69,6 +71,10 @@ export const Header = {
   pieces: "agent-pieces",
   /** In the request for a stream, since 0.9.0: the node's format level. After a downgrade, the stored one is too high until the node reports. */
   level: "agent-level",
+  /** In requests of a host that knows that it is unlisted: its hostname, which its certificate lacks. */
+  hostname: "agent-hostname",
+  /** In status 503 from a leader whose incarnation has never listed the caller. An older host just stays offline. */
+  unlisted: "agent-unlisted",
 } as const;
 
 /**
@@ -76,6 +82,20 @@ export const Header = {
  * the leader does not know whether the request was done. A leader recognizes a request that was done already.
  */
 export const NOT_LEADING: readonly number[] = [421, 503];
+
+/** The incarnation that a request names; null if it names none, or is malformed. */
+export function incarnationIn(headers: Headers): Incarnation | null {
+  const text = headers.get(Header.incarnation) ?? "";
+  const [, generation, id] = /^([0-9]{1,15})\.([a-z2-7]{26})$/.exec(text) ?? [];
+  return generation === undefined || id === undefined
+    ? null
+    : { generation: Number(generation), id };
+}
+
+/** The header by which a request names this incarnation, if there is one. */
+export function incarnationHeader(known: Incarnation | null): Readonly<Record<string, string>> {
+  return known === null ? {} : { [Header.incarnation]: `${known.generation}.${known.id}` };
+}
 
 const PIECES_FORMAT = "1;";
 

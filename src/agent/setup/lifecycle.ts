@@ -1,4 +1,4 @@
-import { decodeBase64url, isNamedAddress, messageOf } from "../../base/mod.ts";
+import { isNamedAddress, messageOf } from "../../base/mod.ts";
 import type {
   BeginOptions,
   InitOptions,
@@ -6,7 +6,13 @@ import type {
   Membership,
   Say,
 } from "../../clients/cli/mod.ts";
-import { forgetMembership, pathsOf, removeIfThere, StateFiles } from "../../host/files/mod.ts";
+import {
+  forgetMembership,
+  forgetNode,
+  pathsOf,
+  removeIfThere,
+  StateFiles,
+} from "../../host/files/mod.ts";
 import {
   hardwareMarks,
   hasLeftGateway,
@@ -20,9 +26,11 @@ import {
   joinCluster,
   JoinKey,
   keepProxy,
-  type NodeRecord,
+  readRemoval,
   recordedPlace,
+  replaceProxy,
   untilAnswered,
+  writeOnlyManager,
 } from "../../host/mod.ts";
 import {
   adoptStateDirectory,
@@ -44,7 +52,7 @@ import { UNTRIED } from "../../kernel/access/mod.ts";
 import { probeEncryption } from "../../kernel/ipsec/mod.ts";
 import { hostInterfaces, Reconciler, uplinkAddress } from "../../kernel/mod.ts";
 import { AUTOLOCK_FILE } from "../../lib/autolock/mod.ts";
-import { createKeyAndCsr, spkiHashOf } from "../../lib/ca/mod.ts";
+import { createKeyAndCsr } from "../../lib/ca/mod.ts";
 import {
   createLogger,
   isRoot,
@@ -55,7 +63,7 @@ import {
   Watcher,
 } from "../../lib/sys/mod.ts";
 import type { NodeFacts, NodePlace } from "../../model/mod.ts";
-import { DEFAULT_SETTINGS, sameAddresses } from "../../protocol/mod.ts";
+import { allowsRejoin, DEFAULT_SETTINGS, sameAddresses } from "../../protocol/mod.ts";
 import { AGENT_VERSION } from "../version.ts";
 
 /** A host cannot become a node, or cannot stop being one. */
@@ -102,39 +110,6 @@ export function initCluster(options: InitOptions, say: Say): Promise<Membership>
     await options.pinReleaseKeys?.();
     return writeOnlyManager(store, privateKey, facts, about);
   });
-}
-
-/** Membership of the only manager of a cluster. */
-interface OnlyManager
-  extends Pick<NodeRecord, "clusterId" | "nodeId" | "incarnation" | "addressPool"> {
-  /** Certificate for its private key, base64url. */
-  readonly certificate: string;
-  /** Each base64url. */
-  readonly roots: readonly string[];
-}
-
-/** Writes this host's membership as the only manager of its cluster. */
-export function writeOnlyManager(
-  store: IdentityStore,
-  privateKeyPem: string,
-  { controlAddress, vtepAddress }: NodeFacts,
-  { certificate, roots, ...membership }: OnlyManager,
-): Joined {
-  const { clusterId, nodeId } = membership;
-  store.writeTls(privateKeyPem, decodeBase64url(certificate), roots.map(decodeBase64url));
-  store.writeRecord({
-    v: 1,
-    ...membership,
-    role: "manager",
-    controlAddress,
-    vtepAddress,
-    managers: [{
-      id: nodeId,
-      address: controlAddress,
-      keys: [spkiHashOf(decodeBase64url(certificate))],
-    }],
-  });
-  return { clusterId, nodeId, controlAddress };
 }
 
 /** Makes this host a node of the cluster that a manager and a token name. */
@@ -250,16 +225,20 @@ export async function becomeMember(
   }
   // Load the agent while `become` waits for the other side. That saves half of its start time.
   const agent = agentStart(options);
+  const isRejoining = allowsRejoin(readRemoval(files)?.cause);
   let joined: Joined;
   try {
     // A killed `agent leave` may have left it, and it would take the place of the new keys.
     files.remove(AUTOLOCK_FILE);
     adoptStateDirectory(options, (line) => say(`Warning: ${line}`));
-    keepProxy({ environment: Deno.env, files, clock: systemClock, warn: say });
+    const proxySources = { environment: Deno.env, files, clock: systemClock, warn: say };
+    if (isRejoining) replaceProxy(proxySources);
+    else keepProxy(proxySources);
     await removeLeftGateway(say);
     joined = await become(store, () => agent.prepare(say));
   } catch (error) {
-    forgetMembership(options);
+    if (isRejoining) forgetNode(options);
+    else forgetMembership(options);
     await agent.dismiss().catch((failure) => say(messageOf(failure)));
     releaseStateDirectory(options);
     Deno.removeSync(pathsOf(options).lock);

@@ -1,18 +1,12 @@
 import { messageOf } from "../../base/mod.ts";
 import type { Membership, RestoreOptions, Say } from "../../clients/cli/mod.ts";
 import { pathsOf, removeIfThere } from "../../host/files/mod.ts";
-import { recordedPlace } from "../../host/mod.ts";
+import { recordedPlace, writeOnlyManager } from "../../host/mod.ts";
 import { createKeyAndCsr } from "../../lib/ca/mod.ts";
 import { systemClock, systemRandom } from "../../lib/sys/mod.ts";
 import { parseRecoveryKey, restoreCluster } from "../../manager/cluster/mod.ts";
 import type { RecoveryReport } from "../../model/mod.ts";
-import {
-  becomeMember,
-  describeHost,
-  describePlace,
-  LifecycleError,
-  writeOnlyManager,
-} from "./lifecycle.ts";
+import { becomeMember, describeHost, describePlace, LifecycleError } from "./lifecycle.ts";
 
 /**
  * Makes this host, which must not be a member yet, the only manager of the cluster in a backup.

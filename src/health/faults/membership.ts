@@ -32,6 +32,18 @@ export const MEMBERSHIP_FAULTS = {
     hides: ["objection", "renewal-failed"],
     notice: ({ host, reason }) => noContact(host, reason === "" ? null : reason),
   },
+  "unlisted": {
+    hides: ["no-contact", "objection", "renewal-failed"],
+    notice: ({ host }) => ({
+      subject: "managers",
+      tone: "bad",
+      title: `The restored cluster has no record of ${host}`,
+      text: "The host keeps its networks, but gets no updates or keys, and reaches only other " +
+        "unlisted hosts. To rejoin, create a new token on a manager, and join with it. " +
+        "That replaces the host's networks.",
+      command: "agent join MANAGER --token TOKEN",
+    }),
+  },
   "interface-down": {
     hides: ["no-contact", "objection", "renewal-failed"],
     notice: ({ host, reason }) => noContact(host, reason),

@@ -13,7 +13,7 @@
 export { DamagedFileError, EditedFile } from "./edited_file.ts";
 export { StateFiles } from "./files.ts";
 export { JsonFile, jsonLine } from "./json_file.ts";
-export { forgetJoin, forgetMembership } from "./membership.ts";
+export { forgetJoin, forgetMembership, forgetNode } from "./membership.ts";
 export {
   BORDER_FILE,
   DEVICES_FILE,

@@ -36,6 +36,7 @@ import {
 import {
   fetchRoots,
   followPin,
+  followRedirects,
   JoinError,
   ManagerRoutes,
   NodeError,
@@ -58,8 +59,6 @@ import { postWithTrial } from "./join_trial.ts";
 import { ProbeResponder } from "./probe_responder.ts";
 
 const TIMEOUT_MS = 10_000;
-/** Maximum number of redirects to the leader: more mean that no manager leads. */
-const MAX_HOPS = 3;
 /** Maximum number of lost answers: a person is waiting. */
 const MAX_TRIES = 2;
 /** How long to wait before asking again while the managers elect a leader. */
@@ -243,6 +242,13 @@ export function parseTokenText(text: string): { pin: Uint8Array; secret: Uint8Ar
   }
 }
 
+/** The roots to which a token's pin leads at this manager. @throws {JoinError} */
+export async function fetchTokenTrust(
+  options: Pick<JoinClusterOptions, "address" | "token" | "clock">,
+): Promise<Trust> {
+  return followPin((await fetchRoots(options)).shown, parseTokenText(options.token).pin, options);
+}
+
 /** Asks again if an answer was lost: the same token and key get the same answer. */
 async function postJoin(
   { dialer, routes }: { readonly dialer: Dialer; readonly routes: ManagerRoutes },
@@ -250,34 +256,29 @@ async function postJoin(
   { address: firstAddress, clock }: JoinClusterOptions,
   { roots }: ShownRoots,
 ): Promise<DialResponse> {
-  let address = firstAddress;
   let triesLeft = MAX_TRIES;
   const endMs = clock.monotonicMs() + TIMEOUT_MS;
-  for (let hop = 0; hop < MAX_HOPS;) {
-    const answer = await postOnce(dialer, request, address);
-    // In the first seconds of a root rotation, managers still show certificates of the old root.
-    const isEarly = answer instanceof TlsDialError
-      ? roots.length > 1 && answer.code === "peer-rejected"
-      : answer.status === 503;
-    if (isEarly && clock.monotonicMs() < endMs) {
-      await pause(clock, ELECTION_PAUSE_MS);
-      continue;
-    }
-    if (answer instanceof TlsDialError) {
-      if (--triesLeft === 0 || !isLost(answer)) {
-        throw hop === 0 ? dialFailure(answer) : leaderFailure(firstAddress, answer);
+  const ask = async (address: string, redirects: number): Promise<DialResponse> => {
+    for (;;) {
+      const answer = await postOnce(dialer, request, address);
+      // In the first seconds of a root rotation, managers still show certificates of the old root.
+      const isEarly = answer instanceof TlsDialError
+        ? roots.length > 1 && answer.code === "peer-rejected"
+        : answer.status === 503;
+      if (isEarly && clock.monotonicMs() < endMs) await pause(clock, ELECTION_PAUSE_MS);
+      else if (!(answer instanceof TlsDialError)) return answer;
+      else if (--triesLeft === 0 || !isLost(answer)) {
+        throw redirects === 0 ? dialFailure(answer) : leaderFailure(firstAddress, answer);
       }
-      continue;
     }
-    const leader = routes.leaderIn(answer.headers);
-    if (answer.status !== 421 || leader === null) return answer;
-    address = leader;
-    hop++;
-  }
-  throw new JoinError(
-    "no-answer",
-    `The cluster has no leader (last known: ${address}). Try again`,
-  );
+  };
+  const answer = await followRedirects(firstAddress, {
+    ask,
+    redirectIn: (one) => routes.redirectIn(one),
+  });
+  const leader = routes.redirectIn(answer);
+  if (leader === null) return answer;
+  throw new JoinError("no-answer", `The cluster has no leader (last known: ${leader}). Try again`);
 }
 
 async function postOnce(
@@ -352,11 +353,15 @@ function clockFailure(address: string, cause: unknown): JoinError {
 function parseReply(answer: DialResponse): JoinReply {
   const body = answer.json();
   if (answer.status === 200 && isJoinReply(body)) return body;
+  throw refusalIn(answer);
+}
+
+/** The error for an answer that does not admit this host. */
+export function refusalIn(answer: DialResponse): JoinError {
   const detail = detailOf(answer);
-  if (LATER.includes(answer.status)) {
-    throw new JoinError("no-answer", `The cluster cannot accept this host right now: ${detail}`);
-  }
-  throw new JoinError("refused", `The cluster rejected this host: ${detail}`);
+  return LATER.includes(answer.status)
+    ? new JoinError("no-answer", `The cluster cannot accept this host right now: ${detail}`)
+    : new JoinError("refused", `The cluster rejected this host: ${detail}`);
 }
 
 function detailOf(answer: DialResponse): string {

@@ -68,11 +68,6 @@ export class KnownIncarnation {
     return this.#unexposedRoot;
   }
 
-  /** For `Header.incarnation`; null before the first projection. */
-  get text(): string | null {
-    return this.#known === null ? null : `${this.#known.generation}.${this.#known.id}`;
-  }
-
   /**
    * Whether a projection may be taken.
    *

@@ -61,12 +61,12 @@ function superseded(work: () => void): boolean {
 Deno.test("after the first projection, earlier incarnations of the cluster are refused", () => {
   const { store, known } = onDisk();
   const first = known();
-  assert.equal(first.text, null);
+  assert.equal(first.known, null);
   for (const any of [of(0, "a"), of(7, "b")]) first.check(any);
   first.take(named(of(1, "b")), "confirmed");
   assert.deepEqual(store.readRecord().incarnation, { generation: 1, id: "b" });
   for (const one of [first, known()]) {
-    assert.equal(one.text, "1.b");
+    assert.deepEqual(one.known, { generation: 1, id: "b" });
     one.check(of(1, "b"));
     one.check(of(2, "c"));
     for (const [generation, id] of [[0, "a"], [0, "b"], [1, "a"], [1, "c"]] as const) {
@@ -183,7 +183,10 @@ Deno.test("a person chooses between two restores, and has to insist on an earlie
   assert(superseded(() => known().check(of(2, "first"))));
   const older = { generation: 1, id: "older" };
   assert.throws(() => known().follow([], older, { force: false }), /add --force/);
-  assert.deepEqual([known().text, known().managers], ["2.second", RECORD.managers]);
+  assert.deepEqual([known().known, known().managers], [
+    { generation: 2, id: "second" },
+    RECORD.managers,
+  ]);
   known().follow(RECORD.managers, older, { force: true });
   assert(!superseded(() => known().check(of(1, "older"))));
 });

@@ -1,7 +1,7 @@
 import { type Bytes, type Id, messageOf } from "../../base/mod.ts";
 import { type ByteStream, Dialer } from "../../lib/tls/mod.ts";
 import type { FollowOptions, ManagerAddress } from "../../model/mod.ts";
-import { Header } from "../../protocol/mod.ts";
+import { Header, incarnationHeader } from "../../protocol/mod.ts";
 import { dialAddressOf, ManagerKeys } from "../../protocol/trust/mod.ts";
 import type { HostAgentOptions } from "../host_agent_options.ts";
 import { DialOrders } from "../leader/dial_trial.ts";
@@ -148,11 +148,10 @@ export class ManagerContact {
 
   /** What this node says of itself in each request. */
   #headers(): Readonly<Record<string, string>> {
-    const incarnation = this.incarnation.text;
-    const known = incarnation === null ? {} : { [Header.incarnation]: incarnation };
     const { change, moveId = null } = this.#options.addresses;
     return {
-      ...known,
+      ...incarnationHeader(this.incarnation.known),
+      ...(this.link.isUnlisted && { [Header.hostname]: this.#options.facts().hostname }),
       ...(change !== null && { [Header.machine]: change }),
       ...(moveId !== null && { [Header.move]: moveId }),
       [Header.boot]: this.#options.boot.text,

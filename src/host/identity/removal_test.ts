@@ -5,7 +5,7 @@ import { commit } from "../../manager/cluster/testing/plane.ts";
 import { Level, REMOVAL_FILE } from "../../protocol/mod.ts";
 import { StateFiles } from "../files/mod.ts";
 import { JoinableManager } from "../testing/cluster.ts";
-import { mustRejoin, readRemoval } from "./removal.ts";
+import { findRejoinCause, readRemoval } from "./removal.ts";
 
 /** A manager, and an ephemeral host whose agent is stopped. */
 async function stoppedHost(featureLevel = Level.applications) {
@@ -21,8 +21,16 @@ async function stoppedHost(featureLevel = Level.applications) {
     files,
     evict: () =>
       commit(manager.plane, "leader", { kind: "node.remove", body: { id, isEviction: true } }),
-    mustRejoin: (changes = {}) =>
-      mustRejoin({ address, files, clock: realClock, waitMs: 0, onStep: () => {}, ...changes }),
+    rejoinCause: (changes = {}) =>
+      findRejoinCause({
+        address,
+        token,
+        files,
+        clock: realClock,
+        waitMs: 0,
+        onStep: () => {},
+        ...changes,
+      }),
     async notice() {
       host.start();
       await eventually(() => host.removed === 1);
@@ -34,10 +42,10 @@ async function stoppedHost(featureLevel = Level.applications) {
 
 Deno.test("an evicted host rejoins, also before its agent has noticed and after a new election", async () => {
   await using scene = await stoppedHost();
-  assert.equal(await scene.mustRejoin(), false);
+  assert.equal(await scene.rejoinCause(), null);
   await scene.evict();
   await scene.manager.cluster.restart();
-  assert.equal(await scene.mustRejoin(), true);
+  assert.equal(await scene.rejoinCause(), "automatic");
   assert.equal(readRemoval(scene.files).cause, "automatic");
   assert.equal(await scene.notice(), "automatic");
 });
@@ -46,39 +54,39 @@ Deno.test("a host that an operator has removed stays out, whatever its own file 
   await using scene = await stoppedHost();
   const refusal = { code: "refused", message: /no record of an automatic removal/ };
   await scene.manager.remove(scene.host.record.nodeId);
-  await assert.rejects(scene.mustRejoin(), refusal);
+  await assert.rejects(scene.rejoinCause(), refusal);
   assert.equal(await scene.notice(), "deliberate");
-  await assert.rejects(scene.mustRejoin(), refusal);
+  await assert.rejects(scene.rejoinCause(), refusal);
   const claim = JSON.stringify({ cause: "automatic", noticedAtMs: 1 });
   scene.files.write(REMOVAL_FILE, new TextEncoder().encode(claim));
-  await assert.rejects(scene.mustRejoin(), refusal);
+  await assert.rejects(scene.rejoinCause(), refusal);
 });
 
 Deno.test("without a leader, a member starts its agent, and a removed host waits", async () => {
   await using scene = await stoppedHost();
   await scene.evict();
   const port = await scene.manager.stopListening();
-  assert.equal(await scene.mustRejoin({ waitMs: 600_000 }), false);
+  assert.equal(await scene.rejoinCause({ waitMs: 600_000 }), null);
   scene.files.write(REMOVAL_FILE, new TextEncoder().encode("damaged"));
-  await assert.rejects(scene.mustRejoin(), { code: "no-answer" });
-  await assert.rejects(scene.mustRejoin({ address: "https://m" }), /not the address or name/);
+  await assert.rejects(scene.rejoinCause(), { code: "no-answer" });
+  await assert.rejects(scene.rejoinCause({ address: "https://m" }), /not the address or name/);
   const steps = [];
-  const waiting = scene.mustRejoin({ waitMs: 600_000, onStep: (step) => steps.push(step) });
+  const waiting = scene.rejoinCause({ waitMs: 600_000, onStep: (step) => steps.push(step) });
   await eventually(() => steps.length > 0);
   await scene.manager.listen(port);
-  assert.equal(await waiting, true);
+  assert.equal(await waiting, "automatic");
 });
 
 Deno.test("a cluster with managers of 0.8.0 confirms no eviction", async () => {
   await using scene = await stoppedHost(Level.tenants);
   await scene.evict();
-  await assert.rejects(scene.mustRejoin(), { code: "refused" });
+  await assert.rejects(scene.rejoinCause(), { code: "refused" });
   scene.manager.intercept = (request, _principal, next) =>
     request.url.includes("/v1/removals/")
       ? Promise.resolve(Response.json({ code: "not-found" }, { status: 404 }))
       : next();
   assert.equal(await scene.notice(), "unknown");
-  await assert.rejects(scene.mustRejoin(), { code: "refused", message: /has not confirmed/ });
+  await assert.rejects(scene.rejoinCause(), { code: "refused", message: /has not confirmed/ });
 });
 
 Deno.test("a manager of another cluster, or one seen with a wrong clock, confirms nothing", async () => {
@@ -90,18 +98,18 @@ Deno.test("a manager of another cluster, or one seen with a wrong clock, confirm
       : next();
   await scene.evict();
   await scene.notice();
-  await assert.rejects(scene.mustRejoin({ address: other.address }), { code: "not-verified" });
+  await assert.rejects(scene.rejoinCause({ address: other.address }), { code: "not-verified" });
   const clock = Object.assign(Object.create(realClock), { nowMs: () => Date.now() - 86_400_000 });
-  await assert.rejects(scene.mustRejoin({ clock }), { code: "not-verified" });
+  await assert.rejects(scene.rejoinCause({ clock }), { code: "not-verified" });
 });
 
 Deno.test("if a restore has undone the removal, the host keeps its node and forgets the removal", async () => {
   await using scene = await stoppedHost();
   const removal = (cause) => new TextEncoder().encode(JSON.stringify({ cause, noticedAtMs: 1 }));
   scene.files.write(REMOVAL_FILE, removal("stale-key"));
-  await assert.rejects(scene.mustRejoin(), { code: "refused", message: /refuses its key/ });
+  await assert.rejects(scene.rejoinCause(), { code: "refused", message: /refuses its key/ });
   scene.files.write(REMOVAL_FILE, removal("automatic"));
-  assert.equal(await scene.mustRejoin(), false);
+  assert.equal(await scene.rejoinCause(), null);
   scene.host.start();
   await eventually(() => readRemoval(scene.files) === null);
 });

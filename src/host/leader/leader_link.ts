@@ -10,6 +10,7 @@ import {
 import type { ManagerAddress } from "../../model/mod.ts";
 import { Header, MAX_SLACK_MS, NOT_LEADING } from "../../protocol/mod.ts";
 import {
+  followRedirects,
   type ManagerKeys,
   type ManagerPlace,
   ManagerRoutes,
@@ -24,6 +25,7 @@ import { DialFailures, noLeader, otherIncarnation, rejectionOf, unknownKey } fro
 import { ReturnPace } from "./return_pace.ts";
 import { SearchPace } from "./search_pace.ts";
 import { type LineFacts, SlowLink } from "./slow_link.ts";
+import { UnlistedPause } from "./unlisted_pause.ts";
 
 const FIRST_PAUSE_MS = 50;
 const LONGEST_PAUSE_MS = 1_000;
@@ -78,6 +80,15 @@ interface Answer {
   readonly peer: PeerIdentity;
 }
 
+/** A try that has not reached the leader. */
+interface Miss {
+  readonly failure: Error;
+  /** The leader that the manager or its witnesses have named instead. */
+  readonly redirect: string | null;
+  /** Whether the manager has said itself that it does not lead. */
+  readonly isFollower: boolean;
+}
+
 /** A streamed response, and the leader's address. */
 export interface LeaderStream {
   readonly stream: DialStream;
@@ -102,6 +113,7 @@ export class LeaderLink {
   #adoptions = 0;
   #leaderId: Id | null = null;
   readonly #pace: SearchPace;
+  readonly #unlisted: UnlistedPause;
   readonly #dialFailures = new DialFailures();
   readonly #choice: LeaderChoice;
   readonly #watch: LeaderWatch;
@@ -119,6 +131,7 @@ export class LeaderLink {
     this.#options = options;
     this.#slowLink = new SlowLink(options.line);
     this.#pace = new SearchPace(options.clock);
+    this.#unlisted = new UnlistedPause(options.clock, options.random);
     this.returns = new ReturnPace(options.clock, options.random);
     this.#managers = new ManagerList(options);
     this.routes = new ManagerRoutes(() => this.#managers.all, options.givenAddress);
@@ -182,6 +195,11 @@ export class LeaderLink {
     return this.#choice.isConfirmed;
   }
 
+  /** Whether a restored leader has said that it has no record of this node, and no other has accepted it since. */
+  get isUnlisted(): boolean {
+    return this.#unlisted.isUnlisted;
+  }
+
   /** Whether to poll the followers for elections, as the leader has last said. */
   set watchesElections(isWanted: boolean) {
     this.#elections.isEnabled = isWanted;
@@ -204,6 +222,7 @@ export class LeaderLink {
   /** Replaces the known managers, for example when a leader has named them. */
   setManagers(managers: readonly ManagerPlace[]): void {
     this.#managers.replace(managers);
+    this.#unlisted.end();
     this.#elections.update();
   }
 
@@ -332,12 +351,14 @@ export class LeaderLink {
     let endMs = beganMs + deadlineMs + slackMs;
     let longestTryMs = TRY_TIMEOUT_MS + slackMs;
     const pauses = new Backoff({ firstMs: FIRST_PAUSE_MS, longestMs: longestPauseMs });
-    let isRedirected = false;
     /** Why a claim to lead was not accepted: the most useful error if no leader is found. */
     let rejection: Error | null = null;
     let turn = random.below(Math.max(1, this.#managers.size));
-    for (;;) {
-      const isPaced = this.#pace.failure !== null && among === "trusted" && !isRedirected;
+    let elected = this.#elected.signal;
+    const tryOnce = async (redirects: number): Promise<Found | Miss> => {
+      const unlisted = this.#unlisted.isUnlisted ? await this.#unlisted.turn(endMs, signal) : null;
+      if (unlisted !== null && !signal.aborted) throw noLeader(unlisted);
+      const isPaced = this.#pace.failure !== null && among === "trusted" && redirects === 0;
       const late = isPaced ? await this.#pace.turn(endMs, signal) : null;
       if (late !== null) throw noLeader(rejection ?? late);
       signal.throwIfAborted();
@@ -345,10 +366,9 @@ export class LeaderLink {
       // A try at the named leader does not use up a turn: it may be dead while all others still name it.
       const address = this.#leader ?? this.#managers.at(turn++, among);
       const adoptions = this.#adoptions;
-      const elected = this.#elected.signal;
+      elected = this.#elected.signal;
       const triedAtMs = clock.monotonicMs();
       const leftMs = endMs - triedAtMs;
-      let failure: Error;
       try {
         // A second try would cost a busy leader a handshake, and the same work again.
         const longestMs = this.#watch.isBusy(address) ? leftMs : longestTryMs;
@@ -380,13 +400,19 @@ export class LeaderLink {
           rejection = rejectionOf(address, { refuses });
         }
         // A different request has found the leader meanwhile: this older answer must not undo that.
-        if (this.#adoptions !== adoptions && (this.#leader ?? address) !== address) continue;
+        if (this.#adoptions !== adoptions && (this.#leader ?? address) !== address) {
+          return tryOnce(redirects);
+        }
+        if (answer.headers.has(Header.unlisted)) {
+          this.#leader = null;
+          throw noLeader(this.#unlisted.begin(address));
+        }
         const said = this.routes.leaderIn(answer.headers);
         if (said !== null && keys.has(answer.peer)) this.#choice.name(said, answer.peer.id);
         // After a rejected claim, the managers that were asked may have named the leader.
         const leader = NOT_LEADING.includes(answer.status) ? said : this.#choice.namedAddress;
         this.#leader = leader !== null && this.#managers.isAvoided(leader) ? null : leader;
-        failure = new Error(
+        const failure = new Error(
           answer.status === 421
             ? `${address} is not the leader`
             : `${address} has no quorum, or is busy`,
@@ -395,11 +421,8 @@ export class LeaderLink {
           rejection = unknownKey(address);
         }
         if (answer.headers.has(Header.incarnation)) rejection = otherIncarnation(address);
-        // Follow a redirect at once, but not two in a row: during an election, managers may name each other.
-        isRedirected = !isRedirected && this.#leader !== null && this.#leader !== address;
-        if (isRedirected) continue;
-        // A former manager could keep this node from the others by redirects without end.
-        if (NOT_LEADING.includes(answer.status)) this.#leader = null;
+        const redirect = this.#leader === address ? null : this.#leader;
+        return { failure, redirect, isFollower: NOT_LEADING.includes(answer.status) };
       } catch (error) {
         if (!(error instanceof TlsDialError)) throw error;
         const tookMs = clock.monotonicMs() - triedAtMs;
@@ -416,9 +439,25 @@ export class LeaderLink {
           Math.min(this.#elections.searchDelayMs(address), deadlineMs / 2);
         if (this.#leader === address && !isBusy && !awaitsElection) this.#leader = null;
         else if (this.#leader !== null && !awaitsElection) pauses.reset();
-        failure = this.#dialFailures.mostTelling(error);
-        isRedirected = false;
+        return {
+          failure: this.#dialFailures.mostTelling(error),
+          redirect: null,
+          isFollower: false,
+        };
       }
+    };
+    for (;;) {
+      const last = await followRedirects(null, {
+        // All requests share the named leader, so a try goes to the newest one.
+        ask: (_leader, redirects) => tryOnce(redirects),
+        redirectIn: (tried) => "failure" in tried ? tried.redirect : null,
+        // During an election, managers may name each other.
+        maxRedirects: 1,
+      });
+      if (!("failure" in last)) return last;
+      const { failure, isFollower } = last;
+      // A former manager could keep this node from the others by redirects without end.
+      if (isFollower) this.#leader = null;
       this.#pace.failure = failure;
       if (clock.monotonicMs() + pauses.ms >= endMs) throw noLeader(rejection ?? failure);
       await pause(clock, pauses.nextJittered(random), AbortSignal.any([signal, elected]));
@@ -441,6 +480,7 @@ export class LeaderLink {
     this.#leader = claimant.address;
     this.#leaderId = claimant.id;
     this.#adoptions++;
+    this.#unlisted.end();
     // The stream of a leader that has died without a word would stay open for seconds.
     if (this.#stream?.stream.peer.id !== claimant.id) this.#stream?.stream.close();
     return true;

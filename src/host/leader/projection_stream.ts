@@ -70,6 +70,8 @@ export interface ProjectionStreamOptions {
    * refused a new one, too.
    */
   readonly askMembership: () => Promise<MembershipAnswer>;
+  /** Whether this host already knows that it was removed. No stream is opened then. */
+  readonly isRemoved?: boolean;
   /** The cluster says that this node is no longer a member. */
   readonly onRemoved: () => void;
 }
@@ -99,7 +101,8 @@ export class ProjectionStream {
   /** Begins to listen at once. */
   constructor(options: ProjectionStreamOptions) {
     this.#options = options;
-    void this.#keepListening();
+    if (options.isRemoved) this.#cancelLook = options.clock.schedule(0, options.onRemoved);
+    else void this.#keepListening();
   }
 
   /** Whether a stream is up. */

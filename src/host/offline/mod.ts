@@ -24,3 +24,4 @@
  * @module
  */
 export { DesiredState } from "./desired_state.ts";
+export { keepPinsForRejoin } from "./pins/pin_store.ts";

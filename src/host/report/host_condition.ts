@@ -289,6 +289,7 @@ export class HostCondition {
     const connected = desired.connection.isConnected;
     // Only without contact: an address on a dead interface can be reachable through a different one.
     const name = connected ? null : this.#options.addresses.deadInterface();
+    const isUnlisted = !connected && this.#parts.contact.link.isUnlisted;
     return [
       ...faultIf("copy", this.refusalAsCopy),
       ...faultIf(
@@ -296,6 +297,7 @@ export class HostCondition {
         name && `The interface ${name} is down or has no carrier. See \`ip link show ${name}\``,
       ),
       ...faultIf("reports-refused", reporter.refusal),
+      ...(isUnlisted ? [{ code: "unlisted", subject: null, arguments: {} } as const] : []),
       ...faultIf("no-contact", connected ? null : failure?.message ?? ""),
       ...desired.connection.faults(workloads.heldCount, workloads.spareCounts),
       ...desired.peers.faults(desired.merged),

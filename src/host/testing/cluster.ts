@@ -6,6 +6,7 @@ import { certificateToPem, type Trust } from "../../lib/ca/mod.ts";
 import { systemRandom } from "../../lib/sys/mod.ts";
 import { type Listener, startListener, type TlsIdentity } from "../../lib/tls/mod.ts";
 import { principalOf, standingOf } from "../../manager/access/standing.ts";
+import { answerUnlisted } from "../../manager/access/unlisted_callers.ts";
 import { createClusterApp } from "../../manager/api/mod.ts";
 import { managerAddresses } from "../../manager/cluster/mod.ts";
 import { commit, factsOf, keepingLogger, TestPlane } from "../../manager/cluster/testing/plane.ts";
@@ -113,6 +114,7 @@ export class JoinableManager implements AsyncDisposable {
       logger: keepingLogger(this.cluster.lines),
       limits: { handshakeBurst: 1000 },
       authorize: (peer) => standingOf(principalOf(this.plane.state, peer), peer),
+      answerRefused: (request, peer) => answerUnlisted(this.plane, request, peer),
       handle: (request, peer) => {
         const principal = principalOf(this.plane.state, peer);
         return this.intercept(request, principal, () =>

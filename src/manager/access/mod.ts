@@ -17,3 +17,4 @@ export { KnownManagers } from "./known_managers.ts";
 export { LeaderPolls } from "./leader_polls.ts";
 export { ManagerTrust } from "./manager_trust.ts";
 export { principalOf, standingOf, standingOfManager } from "./standing.ts";
+export { answerUnlisted } from "./unlisted_callers.ts";

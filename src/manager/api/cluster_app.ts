@@ -11,7 +11,7 @@ import {
   type Route,
   RouteApp,
 } from "../../protocol/http/mod.ts";
-import { Header } from "../../protocol/mod.ts";
+import { Header, incarnationIn } from "../../protocol/mod.ts";
 import type { ClusterContext } from "./cluster_context.ts";
 import type { Control } from "./control.ts";
 import { serveDespiteDemotion } from "./demoted.ts";
@@ -29,6 +29,7 @@ import { networkCheckRoutes } from "./routes/network_check_routes.ts";
 import { networkRoutes } from "./routes/network_routes.ts";
 import { nodeRoutes } from "./routes/node_routes.ts";
 import { operatorRoutes } from "./routes/operator_routes.ts";
+import { removalRoutes } from "./removals/removal_routes.ts";
 import { routeRoutes } from "./routes/route_routes.ts";
 import { ruleRoutes } from "./routes/rule_routes.ts";
 import { selfRoutes } from "./routes/self_routes.ts";
@@ -81,6 +82,7 @@ export function clusterAppRoutes(
     ...ruleRoutes,
     ...specRoutes,
     ...nodeRoutes,
+    ...removalRoutes,
     ...siteRoutes,
     ...waitingRoutes,
     ...rolloutRoutes,
@@ -144,12 +146,8 @@ export function createClusterApp(control: Control, options: AppOptions): Cluster
 /** Reads the headers that a node sends to its leader. */
 function headersOf({ headers }: Request): NodeHeaders {
   const machine = headers.get(Header.machine);
-  const text = headers.get(Header.incarnation) ?? "";
-  const [, generation, id] = /^([0-9]{1,15})\.([a-z2-7]{26})$/.exec(text) ?? [];
   return {
-    incarnation: generation === undefined || id === undefined
-      ? null
-      : { generation: Number(generation), id },
+    incarnation: incarnationIn(headers),
     bootId: headers.get(Header.boot),
     moveId: headers.get(Header.move),
     machine: machine === "lost" || machine === "moved" || machine === "foreign" ? machine : null,

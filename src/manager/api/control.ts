@@ -40,6 +40,8 @@ import type {
   QuestionKind,
   Quorum,
   ReclaimRequest,
+  RejoinCheck,
+  RejoinOutlook,
   ReportedUpgrade,
   ReportOf,
   ReportReply,
@@ -52,6 +54,7 @@ import type {
   Trace,
   TraceRequest,
   UnchangedReport,
+  UnlistedHost,
   WaitingHost,
   WireGuardKeys,
   WriteRequest,
@@ -133,6 +136,10 @@ export interface LeaderControl {
    * that it calls from.
    */
   join(request: JoinRequest, peerAddress: string): Promise<JoinReply>;
+  /** Rejects if the unlisted host that had this node could not join now. It changes nothing in the state. */
+  checkRejoin(nodeId: Id, request: RejoinCheck, peerAddress: string): Promise<RejoinOutlook>;
+  /** Notes that an unlisted host has called. */
+  heardUnlisted(host: UnlistedHost): void;
   /** Signs the certificate of a host that waits, and writes `node.join`. */
   approve(origin: RequestOrigin, approval: Approval): Promise<Outcome>;
   /** Issues a certificate for a new key, to a member or to a recovering one. */
@@ -222,6 +229,8 @@ export interface View {
   traffic(): TrafficView;
   /** The hosts that wait for an approval. */
   waiting(): readonly WaitingHost[];
+  /** The unlisted hosts that have called recently. */
+  unlisted(): readonly UnlistedHost[];
   /** The hosts that hold up the switchover of a network. */
   waitsFor(network: { readonly id: Id }): readonly Id[];
   /** The hosts that have not confirmed a network's lower MTU. */

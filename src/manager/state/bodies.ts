@@ -7,6 +7,7 @@ import { publication } from "./listings/checks.ts";
 import { optionChangeChecks, optionChecks } from "./networks/options.ts";
 import { avoid, subnet } from "./networks/subnet.ts";
 import { lastContact } from "./nodes/contacts.ts";
+import { MAX_EXCLUDED } from "./nodes/departed_nodes.ts";
 import { operatorLimits } from "./operator_limits/checks.ts";
 import { namedRecord, newRecord } from "./records/checks.ts";
 import { rolloutBodies } from "./rollout/checks.ts";
@@ -136,6 +137,7 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
     ...nodeConditions,
   }),
   "node.remove": object({ id }, { keepRoot: flag, isEviction: flag, ...nodeConditions }),
+  "node.exclude": object({ ids: array(id, 1, MAX_EXCLUDED), name: text(1, 253) }, {}),
   "site.create": object({ site, isSpoke: flag }, {}),
   "site.update": object({ site, isSpoke: flag }, { force: flag }),
   "site.rename": object({ site, name: site }, { ifRevision: revision }),

@@ -9,6 +9,7 @@ import type {
   CommandKind,
   DeviceGateway,
   Endpoint,
+  Incarnation,
   KeyHolder,
   Moment,
   Network,
@@ -53,6 +54,7 @@ import { type NameClaim, nameHolders } from "./networks/endpoint_names.ts";
 import { type UnservedPorts, unservedPortsOf } from "./networks/unserved_ports.ts";
 import { AnsweredRequests } from "./requests.ts";
 import { contestedAddresses, countNotKept, isNotKept } from "./networks/kept_places.ts";
+import { membershipOf, type NodeMembership } from "./nodes/departed_nodes.ts";
 import { isRouter } from "./nodes/eviction.ts";
 import { spokeOfEnd } from "./projection/spoke_of_end.ts";
 import { revisionOf } from "./projection/project_keys.ts";
@@ -283,9 +285,19 @@ export class ClusterState {
     return this.#tables.deletedNetworks.has(networkId) ? "deleted" : "unknown";
   }
 
-  /** Whether the leader has removed this node without an operator, as far as the cluster remembers. */
-  wasEvicted(nodeId: Id): boolean {
-    return this.#tables.evicted.has(nodeId);
+  /** What the cluster knows about a node whose host belongs to the incarnation `known`. */
+  membershipOf(nodeId: Id, known: Incarnation | null): NodeMembership {
+    return membershipOf(this.#tables, nodeId, known);
+  }
+
+  /** Whether the cluster remembers that this node was removed other than by an eviction. */
+  wasRemoved(nodeId: Id): boolean {
+    return this.#tables.removed.has(nodeId);
+  }
+
+  /** The evicted nodes with this ID or hostname, oldest first. */
+  findEvicted(reference: string): readonly Id[] {
+    return this.#tables.evicted.find(reference);
   }
 
   /** Whether a node has a route, or may still run a device tunnel. */

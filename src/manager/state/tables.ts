@@ -38,7 +38,7 @@ import { ListingTable } from "./listings/listing_table.ts";
 import { RecentIds } from "./recent_ids.ts";
 import { type Restriction, RESTRICTIONS } from "./restrictions.ts";
 import { AbandonedAddresses } from "./nodes/abandoned_addresses.ts";
-import { EvictedNodes } from "./nodes/evicted_nodes.ts";
+import { DepartedNodes } from "./nodes/departed_nodes.ts";
 import { EndpointSet } from "./networks/endpoint_set.ts";
 import { formatIpv4 } from "./networks/ipam.ts";
 import { NameIndex } from "./networks/name_index.ts";
@@ -178,7 +178,10 @@ export class Tables {
   readonly former: FormerAddresses = new FormerAddresses((one) => this.#freeAddress(one));
   readonly revoked: RevokedPlaces = new RevokedPlaces((one) => this.#freeAddress(one));
   readonly abandoned: AbandonedAddresses = new AbandonedAddresses((one) => this.#freeAddress(one));
-  readonly evicted: EvictedNodes = new EvictedNodes();
+  /** The nodes that the leader has removed without an operator. */
+  readonly evicted: DepartedNodes = new DepartedNodes();
+  /** The nodes that were removed in any other way. */
+  readonly removed: DepartedNodes = new DepartedNodes();
   /** Tells a deleted network from one that a restore has lost. Hosts take only the former off their containers. */
   readonly deletedNetworks: RecentIds = new RecentIds(REMEMBERED_NETWORKS);
   readonly keys: KeyTables = new KeyTables();

@@ -245,12 +245,14 @@ const hostRoutes: Check<readonly string[]> = (value, at) =>
     ...new Set(array(route, 0, 256)(value, at)),
   ].sort();
 
-const hostname: Check<string> = (value, at) => {
-  // Hostnames as gethostname(2) gives them. They must not look like ids: paths of the API take either.
-  if (
-    typeof value !== "string" || isId(value.toLowerCase()) ||
-    !/^[A-Za-z0-9]([A-Za-z0-9._-]{0,251}[A-Za-z0-9])?$/.test(value)
-  ) {
+/** Whether a node can have this name, as gethostname(2) gives it. It must not look like an id: paths of the API take either. */
+export function isHostname(value: unknown): value is string {
+  return typeof value === "string" && !isId(value.toLowerCase()) &&
+    /^[A-Za-z0-9]([A-Za-z0-9._-]{0,251}[A-Za-z0-9])?$/.test(value);
+}
+
+export const hostname: Check<string> = (value, at) => {
+  if (!isHostname(value)) {
     rejectValue(
       at,
       "A host's name is 1 to 253 letters, digits, dots, hyphens and underscores, begins and ends " +

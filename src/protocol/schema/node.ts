@@ -15,7 +15,6 @@ import type {
   PeerFault,
   ProbeReport,
   ReclaimRequest,
-  RemovalReply,
   ReportedEpochs,
   ReportedIpsec,
   ReportedRefusal,
@@ -375,22 +374,27 @@ export const dialReport: z.ZodType<DialReport> = modelShape("DialReport", {
   results: dialResults,
 });
 
+/** The fields of a join that the leader can check without a probe. */
+export const joinTerms = {
+  v: z.literal(1),
+  secret: lineOfText(0, 64),
+  facts,
+  labels: joinLabels.optional(),
+  site: site.optional(),
+  newSite: z.boolean().optional(),
+  publicAddresses: publicAddresses.optional(),
+  nowMs: wholeNumber,
+};
+
 export const joinRequest: z.ZodType<JoinRequest> = named(
   "JoinRequest",
   modelShape("JoinRequest", {
-    v: z.literal(1),
-    secret: lineOfText(0, 64),
+    ...joinTerms,
     csr,
-    facts,
     probe: bytesText(64),
     dials: dialResults.optional(),
     esp: z.enum(["untested", "blocked"]).optional(),
-    labels: joinLabels.optional(),
-    site: site.optional(),
-    newSite: z.boolean().optional(),
-    publicAddresses: publicAddresses.optional(),
     machine: modelShape("MachineClaims", machineFields).optional(),
-    nowMs: wholeNumber,
   }),
 );
 
@@ -460,11 +464,6 @@ export const reclaimRequest: z.ZodType<ReclaimRequest> = named(
     csr,
     keyLinks: listOf(lineOfText(0, 300), 0, 128),
   }),
-);
-
-export const removalReply: z.ZodType<RemovalReply> = named(
-  "RemovalReply",
-  modelShape("RemovalReply", { v: z.literal(1), isMember: z.boolean(), isEvicted: z.boolean() }),
 );
 
 export const certifyReply: z.ZodType<CertifyReply> = named(

@@ -5,9 +5,16 @@
  * - `damaged`: its files on disk cannot be read;
  * - `unavailable`: no manager can be reached, or none leads, or the agent is stopping;
  * - `copied`: a different machine has the same identity, so one of the two is a copy;
- * - `superseded`: a manager belongs to a different incarnation of the cluster than this node.
+ * - `superseded`: a manager belongs to a different incarnation of the cluster than this node;
+ * - `unlisted`: so does the leader, and it has no record of this node.
  */
-export type NodeErrorCode = "not-a-member" | "damaged" | "unavailable" | "copied" | "superseded";
+export type NodeErrorCode =
+  | "not-a-member"
+  | "damaged"
+  | "unavailable"
+  | "copied"
+  | "superseded"
+  | "unlisted";
 
 /** A node cannot do what it should. */
 export class NodeError extends Error {

@@ -305,6 +305,18 @@ export const RESTRICTIONS: Readonly<Record<string, LifecycleRow>> = {
       return { impose: () => world.write("node.remove", { id, isEviction: true }), holds: isGone };
     },
   },
+  "an excluded host": {
+    kinds: ["node.exclude"],
+    warning: /host removals/,
+    async prepare(world) {
+      const { id } = await addPeer(world, "retired", { removeAfterMs: 3_600_000 });
+      await world.write("node.remove", { id, isEviction: true });
+      return {
+        impose: () => world.write("node.exclude", { ids: [id], name: "retired" }),
+        holds: () => world.state.membershipOf(id, null) === "removed",
+      };
+    },
+  },
   "a replaced node": {
     kinds: ["node.join"],
     warning: /host removals/,

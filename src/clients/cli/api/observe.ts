@@ -51,6 +51,7 @@ async function observeCluster(agent: AgentClient): Promise<Omit<Observation, "no
     networks,
     ...((cluster.level ?? 0) >= Level.fleets && await observeFleet(agent)),
     ...((cluster.level ?? 0) >= Level.tenants && await observeAccess(agent)),
+    ...((cluster.level ?? 0) >= Level.workloads && { unlistedHosts: await agent.unlistedHosts() }),
     ...(hasServices && { services: await agent.services() }),
     ...(hasRoutes && { routes: await agent.routes() }),
     ...(networks.some(({ devices }) => devices) && { devices: await observeDevices(agent) }),

@@ -17,6 +17,7 @@ import {
   NO_PINS,
   type Pins,
   pinsAfter,
+  pinsForRejoin,
   pinsIncluding,
   revertedPorts,
 } from "./pins.ts";
@@ -34,6 +35,7 @@ interface StoredPins {
     readonly names: readonly string[];
     readonly ports: readonly string[];
   } | null;
+  readonly inheritedNames?: readonly string[];
 }
 
 /** What {@linkcode PinStore} needs. */
@@ -114,8 +116,7 @@ export class PinStore {
 
   #write(): void {
     try {
-      const content = encodePins(this.#pins);
-      for (const name of PINS_FILES) new JsonFile(this.#files, name).write(content);
+      writePins(this.#files, this.#pins);
       this.#fault = null;
     } catch (error) {
       const reason = shortageOf(error) ?? messageOf(error);
@@ -123,6 +124,18 @@ export class PinStore {
       this.#retry.later(RETRY_MS);
     }
   }
+}
+
+/** Prepares the pins for a rejoin after a restore. The agent must not run. @throws when the disk refuses the write */
+export function keepPinsForRejoin(files: NodeFiles, logger: Logger): void {
+  const [first, copy] = PINS_FILES.map((name) => readPins(files, name, logger));
+  const pins = first ?? copy ?? null;
+  if (pins !== null) writePins(files, pinsForRejoin(pins));
+}
+
+function writePins(files: NodeFiles, pins: Pins): void {
+  const content = encodePins(pins);
+  for (const name of PINS_FILES) new JsonFile(files, name).write(content);
 }
 
 /** Null if the file is missing or damaged. */
@@ -142,20 +155,24 @@ function encodePins(pins: Pins): StoredPins {
   return { v: 1, networks: [...pins.networks], ...encodePortsAndNames(pins) };
 }
 
-function encodePortsAndNames({ ports, last }: Pins): Pick<StoredPins, "ports" | "last"> {
+function encodePortsAndNames(
+  { ports, last, inheritedNames }: Pins,
+): Omit<StoredPins, "v" | "networks"> {
   return {
     ports: [...ports],
     last: last && { ...last, names: [...last.names], ports: [...last.ports] },
+    ...(inheritedNames && { inheritedNames: [...inheritedNames] }),
   };
 }
 
-function decodePins({ networks, ports, last }: StoredPins): Pins {
+function decodePins({ networks, ports, last, inheritedNames }: StoredPins): Pins {
   return {
     networks: decodeSet(networks),
     ports: decodeSet(ports),
     last: last === null
       ? null
       : { ...last, names: decodeSet(last.names), ports: decodeSet(last.ports) },
+    ...(inheritedNames && { inheritedNames: decodeSet(inheritedNames) }),
   };
 }
 

@@ -3,7 +3,7 @@ import { encodeUtf8 } from "../../../base/mod.ts";
 import { HandClock } from "../../../base/testing/clock.ts";
 import { keepingLogger } from "../../../base/testing/logger.ts";
 import { PINS_FILES } from "../../files/mod.ts";
-import { PinStore } from "./pin_store.ts";
+import { keepPinsForRejoin, PinStore } from "./pin_store.ts";
 
 const PLAIN = { id: "n", name: "shop", encryption: null };
 const ENCRYPTED = { ...PLAIN, encryption: {} };
@@ -26,7 +26,7 @@ function newHost() {
   };
   const [clock, lines] = [new HandClock(), []];
   const start = () => new PinStore({ files, clock, logger: keepingLogger(lines) });
-  return { disk, clock, lines, start };
+  return { disk, files, clock, lines, start };
 }
 
 /** Gives a host these projections, with a restart after each, and returns what it makes of the last one. */
@@ -126,4 +126,16 @@ Deno.test("the limit on pins drops the oldest former networks, and never a curre
     before([PLAIN, ...[many[0], many[4999]].map((one) => ({ ...one, encryption: null }))]),
   );
   assert.deepEqual(faults, ["encryption-reverted shop", "encryption-reverted 4999"]);
+});
+
+Deno.test("a host that rejoins a restored cluster pins an earlier network of the same name when it attaches", () => {
+  const { files, start } = newHost();
+  const namesake = restored([{ ...PLAIN, id: "other" }]);
+  start().take(before([ENCRYPTED]));
+  keepPinsForRejoin(files, keepingLogger());
+  for (const projection of [restored([]), restored([]), namesake]) start().take(projection);
+  assert.deepEqual(start().faults(namesake).map(({ code }) => code), ["encryption-reverted"]);
+  const successor = restored([{ ...PLAIN, id: "third" }]);
+  start().take(successor);
+  assert.deepEqual(start().faults(successor), []);
 });

@@ -24,6 +24,8 @@ export interface Pins {
     readonly names: ReadonlySet<string>;
     readonly ports: ReadonlySet<string>;
   } | null;
+  /** Names that were encrypted before a restore made this host rejoin. Each waits to pin the first network that has it. */
+  readonly inheritedNames?: ReadonlySet<string>;
 }
 
 /** The pins of a host that has never encrypted anything. */
@@ -34,8 +36,9 @@ export function pinsAfter(before: Pins, { incarnation, networks, ingress }: Proj
   const beforeRestore = before.last?.incarnation === incarnation ? null : before.last;
   const pinned = networks.filter((network) =>
     isSentEncrypted(network) || before.networks.has(network.id) ||
-    beforeRestore?.names.has(network.name)
+    beforeRestore?.names.has(network.name) || before.inheritedNames?.has(network.name)
   );
+  const inheritedNames = before.inheritedNames?.difference(new Set(pinned.map(({ name }) => name)));
   const encrypted = ingress.filter(isForwardedEncrypted);
   const plain = ingress.filter((port) => !isForwardedEncrypted(port)).map(formatPort);
   const ids = [...pinned.map(({ id }) => id), ...encrypted.flatMap((port) => port.networkId ?? [])];
@@ -47,7 +50,14 @@ export function pinsAfter(before: Pins, { incarnation, networks, ingress }: Proj
       names: new Set(pinned.map(({ name }) => name)),
       ports: new Set(encrypted.map(formatPort)),
     },
+    ...(inheritedNames?.size && { inheritedNames }),
   };
+}
+
+/** The pins of a host that rejoins a restored cluster. Its first projection has no network, and would end the pins by name. */
+export function pinsForRejoin(before: Pins): Pins {
+  const inheritedNames = new Set([...before.inheritedNames ?? [], ...before.last?.names ?? []]);
+  return inheritedNames.size === 0 ? before : { ...before, inheritedNames };
 }
 
 /** Adds the pins of a stored projection, which a release without pins may have written. It may be outdated, so it removes none. */
@@ -56,8 +66,8 @@ export function pinsIncluding(before: Pins, stored: Projection): Pins {
   if (last === null) return before;
   const { incarnation, names, ports } = before.last ?? last;
   return {
+    ...before,
     networks,
-    ports: before.ports,
     last: { incarnation, names: names.union(last.names), ports: ports.union(last.ports) },
   };
 }

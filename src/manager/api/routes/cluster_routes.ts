@@ -9,7 +9,7 @@ import {
   healthView,
 } from "../../../protocol/schema/cluster.ts";
 import type { ClusterPatch, ClusterView } from "../../../protocol/schema/mod.ts";
-import { joinReply, joinRequest, removalReply } from "../../../protocol/schema/node.ts";
+import { joinReply, joinRequest } from "../../../protocol/schema/node.ts";
 import { noQuery, nothing } from "../../../protocol/schema/parts.ts";
 import { takingBack } from "../../../protocol/schema/write_back.ts";
 import { valueOf } from "../../state/mod.ts";
@@ -131,27 +131,6 @@ const join = clusterRoute({
   }),
 });
 
-const getRemoval = clusterRoute({
-  method: "GET",
-  path: "/v1/removals/{nodeId}",
-  operationId: "getRemoval",
-  summary: "Check whether the node with this ID was removed automatically",
-  // A removed host has no valid certificate. Node IDs are random, so a stranger learns nothing.
-  access: "anyone",
-  scope: "cluster",
-  status: 200,
-  problems: [],
-  body: nothing,
-  query: noQuery,
-  reply: removalReply,
-  handle: async ({ context, param: id }) => {
-    const { state } = await context.control.leader().read();
-    return {
-      body: { v: 1, isMember: state.nodes.has(id), isEvicted: state.wasEvicted(id) } as const,
-    };
-  },
-});
-
 const getHealth = clusterRoute({
   method: "GET",
   path: "/healthz",
@@ -195,7 +174,6 @@ export const clusterRoutes: readonly Route<ClusterContext>[] = [
   backup,
   getCa,
   join,
-  getRemoval,
   getHealth,
   getReadiness,
 ];

@@ -44,6 +44,7 @@ import {
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
 import { pageOf } from "../page.ts";
+import { exclusionOf } from "../removals/exclusion.ts";
 import { askedBy } from "../written_back.ts";
 import { autolockView } from "./autolock_routes.ts";
 import { placeChangeOf } from "./node_place.ts";
@@ -216,7 +217,8 @@ const removeNode = clusterRoute({
   method: "DELETE",
   path: "/v1/nodes/{node}",
   operationId: "removeNode",
-  summary: "Remove a node and its endpoints; workers can remove only themselves",
+  summary: "Remove a node and its endpoints, or keep an evicted or unlisted host out; " +
+    "workers can remove only themselves",
   access: "operatorOrOwn",
   scope: "cluster",
   status: 204,
@@ -227,6 +229,12 @@ const removeNode = clusterRoute({
   reply: nothing,
   handle: async (call) => {
     const found = new Found(await call.context.control.leader().read(), call);
+    const exclusion = exclusionOf(found.view, call.context.principal, call.param);
+    // A host that is not a member has no revision that could match.
+    if (exclusion !== null && call.ifRevision === null) {
+      await submit(call, exclusion);
+      return { body: undefined };
+    }
     const { id, object } = found.node(call.param, IN_PATH);
     if (object !== undefined) assertOwn(call.context.principal, id, "remove the membership");
     if (object?.role === "manager") assertNoOperator(call.context.principal, "remove a manager");

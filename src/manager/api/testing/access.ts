@@ -20,6 +20,8 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "POST /v1/reclaim": "anonymous worker manager operator viewer",
   "POST /v1/join": "anonymous worker manager operator viewer",
   "GET /v1/removals/{nodeId}": "anonymous worker manager operator viewer",
+  "POST /v1/removals/{nodeId}/check-rejoin": "anonymous worker manager operator viewer",
+  "GET /v1/unlisted-hosts": READ,
   "GET /healthz": "anonymous worker manager operator viewer",
   "GET /readyz": "anonymous worker manager operator viewer recovering",
   "POST /v1/networks": WRITE,
@@ -197,6 +199,12 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     "POST /v1/ca/rotate": {},
     "POST /v1/ca/renew": { node },
     "POST /v1/ca/give-up": { node },
+    "POST /v1/removals/{nodeId}/check-rejoin": {
+      v: 1,
+      secret: "aaaaaaaa",
+      facts: factsOf("host9"),
+      nowMs: 0,
+    },
     "POST /v1/join": {
       v: 1,
       secret: "unknown",

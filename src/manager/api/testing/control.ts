@@ -88,6 +88,7 @@ export class TestControl implements Control, LeaderControl {
   readonly checks = new Map<Id, NetworkCheck>();
   readonly faults: DirectionVerdict[] = [];
   readonly waiting: WaitingHost[] = [];
+  readonly unlisted = [];
   readonly approvals: Approval[] = [];
   readonly checkReports: (readonly [Id, ReportOf<QuestionKind>])[] = [];
   counts: NetworkCounts = { allowed: {}, refused: [], refusedCount: 0, uncounted: [] };
@@ -234,6 +235,7 @@ export class TestControl implements Control, LeaderControl {
       traffic: () => ({ items: [], plainNetworks: [] }),
       unready: () => [],
       waiting: () => this.waiting,
+      unlisted: () => this.unlisted,
       rolloutHosts: () => [],
       waitsFor: () => [],
       mtuWaitsFor: () => [...this.state.nodes.keys()].filter((id) => !this.alive.get(id)?.alive),
@@ -306,6 +308,10 @@ export class TestControl implements Control, LeaderControl {
     },
     login: () => Promise.reject(refusal("token-unknown", "No such token")),
   };
+
+  checkRejoin() {
+    return Promise.resolve({ v: 1, needsApproval: false });
+  }
 
   reclaim(request: ReclaimRequest): Promise<CertifyReply> {
     return this.certify({ kind: "recovering", id: request.nodeId }, request);

@@ -7,7 +7,7 @@ export type JoinClaims = Pick<JoinRequest, "facts" | "publicAddresses">;
 
 /** The site that a host will probably get. One behind a NAT gets its own, where its private address conflicts with nothing. */
 export function expectedSite(
-  { site, newSite, facts }: JoinRequest,
+  { site, newSite, facts }: Pick<JoinRequest, "site" | "newSite" | "facts">,
   peerHost: string,
   leader: Node,
 ): string | undefined {

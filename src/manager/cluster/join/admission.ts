@@ -21,6 +21,8 @@ import type {
   JoinRequest,
   Node,
   Outcome,
+  RejoinCheck,
+  RejoinOutlook,
   RequestOrigin,
   Settings,
   Token,
@@ -28,7 +30,7 @@ import type {
 } from "../../../model/mod.ts";
 import { fingerprintOf, Level, siteOf } from "../../../protocol/mod.ts";
 import { type CommandValues, placeOf, refusalOfToken } from "../../state/mod.ts";
-import { expectedSite } from "../ephemeral/conflicts.ts";
+import { conflictingMembers, expectedSite } from "../ephemeral/conflicts.ts";
 import type { EphemeralNodes } from "../ephemeral/ephemeral_nodes.ts";
 import type { LeaderLog } from "../leader_log.ts";
 import type { DialTrials } from "../managers/dial_trials.ts";
@@ -167,6 +169,46 @@ export class MemberAdmission {
       role === "manager" ? tryFirst : admit,
       replaced ?? predecessor,
     );
+  }
+
+  /**
+   * Makes the checks of {@linkcode MemberAdmission.join} that need no probe. An unlisted host must take its networks down before
+   * it joins, so it has to learn of a refusal while they still work.
+   *
+   * @throws {RejectedError | UnavailableError} when the host would be refused, or would have to wait for a removal
+   */
+  checkRejoin(request: RejoinCheck, peerAddress: string, self: Node): RejoinOutlook {
+    const { state } = this.#log;
+    const token = this.#findToken(hashSecret(decodeSecret(request.secret)));
+    const { needsApproval = false, generation = 0, replacesNode } = token;
+    // A restore deletes all other tokens. This one is in images, so its use shows no operator's consent.
+    if (needsApproval && generation !== state.generation) {
+      throw new RejectedError({
+        code: "token-dead",
+        message: "The token was created before the restore. " +
+          "Create a new one with `agent token create` on a manager",
+      });
+    }
+    const refusal = refusalOfToken(token, this.#log.now(), state.rootHistory);
+    if (refusal !== null) throw new RejectedError(refusal);
+    labelsAtJoin(token, request);
+    this.#checkClock(request.nowMs);
+    const replaced = state.nodes.get(replacesNode ?? "");
+    if (replacesNode !== undefined) this.#requireDead(replaced);
+    const granted = replaced === undefined ? token.site : siteOf(replaced);
+    if (granted !== undefined && request.site !== undefined) {
+      requireTokenSite({ site: granted }, request);
+    }
+    // An enrolled host gets a spoke of its own, and a free name.
+    const isEnrolled = needsApproval || (token.isSpoke === true && granted === undefined);
+    if (!isEnrolled) {
+      const site = granted ?? expectedSite(request, hostOf(peerAddress), self);
+      const displaced = this.#ephemeral.displacedBy(token, request, site);
+      const holder = conflictingMembers(state, request, site)
+        .find((node) => node !== replaced && !displaced.includes(node));
+      if (holder !== undefined) throw conflictWith(holder);
+    }
+    return { v: 1, needsApproval };
   }
 
   /** The hosts that wait for an approval. */
@@ -370,6 +412,15 @@ export class MemberAdmission {
         "Correct whichever clock is wrong, then join again",
     });
   }
+}
+
+function conflictWith({ id, facts: { hostname } }: Node): RejectedError {
+  return new RejectedError({
+    code: "node-exists",
+    message: `The member ${hostname} (${id}) has this host's name or address. If that node is ` +
+      `gone, run \`agent node rm ${hostname}\` on a manager, and join again`,
+    details: { node: id },
+  });
 }
 
 function joinerOf({ probe, facts }: JoinRequest, peerAddress: string, settings: Settings): Joiner {

@@ -30,8 +30,8 @@ import type {
   NodeReport,
   Settings,
 } from "../../../model/mod.ts";
-import { type Applied, type CommandValues, valueOf } from "../../state/mod.ts";
-import { openSingleStore, type Store } from "../../store/mod.ts";
+import { type Applied, type CommandValues, encodeSnapshot, valueOf } from "../../state/mod.ts";
+import { createStore, openSingleStore, type Store } from "../../store/mod.ts";
 import { Issuer } from "../join/issuer.ts";
 import {
   ClusterMachine,
@@ -176,6 +176,22 @@ export class TestPlane implements AsyncDisposable {
     Deno.renameSync(to, from);
     this.machine = new ClusterMachine();
     [this.store, this.plane] = this.#open();
+  }
+
+  /** Notes the present state. The result returns the cluster to it as a new incarnation, with the same manager. */
+  checkpoint(): () => Promise<void> {
+    const [snapshot, { incarnation }] = [encodeSnapshot(this.plane.state), this.plane.state];
+    return async () => {
+      await this.plane.close();
+      await this.store.close();
+      const directory = `${this.directory}/store`;
+      Deno.removeSync(directory, { recursive: true });
+      const founder = this.founded.nodeId;
+      createStore({ directory, incarnation, random: testRandom, founder, snapshot });
+      this.machine = new ClusterMachine();
+      [this.store, this.plane] = this.#open();
+      await this.recover();
+    };
   }
 
   /** The secret of a new token. */

@@ -4,9 +4,9 @@
  */
 import type { Id } from "../../../base/mod.ts";
 import type { CommandBodies, Node, Token } from "../../../model/mod.ts";
-import { Level } from "../../../protocol/mod.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import { ipv4Number, type Tables } from "../tables.ts";
+import { noteEviction } from "./departed_nodes.ts";
 
 /** Maximum number of freed node indexes to remember after an eviction. Older ones are reused when their turn comes. */
 const REMEMBERED_INDEXES = 1024;
@@ -75,7 +75,7 @@ export function evict<Result>(tables: Tables, node: Node, drop: () => Result): R
       .map(({ networkId, ip }) => ({ networkId, ip: ipv4Number(ip) })),
   ];
   const result = drop();
-  if (tables.level >= Level.applications) tables.evicted.add(node.id);
+  noteEviction(tables, node);
   for (const { networkId, ip } of addresses) {
     if (tables.networkIndex(networkId).byIp.has(ip)) continue;
     // Otherwise the replacement's workload would get the address at once, by its name.

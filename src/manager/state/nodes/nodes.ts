@@ -26,6 +26,7 @@ import { planConversion } from "../spokes/conversion.ts";
 import { asJoined, requireFitForSpoke } from "../spokes/joining.ts";
 import type { Tables } from "../tables.ts";
 import { requireConditions } from "./conditions.ts";
+import { noteRemoval } from "./departed_nodes.ts";
 import { evict, findDisplaced, requireEvictable } from "./eviction.ts";
 import { addressesInSubnets } from "./host_routes.ts";
 import { claimHostname, requireFreeHostname } from "./hostnames.ts";
@@ -378,8 +379,18 @@ export const removeNode: Decide<"node.remove"> = (tables, body) => {
   };
 };
 
-/** Removes a member. Returns the nodes whose projection shows that, and the number of deleted endpoints. */
+/** Removes a member whose host must stay out. Returns what {@linkcode deleteMember} does. */
 export function dropMember(
+  tables: Tables,
+  node: Node,
+  revision: number,
+): ReturnType<typeof deleteMember> {
+  noteRemoval(tables, node.id);
+  return deleteMember(tables, node, revision);
+}
+
+/** Deletes a member. Returns the nodes whose projection shows that, and the number of deleted endpoints. */
+function deleteMember(
   tables: Tables,
   node: Node,
   revision: number,
@@ -414,7 +425,7 @@ export function dropMember(
 }
 
 function evictMember(tables: Tables, node: Node, revision: number): ReturnType<typeof dropMember> {
-  return evict(tables, node, () => dropMember(tables, node, revision));
+  return evict(tables, node, () => deleteMember(tables, node, revision));
 }
 
 /** The node of that id. */

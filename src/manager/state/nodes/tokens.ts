@@ -26,6 +26,7 @@ export const createToken: Decide<"token.create"> = (tables, body) => {
   if (removeAfterMs !== undefined) requireEphemeralTerms(body);
   if (replacesNode !== undefined) requireReplacement(tables, replacesNode, body);
   const isSpoke = isForSpoke(tables, body);
+  const { generation } = tables.requireCluster();
   const limitMs = operatorId === undefined
     ? Infinity
     : operatorRemainingMs(findOperator(tables, operatorId), tables.now);
@@ -45,6 +46,8 @@ export const createToken: Decide<"token.create"> = (tables, body) => {
         ...(body.site !== undefined && { site: body.site }),
         ...(isSpoke && { isSpoke }),
         ...(body.needsApproval === true && { needsApproval: true }),
+        ...(body.needsApproval === true && generation > 0 && tables.level >= Level.workloads &&
+          { generation }),
         ...(replacesNode !== undefined && { replacesNode }),
         ...(removeAfterMs !== undefined && { removeAfterMs }),
         usesLeft: body.uses,

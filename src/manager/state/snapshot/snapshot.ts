@@ -17,6 +17,7 @@ import { savedContainer } from "../listings/checks.ts";
 import { abandonedAddress } from "../nodes/abandoned_addresses.ts";
 import { revokedPlace } from "../networks/revoked_places.ts";
 import { lastContact } from "../nodes/contacts.ts";
+import { savedDeparture } from "../nodes/departed_nodes.ts";
 import { formerAddress } from "../nodes/former_addresses.ts";
 import { Rejected, UnknownField } from "../rejected.ts";
 import { AnsweredRequests } from "../requests.ts";
@@ -68,6 +69,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
   const revoked = tables.revoked.all();
   const abandoned = tables.abandoned.all();
   const evicted = tables.evicted.all();
+  const removed = tables.removed.all();
   const deletedNetworks = tables.deletedNetworks.all();
   const services = tables.services.all();
   const deviceGateways = [...tables.devices.values()].map(({ gateway }) => gateway);
@@ -104,6 +106,7 @@ export function captureSnapshot(state: ClusterState): Iterable<Bytes> {
     ...(revoked.length > 0 && { revoked }),
     ...(abandoned.length > 0 && { abandoned }),
     ...(evicted.length > 0 && { evicted }),
+    ...(removed.length > 0 && { removed }),
     ...(deletedNetworks.length > 0 && { deletedNetworks }),
     ...(sites.length > 0 && { sites }),
     ...(contacts.length > 0 && { contacts }),
@@ -221,6 +224,7 @@ const LATER_LISTS = [
   "revoked",
   "abandoned",
   "evicted",
+  "removed",
   "deletedNetworks",
   "sites",
   "contacts",
@@ -258,7 +262,8 @@ const LISTS = {
   ),
   revoked: list(revokedPlace, ({ tables }, one) => tables.revoked.add(one)),
   abandoned: list(abandonedAddress, ({ tables }, one) => tables.abandoned.add(one)),
-  evicted: list(id, ({ tables }, one) => tables.evicted.add(one)),
+  evicted: list(savedDeparture, ({ tables }, one) => tables.evicted.add(one)),
+  removed: list(savedDeparture, ({ tables }, one) => tables.removed.add(one)),
   deletedNetworks: list(id, ({ tables }, one) => tables.deletedNetworks.add(one)),
   sites: list(savedSite, ({ tables }, one) => tables.storedSites.set(one.name, one)),
   contacts: list(lastContact, ({ tables }, one) => tables.lastContacts.set(one.id, one)),

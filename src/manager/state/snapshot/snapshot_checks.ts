@@ -166,6 +166,7 @@ export const token: Check<Token> = object({
   needsApproval: flag,
   removeAfterMs: time,
   pinnedRoot: revision,
+  generation: revision,
   extended: moment,
   usesGranted: integer(1, 100_000),
   replacesNode: id,

@@ -117,6 +117,12 @@ export const GENERATORS = {
   }],
   "node.remove": ({ pick, host, fresh }) =>
     pick([`remove ${host}`], [...ephemeralHost(fresh), `evict ${fresh}`]),
+  "node.exclude": ({ pick, host, fresh }) =>
+    pick([{ ids: [idOf(host)], name: host }], [
+      ...ephemeralHost(fresh),
+      `evict ${fresh}`,
+      { ids: [idOf(fresh)], name: fresh },
+    ]),
   "contacts.set": ({ state, host }) => [
     { silent: [{ id: idOf(host), atMs: state.timeMs }], back: [idOf("host2")] },
   ],

@@ -38,9 +38,21 @@ import { logs } from "./node_logs.ts";
 const ls = command("ls", {
   brief: "List nodes with their status and problems.",
   examples: ["agent node ls", "agent node ls --json"],
-  parameters: client,
-  run: async (ports, { runDir, format }) => {
+  parameters: {
+    ...client,
+    unlisted: flag(
+      "--unlisted",
+      "List the running hosts that a restored cluster has no record of, instead of its nodes.",
+    ),
+  },
+  run: async (ports, { runDir, format, unlisted }) => {
     const agent = await clusterClient(ports, runDir);
+    if (unlisted) {
+      const items = await agent.unlistedHosts();
+      const rows = items.map(({ nodeId, hostname = "-", address }) => [nodeId, hostname, address]);
+      print(ports, format, { items }, () => formatTable(["ID", "HOSTNAME", "ADDRESS"], rows));
+      return EXIT_CODES.ok;
+    }
     const nodes = await agent.nodes();
     print(ports, format, { items: nodes, next: null }, (columns) => formatNodes(nodes, columns));
     return EXIT_CODES.ok;
@@ -63,7 +75,9 @@ const rm = command("rm", {
   brief: "Remove nodes and their endpoints from the cluster.",
   description:
     "The nodes are disconnected immediately. Removing a manager also rotates the root CA. " +
-    "To remove a node and clean it up as well, run `agent leave` on that node.",
+    "To remove a node and clean it up as well, run `agent leave` on that node.\n\n" +
+    "Also keeps a host from rejoining that was removed automatically, or that a restored " +
+    "cluster has no record of.",
   examples: ["agent node rm host2", "agent node rm box7 --revoke-tokens"],
   parameters: {
     ...client,
@@ -93,6 +107,13 @@ const rm = command("rm", {
       if (before?.role === "manager") await warnOfGroupTokens(ports, agent, { keepRoot });
       await repeatOnConflict(() => agent.removeNode(node, { keepRoot }));
       noteOpenTokens(ports, node, open);
+      if (before === null && revokeTokens) {
+        note(
+          ports,
+          `Warning: No token was revoked, because the token of ${node} is not known. ` +
+            "Find it with `agent token ls`, and run `agent token rm`.",
+        );
+      }
       if (before !== null) noteLostDeviceHost(ports, before);
       if (before?.role === "manager") noteDeparture(ports, node, { keepRoot });
       if (before?.ruleCount !== undefined) {

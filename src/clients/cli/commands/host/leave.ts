@@ -75,7 +75,7 @@ async function tellCluster(
 async function hasNoNode(stateDir: string): Promise<boolean> {
   const { removalIn } = await import("../../removal_note.ts");
   const cause = removalIn(stateDir)?.cause;
-  return cause === "automatic" || cause === "deliberate";
+  return cause === "automatic" || cause === "deliberate" || cause === "unlisted";
 }
 
 /** Adds to the error how `--force` helps. */

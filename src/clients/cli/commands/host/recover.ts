@@ -179,6 +179,11 @@ export async function restoreHere(
   );
   note(
     ports,
+    "Hosts that joined after the backup keep their networks, but lose contact with the " +
+      "members. `agent doctor` lists them. Run `agent join` with a new token on each.",
+  );
+  note(
+    ports,
     "The other hosts will try the manager addresses they already know. " +
       `If ${membership.controlAddress} is not one of them, run \`agent follow ` +
       `${membership.controlAddress}\` on each host. ` +
