@@ -112,3 +112,18 @@ Deno.test("scripts/bench --help lists every benchmark", () => {
     .flatMap((path) => /^tests\/bench\/(\w+)(?<!_test)\.ts$/.exec(path)?.[1] ?? []);
   assert.deepEqual(read("tests/bench/help.txt").match(/(?<=^ {2})\w+/gm), benchmarks.sort());
 });
+
+Deno.test("the providers' examples open all ports of a site without their public rules", () => {
+  const page = read("docs/start/cloud.md");
+  for (const provider of ["Google Cloud", "Hetzner Cloud", "DigitalOcean"]) {
+    const [, block] = new RegExp(`^\\*\\*${provider}[^]*?^\`\`\`\n([^]*?)^\`\`\``, "m").exec(page);
+    const rules = block.split("\n").filter((line) => /SERVERS|tag:agent|source-tags/.test(line));
+    const ranges = [...rules.join().matchAll(/(tcp|udp)(?::| --port |,ports:)(\d+)(?:-(\d+))?/g)];
+    for (const [protocol, port] of [["tcp", 7443], ["udp", 7443], ["udp", 19998], ["udp", 19999]]) {
+      const isOpen = ranges.some(([, one, first, last = first]) =>
+        one === protocol && first <= port && port <= last
+      );
+      assert(isOpen, `${provider} opens ${protocol} ${port}`);
+    }
+  }
+});

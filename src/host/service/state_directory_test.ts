@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { rmSync } from "node:fs";
+import { existsSync, readdirSync, rmSync } from "node:fs";
 import { unitText } from "./service_unit.ts";
-import { adoptStateDirectory, fileFaults } from "./state_directory.ts";
+import { adoptStateDirectory, fileFaults, removeOwnRuntime } from "./state_directory.ts";
 
 Deno.test("files that another user can replace are reported until that is corrected", () => {
   const root = Deno.realPathSync(Deno.makeTempDirSync());
@@ -28,4 +28,22 @@ Deno.test("files that another user can replace are reported until that is correc
   } finally {
     rmSync(root, { recursive: true });
   }
+});
+
+Deno.test("`agent uninstall` removes the unpacked program, unless a member or a join needs it", () => {
+  const leftWith = (...files) => {
+    const stateDir = Deno.makeTempDirSync();
+    const executable = `${stateDir}/runtime/${"ab".repeat(32)}/agent`;
+    Deno.mkdirSync(executable, { recursive: true });
+    for (const name of files) Deno.writeTextFileSync(`${stateDir}/${name}`, "");
+    removeOwnRuntime(executable);
+    const left = existsSync(stateDir) ? readdirSync(stateDir).sort() : null;
+    rmSync(stateDir, { recursive: true, force: true });
+    return left;
+  };
+  assert.equal(leftWith(), null);
+  assert.deepEqual(leftWith("notes"), ["notes"]);
+  assert.deepEqual(leftWith("node.json"), ["node.json", "runtime"]);
+  assert.deepEqual(leftWith("joining"), ["joining", "runtime"]);
+  assert.deepEqual(removeOwnRuntime("/usr/bin/deno"), []);
 });

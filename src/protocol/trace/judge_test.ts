@@ -184,3 +184,30 @@ Deno.test("on a congested path, a missing packet or report blames the line, and 
   const dropping = sightOf({ host: [seen("input", { ...WRAPPED, ...dropped() })] });
   assert.equal(judged(sent({}, { path }), dropping).cause, "host-firewall");
 });
+
+Deno.test("the command that opens VXLAN or ESP admits only the sending host", () => {
+  const commandFor = (program, packet, address, path = null) => {
+    const underlay = address && { interfaceName: "eth0", address, mac: null };
+    const detail = { lookup: null, connection: null, passed: [], queued: null, underlay };
+    const input = seen("input", { ...WRAPPED, ...packet, ...dropped({ program }) });
+    return judged(sent({}, { detail, path }), sightOf({ host: [input] })).remedy.command;
+  };
+  const esp = { packet: "sealed", protocol: 50 };
+  const rich = (rule) =>
+    `firewall-cmd --add-rich-rule='${rule}' && firewall-cmd --permanent --add-rich-rule='${rule}'`;
+  const cases = [
+    [["ufw", {}, "192.0.2.1"], "ufw allow from 192.0.2.1 to any port 19999 proto udp"],
+    [["ufw", esp, "2001:db8::1"], "ufw allow from 2001:db8::1 to any proto esp"],
+    [["ufw", {}, null], "ufw allow from SOURCE to any port 19999 proto udp"],
+    [["ufw", esp, "10.0.0.1", relayed], "ufw allow from SOURCE to any proto esp"],
+    [
+      ["firewalld", {}, "192.0.2.1"],
+      rich("rule family=ipv4 source address=192.0.2.1 port port=19999 protocol=udp accept"),
+    ],
+    [
+      ["firewalld", esp, "2001:db8::1"],
+      rich("rule family=ipv6 source address=2001:db8::1 protocol value=esp accept"),
+    ],
+  ];
+  for (const [input, command] of cases) assert.equal(commandFor(...input), command);
+});
