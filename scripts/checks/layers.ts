@@ -105,7 +105,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "host/names": "host:type host/files host/machine kernel protocol lib/netlink lib/sys",
   "host/readiness": "host:type host/files host/machine kernel protocol lib/sys",
   "host/docker": "host host/dataplane host/files host/names protocol lib/sys",
-  "host/discovery": "host/docker host/files protocol",
+  "host/discovery": "host:type host/docker host/files lib/layout protocol",
   "host/kubernetes": "host host/files kernel protocol lib/sys",
   "host/logs": "host/files host/service protocol lib/sys:type",
   "host/metrics": "health kernel:type protocol protocol/http:type",

@@ -17,8 +17,7 @@ const OF_ONE_HOST = "the endpoints of one host, or of one port";
 export const walkers: Readonly<Record<string, readonly [walks: number, why: string]>> = {
   "src/host/api/shown_projection.ts": [1, ON_REQUEST],
   "src/host/devices/device_requests.ts": [1, ON_REQUEST],
-  "src/host/discovery/docker_api.ts": [1, ON_REQUEST],
-  "src/host/discovery/docker_views.ts": [1, ON_REQUEST],
+  "src/host/discovery/mounts/omitted_containers.ts": [3, "a network that a proxy's socket lacks"],
   "src/host/liveness/network_echoes.ts": [2, "the groups of replicas, which it only copies"],
   "src/host/names/group_clashes.ts": [1, "the clashes alone"],
   "src/host/names/server/bypasses.ts": [1, "the clients that get round a service alone"],

@@ -7,6 +7,7 @@ import { hasFailoverGroups, listedGroupsOf } from "../protocol/mod.ts";
 import { DiscoveryScene, turn } from "./testing/discovery_scene.ts";
 
 const WEB = { "traefik.rule": "web" };
+const TRAEFIK = { "user-agent": "Traefik 3.7.1" };
 const compose = (project) => (
   { "com.docker.compose.project": project, "com.docker.compose.service": "web" }
 );
@@ -158,9 +159,9 @@ Deno.test("the services of different projects are no replicas, and only replicas
   assert.ok(hasFailoverGroups(scene.projection.networks[0]));
 });
 
-Deno.test("a client gets one event for each batch, among those that it has asked for", async () => {
+Deno.test("Traefik gets one event for each batch, and other clients get all that they ask for", async () => {
   await using scene = await DiscoveryScene.open();
-  const all = await scene.events();
+  const [traefik, all] = [await scene.events("", TRAEFIK), await scene.events()];
   const deaths = await scene.events(`?filters=${encodeURIComponent('{"event":["die"]}')}`);
   const ids = [];
   for (let count = 0; count < 30; count++) ids.push(await scene.runOn("host3", "many", WEB));
@@ -172,20 +173,26 @@ Deno.test("a client gets one event for each batch, among those that it has asked
   scene.clock.pass(1_000);
   await scene.settle();
   await scene.stop();
-  assert.deepEqual(await eventsOf(all), ["start many", "start last"]);
+  assert.deepEqual(await eventsOf(traefik), ["start many", "die many"]);
+  assert.deepEqual(await eventsOf(all), [
+    ...ids.flatMap(() => ["create many", "start many"]),
+    ...["die many", "destroy many", "create last", "start last"],
+  ]);
   assert.deepEqual(await eventsOf(deaths), ["die many"]);
 });
 
-Deno.test("a client hears of a change between its list and its subscription", async () => {
+Deno.test("Traefik hears of a change between its list and its subscription, and others only if they ask", async () => {
   await using scene = await DiscoveryScene.open();
   await scene.listed();
   await scene.runOn("host3", "web", WEB);
   await scene.settle();
-  const early = await scene.events();
+  const streams = [await scene.events("", TRAEFIK), await scene.events()];
   scene.clock.pass(60_000);
-  const late = await scene.events();
+  streams.push(await scene.events("", TRAEFIK), await scene.events("?since=0"));
+  streams.push(await scene.events(`?since=${Math.floor(scene.clock.nowMs() / 1000)}`));
   await scene.stop();
-  assert.deepEqual([await eventsOf(early), await eventsOf(late)], [["start web"], []]);
+  const expected = [["start web"], [], [], ["create web", "start web"], []];
+  assert.deepEqual(await Promise.all(streams.map(eventsOf)), expected);
 });
 
 Deno.test("a stopping agent refuses lists, and answers the inspections of the last one", async () => {
@@ -245,7 +252,6 @@ for (const when of ["by its projection", "after a restart", "before Docker mount
     if (when === "before Docker mounts it") {
       scene.discovery.noteNetworks([...scene.control.state.networks.values()]);
       await scene.settle();
-      Deno.mkdirSync(path);
     }
     using mounted = Deno.openSync(path);
     await scene.runOn("host2", "web", WEB);
@@ -264,11 +270,11 @@ Deno.test("a directory that only Docker has made does not pass to a later networ
   const announce = () => scene.discovery.noteNetworks([...scene.control.state.networks.values()]);
   await scene.must("network create proxy");
   announce();
-  Deno.mkdirSync(`${scene.directory}/proxy`);
+  Deno.mkdirSync(`${scene.directory}/proxy`, { recursive: true });
   announce();
   assert.ok(existsSync(`${scene.directory}/proxy`));
   await scene.must("network rm proxy");
-  await scene.must("network create proxy --share-labels traefik");
+  await scene.must("network create proxy");
   announce();
   assert.ok(!existsSync(`${scene.directory}/proxy`));
 });
@@ -357,9 +363,15 @@ Deno.test("a network that shares nothing costs no request, file or timer", async
   await scene.runLocal("web", WEB);
   await scene.settle();
   scene.discovery.noteNetworks([...scene.control.state.networks.values()]);
-  assert.deepEqual([scene.sent, [...Deno.readDirSync(scene.directory)], scene.clock.timers], [
+  assert.deepEqual([
+    scene.sent,
+    existsSync(scene.directory),
+    scene.stateFiles.size,
+    scene.clock.timers,
+  ], [
     [],
-    [],
+    false,
+    0,
     0,
   ]);
 });

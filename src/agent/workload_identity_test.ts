@@ -75,6 +75,30 @@ Deno.test("without a leader, labels follow their container and never lead to ano
   assert.equal(await scene.sitesAfter(starting, admin), "- admin -");
 });
 
+Deno.test("without a leader, a recreated container is listed only if it has its predecessor's labels", async () => {
+  await using scene = await withSites();
+  const successor = { workloadId: NEW, predecessorId: SHOP };
+  assert.equal(await scene.sitesAfter({ workloadId: ADMIN }, successor), "admin shop -");
+  assert.equal((await scene.docker(`/containers/${NEW}/json`)).status, 200);
+
+  const id = await scene.runLocal("web", { "traefik.site": "web" });
+  await scene.settle();
+  const old = scene.inspected.get(id);
+  const predecessorsWith = async (Labels) => {
+    scene.inspected.set(id, { ...old, Id: NEW, Config: { ...old.Config, Image: "web:2", Labels } });
+    await scene.settle();
+    return [...scene.predecessors.values()];
+  };
+  scene.connected = false;
+  assert.deepEqual(await predecessorsWith({ "traefik.site": "web", "traefik.auth": "x" }), []);
+  assert.deepEqual(await predecessorsWith(old.Config.Labels), [{
+    workloadId: NEW,
+    predecessorId: old.Id,
+  }]);
+  scene.connected = true;
+  assert.deepEqual(await predecessorsWith(old.Config.Labels), []);
+});
+
 Deno.test("the labels of an older host follow the short ID among its aliases", async () => {
   await using scene = await withSites();
   const [shop, admin] = [SHOP, ADMIN].map((id) => ({ aliases: [id.slice(0, 12)] }));

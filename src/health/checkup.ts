@@ -2,6 +2,7 @@ import { plainBytes, plainDuration } from "../base/mod.ts";
 import type { HostStatus } from "../model/mod.ts";
 import { siteOf } from "../protocol/mod.ts";
 import { deviceNotes, deviceSummary } from "./device_notices.ts";
+import { faultNotes } from "./fault_notices.ts";
 import type { CheckupNote, HealthSubject, Notice, Observation } from "./notice.ts";
 import { noticesOf } from "./notices.ts";
 import { oldHostNotes } from "./quantum_notes.ts";
@@ -83,7 +84,11 @@ const SUMMARIES: readonly [HealthSubject, (observation: Observation) => string |
 /** A line for each subject, always in the same order. Spokes and devices have one only where they exist, and access only with a notice. */
 export function checkupOf(observation: Observation): readonly CheckupLine[] {
   const all = noticesOf(observation);
-  const allNotes = [...oldHostNotes(observation), ...deviceNotes(observation)];
+  const allNotes = [
+    ...oldHostNotes(observation),
+    ...deviceNotes(observation),
+    ...faultNotes(observation),
+  ];
   // A wrong address hides the host's other notices, so their absence proves nothing.
   const seen = observation.host?.addressFault === undefined
     ? observation

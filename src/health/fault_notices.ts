@@ -1,7 +1,7 @@
 import type { Fault } from "../model/mod.ts";
 import { FAULT_TABLE } from "./fault_table.ts";
 import type { FaultRow } from "./faults/row.ts";
-import type { Notice } from "./notice.ts";
+import type { CheckupNote, Notice, Observation } from "./notice.ts";
 import * as say from "./wording.ts";
 
 /** Text that is one word for a shell, and no option. */
@@ -21,7 +21,20 @@ export interface FaultyHost {
 /** A notice for each fault of one host that no other one hides. */
 export function faultNotices(faults: readonly Fault[], host: FaultyHost): readonly Notice[] {
   const hidden = new Set<string>(faults.flatMap(({ code }) => ROWS.get(code)?.hides ?? []));
-  return faults.filter(({ code }) => !hidden.has(code)).map((fault) => noticeOf(fault, host));
+  return faults.filter(({ code }) => !hidden.has(code) && !ROWS.get(code)?.isNote)
+    .map((fault) => noticeOf(fault, host));
+}
+
+/** The faults of all hosts that are only notes. Several hosts may report the same one. */
+export function faultNotes({ host, nodes = [] }: Observation): readonly CheckupNote[] {
+  const notes = [...host ? [host] : [], ...nodes.filter(({ alive }) => alive)]
+    .flatMap(({ hostname, hostFaults = [] }) =>
+      hostFaults.filter(({ code }) => ROWS.get(code)?.isNote)
+        .map((fault) => noticeOf(fault, { hostname, isRemote: true }))
+    );
+  return [
+    ...new Map(notes.map(({ subject, title, text }) => [title, { subject, title, text }])).values(),
+  ];
 }
 
 function noticeOf(fault: Fault, { hostname: host, isRemote }: FaultyHost): Notice {

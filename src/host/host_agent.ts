@@ -67,6 +67,8 @@ export class HostAgent {
   readonly #contact: ManagerContact;
   readonly #requests: LeaderRequests;
   readonly #joinable: JoinableNetworks;
+  /** Ends the request of `#followJoinable` that is under way. */
+  #listingJoinable: AbortController | null = null;
   readonly #reporter: Reporter;
   readonly #checker: Checker;
   readonly #echoes: Echoes;
@@ -110,7 +112,10 @@ export class HostAgent {
       isChanged: () => this.#condition.isChanged(),
       peerCounts: options.peerCounts,
       plainRates: options.plainRates,
-      onTaken: (report, reply) => this.#condition.answered(report, reply),
+      onTaken: (report, reply) => {
+        this.#condition.answered(report, reply);
+        this.#followJoinable();
+      },
       onLevel: () => this.workloads.levelChanged(),
     });
     this.#echoes = new Echoes({ ...options, link: this.#contact.link });
@@ -303,6 +308,20 @@ export class HostAgent {
     return this.#requests.networkExistence(networkId, signal);
   }
 
+  /** Tells `onJoinable` of each change, also if no runtime asks. That costs a request only if the host has missed one. */
+  #followJoinable(): void {
+    const isWanted = this.#options.onJoinable !== undefined &&
+      this.#desired.merged?.node.isSpoke !== true;
+    if (
+      !isWanted || this.#listingJoinable !== null || !this.connected ||
+      this.#reporter.networksDigest === null
+    ) return;
+    this.#listingJoinable = new AbortController();
+    // The answer to the next report is the next try.
+    void this.joinableNetworks(this.#listingJoinable.signal).catch(() => {})
+      .finally(() => this.#listingJoinable = null);
+  }
+
   /** Calls `listener` when the leader announces a change of those networks. */
   watchJoinableNetworks(listener: () => void): Cancel {
     return this.#joinable.watch(listener);
@@ -379,6 +398,7 @@ export class HostAgent {
 
   /** Stops working; the kernel goes on forwarding. */
   close(): void {
+    this.#listingJoinable?.abort();
     this.#stream.close();
     this.#renewal.close();
     this.#reporter.close();
@@ -453,7 +473,10 @@ export class HostAgent {
         trace: (header) => void reportSight(header, ports),
       },
       onReportWanted: () => void this.#reporter.send(),
-      onNetworks: (header) => this.#joinable.take(header),
+      onNetworks: (header) => {
+        this.#joinable.take(header);
+        this.#followJoinable();
+      },
       onConnected: (link) => {
         this.#desired.connection.setStream(link);
         if (link !== "up") return;

@@ -15,6 +15,7 @@ import type {
   PeerPath,
   PortOrder,
   ProjectedDevice,
+  ProjectedEndpoint,
   Projection,
   PublishedPort,
   ReportReply,
@@ -36,8 +37,11 @@ export interface PlaceUse extends EndpointNames {
   readonly ports: readonly PublishedPort[];
 }
 
+/** Which workload runs on an endpoint. */
+export type PlaceOccupant = WorkloadIdentity & Pick<ProjectedEndpoint, "predecessorId">;
+
 /** What this host does with its endpoints. Null: its workload has stopped. One that is missing is as the leader says. */
-export type PlaceUses = ReadonlyMap<Id, (PlaceUse & WorkloadIdentity) | null>;
+export type PlaceUses = ReadonlyMap<Id, (PlaceUse & PlaceOccupant) | null>;
 
 /** Whether this host has a leader. */
 export interface ConnectionState {

@@ -531,7 +531,15 @@ export type RejectionCode =
 export interface JoinableNetwork extends
   Pick<
     Network,
-    "id" | "name" | "subnet" | "subnet6" | "addedSubnets" | "ipRange" | "compose" | "internal"
+    | "id"
+    | "name"
+    | "subnet"
+    | "subnet6"
+    | "addedSubnets"
+    | "ipRange"
+    | "compose"
+    | "internal"
+    | "shareLabels"
   > {
   /** Maximum MTU of its workloads. Absent: what the underlay carries. */
   readonly mtuBytes?: number;

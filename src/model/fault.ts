@@ -230,6 +230,16 @@ export interface FaultArguments {
   "listing-socket-mounted": "directory";
   /** The container that is the subject mounts the directory of a listing that its host does not get. */
   "listing-not-served": "network";
+  /** The sockets that the container which is the subject mounts omit these `containers` of a network that it has joined. */
+  "listing-incomplete": "network" | "containers" | "reason";
+  /** The container that is the subject mounts the `directory` of a merged socket, which lists the networks of its `owner`. */
+  "listing-directory-shared": "directory" | "owner";
+  /** The container that is the subject has labels with a `prefix` that proxies read, but none of them gets these. */
+  "labels-not-shared": "prefix" | "reason";
+  /** A proxy takes these `containers` for one application, but their labels disagree. That may be an update. */
+  "labels-differ": "containers";
+  /** The same, for longer than an update takes. */
+  "labels-conflict": "containers";
   /** The socket for the listing of the network that is the subject cannot be opened. */
   "listing-failed": "reason";
   /** The leader's thread has been nearly full for minutes. */

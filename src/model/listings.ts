@@ -15,6 +15,26 @@ export interface ContainerMetadata {
   readonly ports: readonly string[];
   /** The labels that the network shares. */
   readonly labels: Readonly<Record<string, string>>;
+  /** Absent: its host or the cluster is of release 0.9.0. */
+  readonly details?: ContainerDetails | undefined;
+  /** The containers that use its network namespace, and so its addresses. Ordered by ID. */
+  readonly sidecars?: readonly SidecarMetadata[] | undefined;
+}
+
+/** What only an inspection of a container shows. */
+export interface ContainerDetails {
+  /** The image's digest, such as `sha256:…`. Empty: unknown. */
+  readonly imageId: string;
+  /** When the container was last started, by its host's clock. */
+  readonly startedAtMs: number;
+  /** Whether the runtime checks its health. */
+  readonly hasHealthCheck: boolean;
+}
+
+/** A container without an endpoint of its own. Verdicts belong to endpoints, so its state travels here. */
+export interface SidecarMetadata extends Omit<ContainerMetadata, "sidecars"> {
+  /** Why it cannot serve. Absent: it can. */
+  readonly trouble?: "starting" | "unhealthy" | "paused" | "stopped" | undefined;
 }
 
 /** The container of an endpoint, as a reader gets it. A kept place still has its last container. */
@@ -43,6 +63,20 @@ export interface PublishedContainer {
   readonly id: Id;
   /** The `metadataDigest`. */
   readonly digest: string;
+  /** The endpoint's network. Absent, like the next two fields: the leader is of release 0.9.0. */
+  readonly networkId?: Id;
+  /** The container that the metadata describes. */
+  readonly containerId?: string;
+  /** The `routingDigest`, by which the host recognizes a replacement of that container. */
+  readonly routingDigest?: string;
+}
+
+/** Says that a container has the same shared labels as an earlier one of its host, whose metadata the cluster has. */
+export interface Succession {
+  /** The new container's ID. */
+  readonly workloadId: string;
+  /** The earlier container's ID. */
+  readonly predecessorId: string;
 }
 
 /** A change of an endpoint's metadata. */

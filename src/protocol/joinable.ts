@@ -14,6 +14,7 @@ export function joinableOf(
     compose,
     mtuBytes,
     internal,
+    shareLabels,
     keys,
     switchover,
   }:
@@ -31,6 +32,7 @@ export function joinableOf(
     ...(mtuBytes !== null && { mtuBytes }),
     internal,
     encrypted: isEncryptedNetwork({ keys, switchover }),
+    ...(shareLabels && { shareLabels }),
   };
 }
 

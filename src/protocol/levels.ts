@@ -167,6 +167,7 @@ export const Level = {
    * - A device remembers that it declines a pre-shared key.
    * - The state remembers operators' removals, the hostname of each evicted node, and the generation of a token with approval.
    * - An operator can remove an evicted or unlisted host.
+   * - The metadata of a container has details and sidecars, and stays when its endpoint is resumed. A joinable network names its label prefixes.
    */
   workloads: 16,
 } as const;

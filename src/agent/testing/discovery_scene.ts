@@ -1,19 +1,33 @@
 /** The real API, state and projections around one host's {@linkcode Discovery}. Only Docker and the stream are simulated. */
 import assert from "node:assert/strict";
 import { request } from "node:http";
+import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { encodeNews, PieceReader } from "../../base/mod.ts";
 import { HandClock } from "../../base/testing/clock.ts";
 import { keepingLogger } from "../../base/testing/logger.ts";
 import { Discovery, DockerMetadata } from "../../host/discovery/mod.ts";
 import { NOTHING_INSTALLED, project } from "../../manager/state/mod.ts";
-import { readProjection } from "../../protocol/mod.ts";
+import { OWN_LEVEL, readProjection } from "../../protocol/mod.ts";
 import { Scene } from "./cli_scene.ts";
 
 /** The host is the worker `host2`. */
 export class DiscoveryScene extends Scene {
   readonly clock = new HandClock();
-  readonly directory = Deno.makeTempDirSync();
+  readonly #temporary = Deno.makeTempDirSync();
+  readonly directory = `${this.#temporary}/discovery`;
+  readonly proxyDirectory = `${this.#temporary}/proxies`;
+  /** The files of the state directory. */
+  readonly stateFiles = new Map();
+  /** The attachments of other runtimes. */
+  readonly others = [];
+  /** The labels that Podman knows, by container ID. */
+  readonly podman = new Map();
+  /** What the host has last said of recreated containers. */
+  predecessors = new Map();
+  level = OWN_LEVEL;
+  /** The socket that requests go to. */
+  socket = `${this.directory}/proxy/docker.sock`;
   /** This host's containers as dockerd shows them, by endpoint. */
   readonly inspected = new Map();
   /** The list `absent` of the next projections. */
@@ -38,16 +52,20 @@ export class DiscoveryScene extends Scene {
     return scene;
   }
 
-  get socket(): string {
-    return `${this.directory}/proxy/docker.sock`;
-  }
-
   /** The part of a new agent. */
   start(): Discovery {
-    const attachments = () =>
-      [...this.inspected.keys()].map((endpointId) => (
-        { container: `docker/${endpointId}`, interfaces: [{ endpointId }] }
-      ));
+    const attachments = () => [
+      ...[...this.inspected.values()].flatMap((one) => Object.values(one.NetworkSettings.Networks))
+        .map(({ EndpointID: endpointId, networkId }) => (
+          { container: `docker/${endpointId}`, interfaces: [{ endpointId, networkId }] }
+        )),
+      ...this.others,
+    ];
+    const files = {
+      read: (name) => this.stateFiles.get(name) ?? null,
+      write: (name, bytes) => this.stateFiles.set(name, bytes),
+    };
+    const workloads = { setPredecessors: (all) => this.predecessors = all };
     const forward = (sent) =>
       this.#busy = sent.clone().text().then((body) => {
         this.sent.push(body);
@@ -57,9 +75,19 @@ export class DiscoveryScene extends Scene {
       clock: this.clock,
       logger: keepingLogger(this.lines),
       directory: this.directory,
+      proxyDirectory: this.proxyDirectory,
+      files,
+      attachments,
+      inspectPodman: (id) => Promise.resolve(this.podman.get(id) ?? {}),
       runtime: new DockerMetadata({ known: () => this.inspected.values() }, attachments),
       peers: { answers: (_, nodeId) => this.answering.has(nodeId) },
-      agent: () => ({ projection: () => this.projection, connected: this.connected, forward }),
+      agent: () => ({
+        projection: () => this.projection,
+        connected: this.connected,
+        level: this.level,
+        workloads,
+        forward,
+      }),
     });
   }
 
@@ -68,14 +96,39 @@ export class DiscoveryScene extends Scene {
     return (await this.ask("POST", path, { body: { node, workloadId } })).json.id;
   }
 
-  /** Starts a container on this host. @param more fields of its inspection */
-  async runLocal(name: string, Labels: object, more: object = {}): Promise<string> {
-    const Id = someId();
-    const id = await this.addEndpoint("host2", "proxy", Id);
-    const Config = { Image: "web:1", Env: ["KEY=secret-env"], ExposedPorts: { "80": {} }, Labels };
-    const NetworkSettings = { Networks: { proxy: { EndpointID: id } } };
-    this.inspected.set(id, { Id, Name: `/${name}`, Config, NetworkSettings, ...more });
-    return id;
+  /** Starts a container on this host, and returns its key in `inspected`: its first endpoint, if any. @param more fields of its inspection */
+  async runLocal(
+    name: string,
+    Labels: object,
+    { networks = ["proxy"], ...more } = {},
+  ): Promise<string> {
+    const container = {
+      Id: someId(),
+      Name: `/${name}`,
+      Created: new Date(this.inspected.size).toISOString(),
+      State: { Status: "running" },
+      Config: { Image: "web:1", Env: ["KEY=secret-env"], ExposedPorts: { "80": {} }, Labels },
+      HostConfig: {},
+      NetworkSettings: { Networks: {} },
+      ...more,
+    };
+    const ids = [];
+    for (const network of networks) ids.push(await this.connect(container, network));
+    this.inspected.set(ids[0] ?? name, container);
+    return ids[0] ?? name;
+  }
+
+  /** Connects a container of this host to a network. */
+  async connect(container, network: string): Promise<string> {
+    const EndpointID = await this.addEndpoint("host2", network, container.Id);
+    const { networkId } = this.control.state.endpoints.get(EndpointID);
+    container.NetworkSettings.Networks[network] = { EndpointID, networkId };
+    return EndpointID;
+  }
+
+  /** Gives the host the list of all networks. */
+  announceNetworks(): void {
+    this.discovery.noteNetworks([...this.control.state.networks.values()]);
   }
 
   /** Starts a container on another host. */
@@ -83,11 +136,19 @@ export class DiscoveryScene extends Scene {
     host: string,
     name: string,
     labels: object,
-    { network = "proxy", containerId = someId() } = {},
+    { network = "proxy", containerId = someId(), ...more } = {},
   ) {
     const id = await this.addEndpoint(host, network, containerId);
     const { id: nodeId, role } = this.control.state.nodeByName(host);
-    const metadata = { containerId, name, image: "web:1", createdAtMs: 0, ports: [], labels };
+    const metadata = {
+      containerId,
+      name,
+      image: "web:1",
+      createdAtMs: 0,
+      ports: [],
+      labels,
+      ...more,
+    };
     const { status } = await this.ask("POST", "/v1/self/containers", {
       body: { containers: [{ id, metadata }] },
       as: { kind: "node", id: nodeId, role },
@@ -112,9 +173,12 @@ export class DiscoveryScene extends Scene {
   }
 
   /** Resolves when the head of the socket's answer has arrived. */
-  open(path: string, method = "GET") {
+  open(path: string, method = "GET", headers = {}) {
     return new Promise((resolve, reject) =>
-      request({ socketPath: this.socket, agent: false, path, method }, resolve).on("error", reject)
+      request({ socketPath: this.socket, agent: false, path, method, headers }, resolve).on(
+        "error",
+        reject,
+      )
         .end()
     );
   }
@@ -126,16 +190,17 @@ export class DiscoveryScene extends Scene {
   }
 
   /** Subscribes to events. `lines` grows until `ended` resolves. */
-  async events(query = "") {
-    const [answer, lines] = [await this.open(`/events${query}`), []];
-    answer.on("error", () => {}).on("data", (data) => lines.push(...`${data}`.trim().split("\n")));
+  async events(query = "", headers = {}) {
+    const [answer, lines] = [await this.open(`/events${query}`, "GET", headers), []];
+    createInterface({ input: answer.on("error", () => {}) }).on("error", () => {})
+      .on("line", (line) => lines.push(line));
     return { lines, ended: new Promise((resolve) => answer.on("close", resolve)) };
   }
 
   /** The listed containers, as `NAME@HOST` and sorted. */
-  async listed(filters: object = {}): Promise<string[]> {
+  async listed(filters: object = {}, all = 0): Promise<string[]> {
     const query = encodeURIComponent(JSON.stringify(filters));
-    const { json } = await this.docker(`/v1.44/containers/json?all=1&filters=${query}`);
+    const { json } = await this.docker(`/v1.44/containers/json?all=${all}&filters=${query}`);
     return json.map(({ Names, Labels }) => `${Names[0].slice(1)}@${Labels["agent.node"]}`).sort();
   }
 
@@ -153,7 +218,7 @@ export class DiscoveryScene extends Scene {
 
   override async [Symbol.asyncDispose]() {
     await this.stop();
-    Deno.removeSync(this.directory, { recursive: true });
+    Deno.removeSync(this.#temporary, { recursive: true });
     await super[Symbol.asyncDispose]();
   }
 }

@@ -46,6 +46,8 @@ const service = z.looseObject({
   network_mode: z.string().nullish(),
   networks: z.union([z.array(word), z.record(z.string(), place.nullable())]).nullish(),
   mac_address: z.string().nullish(),
+  image: z.unknown().optional(),
+  volumes: z.unknown().optional(),
   ports: z.array(z.union([word, port])).nullish(),
   deploy: z.looseObject({
     mode: z.unknown().optional(),

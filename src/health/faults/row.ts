@@ -11,6 +11,8 @@ export type FaultContext = "host" | "subject" | "ssh";
 export interface FaultRow<Name extends string> {
   /** Kinds that follow from this one, so that their advice would mislead. They are hidden on the same host. */
   readonly hides?: readonly FaultCode[];
+  /** True if nothing is known to be wrong yet. Only `agent doctor` then shows it, as a note, and its tone has no effect. */
+  readonly isNote?: true;
   readonly notice: (values: Readonly<Record<Name | FaultContext, string>>) => Notice;
 }
 

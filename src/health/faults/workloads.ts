@@ -227,53 +227,6 @@ export const WORKLOAD_FAULTS = {
         "agent.dynamic-address=true.",
     }),
   },
-  "container-not-listed": {
-    notice: ({ host, subject, network, reason }) => ({
-      subject: "workloads",
-      tone: "bad",
-      title: `Proxies on ${network} do not see the container ${subject} on ${host}`,
-      text: `${sentence(reason)} Remove labels or exposed ports, or share fewer prefixes.`,
-      command: `agent network inspect ${network}`,
-    }),
-  },
-  "label-prefix-mistyped": {
-    notice: ({ host, subject, network, prefix }) => ({
-      subject: "workloads",
-      tone: "warn",
-      title: `The container ${subject} on ${host} shares no label with the prefix ${prefix}`,
-      text: "It has a label with a very similar prefix, which clients of the discovery socket do " +
-        `not see. Check the spelling of its labels, and of --share-labels on ${network}.`,
-      command: `agent network inspect ${network}`,
-    }),
-  },
-  "listing-socket-mounted": {
-    notice: ({ host, subject, directory }) => ({
-      subject: "workloads",
-      tone: "warn",
-      title: `The container ${subject} on ${host} mounts the discovery socket as a file`,
-      text: "Such a mount stops working when the agent restarts, and the container then misses " +
-        `all changes. Mount the directory ${directory} instead.`,
-    }),
-  },
-  "listing-not-served": {
-    notice: ({ host, subject, network }) => ({
-      subject: "workloads",
-      tone: "warn",
-      title: `The container ${subject} on ${host} cannot list the containers of ${network}`,
-      text: "It mounts that network's discovery directory, which has no socket. The network " +
-        `must exist and have --share-labels, and ${host} must be a hub host that has a workload on the network ` +
-        "and the node labels in --label-readers.",
-      command: `agent network inspect ${network}`,
-    }),
-  },
-  "listing-failed": {
-    notice: ({ host, subject, reason }) => ({
-      subject: "workloads",
-      tone: "bad",
-      title: `The discovery socket of ${subject} is not working on ${host}`,
-      text: `${sentence(reason)} The agent will retry.`,
-    }),
-  },
   "pods-broken": {
     notice: ({ host, reason }) => ({
       subject: "workloads",

@@ -3,15 +3,20 @@
  * `discovery.ts`.
  *
  * - `docker_metadata.ts` describes this host's containers;
- * - `publisher.ts` sends the metadata of this host's containers to the leader, until the projection confirms it;
- * - `listing.ts` selects the containers that can serve, from the projection that a reader gets;
- * - `docker_api.ts` has the routes, `docker_views.ts` their JSON, `filters.ts` their filters, and `events.ts` the event streams;
- * - `listing_server.ts` runs one socket, and `directories.ts` keeps the directories that containers mount.
+ * - `publisher.ts` sends that metadata to the leader, until the projection confirms it;
+ * - `listing.ts` has the containers of one network with their readiness, from the projection that a reader gets;
+ * - `containers/` joins the listings of one socket, chooses among replicas, and finds labels that disagree;
+ * - `socket/` is Docker's API: the routes, their JSON and filters, and the event streams;
+ * - `sockets.ts` opens one socket for each network, and a merged one for each proxy;
+ * - `mounts/` keeps their directories, and finds the workloads that mount them;
+ * - `unshared_labels.ts` and `podman_labels.ts` find labels that reach no proxy.
  *
  * Guarantees:
- * - A socket exists only while the host has the listing. A proxy keeps its routes while it cannot connect, but an empty list
- *   would remove them all.
- * - A directory stays for as long as its network exists, and never serves a later network of the same name.
+ * - A network's socket exists only while the host has the listing, and a merged one only while its proxy's networks are known.
+ *   A proxy keeps its routes while it cannot connect, but an empty list would remove them all.
+ * - Labels lead only to the container that has them.
+ * - A merged socket lists only networks that its proxy has joined, and that this host may read.
+ * - A network's directory stays for as long as the network exists or something mounts it. It never serves a later network of the same name.
  * - No label of a container is in a log line, a fault or an event.
  *
  * ```ts

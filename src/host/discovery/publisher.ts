@@ -1,20 +1,31 @@
 import * as z from "zod";
-import { type Clock, type Id, type Logger, messageOf, RepeatingTask } from "../../base/mod.ts";
+import {
+  type Clock,
+  type Id,
+  isSameJson,
+  type Logger,
+  messageOf,
+  RepeatingTask,
+} from "../../base/mod.ts";
 import type {
   ContainerMetadata,
   KnownFault,
   MetadataChange,
   ProjectedNetwork,
   Projection,
+  Succession,
 } from "../../model/mod.ts";
 import {
   BY_NODE,
   findMistypedPrefix,
+  Level,
   MAX_METADATA_BYTES,
   MAX_METADATA_CHANGES,
   MAX_SHARED_LABELS,
+  MAX_SIDECARS,
   metadataBytes,
   metadataDigest,
+  routingDigest,
   withSharedLabels,
 } from "../../protocol/mod.ts";
 import type { MetadataSource } from "./source.ts";
@@ -39,6 +50,12 @@ export interface PublisherOptions {
     projection(): Projection | null;
     /** Whether the stream from the leader is up. */
     readonly connected: boolean;
+    /** The cluster's format level, as far as this host knows. */
+    readonly level: number;
+    readonly workloads: {
+      /** For each endpoint whose container the leader has not heard of, an earlier container that had the same labels. */
+      setPredecessors(predecessors: ReadonlyMap<Id, Succession>): void;
+    };
     /** Sends a request to the leader, as this node. */
     forward(request: Request): Promise<Response>;
   };
@@ -50,6 +67,8 @@ interface Shared {
   readonly digest: string;
   /** The limit that it exceeds, as a sentence; null: none. */
   readonly excess: string | null;
+  /** The sidecars that it has to do without, and the limit that they exceed. */
+  readonly omitted?: { readonly names: readonly string[]; readonly excess: string };
   readonly mistypedPrefix: string | undefined;
 }
 
@@ -63,6 +82,7 @@ interface Attempt {
 /** An endpoint whose metadata differs from the cluster's. */
 interface Difference {
   readonly id: Id;
+  readonly networkId: Id;
   /** Undefined: it should have none. */
   readonly wanted: Shared | undefined;
 }
@@ -79,6 +99,7 @@ export class Publisher {
   #attempts = new Map<Id, Attempt>();
   #faults: readonly KnownFault[] = [];
   #lastFailure: string | null = null;
+  #predecessors: ReadonlyMap<Id, Succession> = new Map();
 
   constructor(options: PublisherOptions) {
     this.#options = options;
@@ -103,6 +124,7 @@ export class Publisher {
   #publish(): Promise<void> | void {
     const { clock, agent } = this.#options;
     const differences = this.#compare();
+    this.#notePredecessors(differences);
     const [before, nowMs] = [this.#attempts, clock.monotonicMs()];
     this.#attempts = new Map();
     const due = differences.filter(({ id, wanted }) => {
@@ -113,8 +135,36 @@ export class Publisher {
       return attempt.retryAtMs <= nowMs;
     });
     if (due.length === 0) return;
-    if (!agent().connected) return this.#task.later(RETRY_MS);
+    // A network that shares labels needs this level, so a lower one means that no leader has named it yet.
+    if (!agent().connected || agent().level < Level.applications) return this.#task.later(RETRY_MS);
     return this.#send(due.slice(0, MAX_METADATA_CHANGES));
+  }
+
+  /** Without a leader, a recreated container takes over the published labels of its predecessor if they equal its own. */
+  #notePredecessors(differences: readonly Difference[]): void {
+    const agent = this.#options.agent();
+    const projection = agent.projection();
+    // With a leader, those that are known stay until it has confirmed their own labels.
+    const waiting = differences.filter(({ id }) => !agent.connected || this.#predecessors.has(id));
+    const published = Map.groupBy(
+      waiting.length === 0 ? [] : projection?.publishedContainers ?? [],
+      (one) => `${one.networkId} ${one.routingDigest}`,
+    );
+    const predecessors = new Map(waiting.flatMap(({ id, networkId, wanted }) => {
+      if (wanted === undefined) return [];
+      const digest = routingDigest(wanted.metadata);
+      const found = published.get(`${networkId} ${digest}`) ?? [];
+      const own = wanted.metadata.containerId;
+      const predecessor = found.some(({ containerId }) => containerId === own)
+        ? undefined
+        : found[0]?.containerId;
+      return predecessor === undefined
+        ? []
+        : [[id, { workloadId: own, predecessorId: predecessor }] as const];
+    }));
+    if (isSameJson([...predecessors], [...this.#predecessors])) return;
+    this.#predecessors = predecessors;
+    agent.workloads.setPredecessors(predecessors);
   }
 
   #compare(): readonly Difference[] {
@@ -133,10 +183,13 @@ export class Publisher {
         // Truncated labels could lack a route's authentication.
         const wanted = shared?.excess === null ? shared : undefined;
         const isSame = wanted?.digest === published.get(id);
+        for (const name of wanted?.omitted?.names ?? []) {
+          faults.push(notListed(name, network, wanted?.omitted?.excess ?? ""));
+        }
         if (shared !== undefined && shared.excess !== null) {
-          faults.push(notListed(shared, network, shared.excess));
+          faults.push(notListed(shared.metadata.name, network, shared.excess));
         } else if (shared !== undefined && !isSame && this.#attempts.get(id)?.isOverQuota) {
-          faults.push(notListed(shared, network, OVER_QUOTA));
+          faults.push(notListed(shared.metadata.name, network, OVER_QUOTA));
         } else if (shared?.mistypedPrefix !== undefined) {
           faults.push({
             code: "label-prefix-mistyped",
@@ -144,19 +197,19 @@ export class Publisher {
             arguments: { network: network.name, prefix: shared.mistypedPrefix },
           });
         }
-        return isSame ? [] : [{ id, wanted }];
+        return isSame ? [] : [{ id, networkId: network.id, wanted }];
       })
     );
   }
 
   #sharedOn({ shareLabels = [] }: ProjectedNetwork, container: ContainerMetadata): Shared {
     const byPrefixes = this.#shared.getOrInsertComputed(container, () => new Map());
-    return byPrefixes.getOrInsertComputed(shareLabels.join(), () => {
-      const metadata = withSharedLabels(container, shareLabels);
+    const hasDetails = this.#options.agent().level >= Level.workloads;
+    return byPrefixes.getOrInsertComputed(`${hasDetails} ${shareLabels}`, () => {
+      const fitting = fitMetadata(withSharedLabels(container, shareLabels), { hasDetails });
       return {
-        metadata,
-        digest: metadataDigest(metadata),
-        excess: excessOf(metadata),
+        ...fitting,
+        digest: metadataDigest(fitting.metadata),
         mistypedPrefix: findMistypedPrefix(container, shareLabels),
       };
     });
@@ -201,8 +254,33 @@ export class Publisher {
   }
 }
 
+/** A container that fits into the limits by itself is listed, if need be without its sidecars and its details. */
+function fitMetadata(
+  whole: ContainerMetadata,
+  { hasDetails }: { readonly hasDetails: boolean },
+): Pick<Shared, "metadata" | "excess" | "omitted"> {
+  const { sidecars = [], details, ...basic } = whole;
+  const excess = hasDetails ? excessOf(whole) : null;
+  if (hasDetails && excess === null) return { metadata: whole, excess };
+  const alone = { ...basic, details };
+  const metadata = hasDetails && excessOf(alone) === null ? alone : basic;
+  const names = sidecars.map(({ name }) => name);
+  const omitted = excess === null ? undefined : {
+    names,
+    excess: `Its metadata counts towards ${basic.name}, whose network it uses. ${excess}`,
+  };
+  return { metadata, excess: excessOf(metadata), ...(omitted && { omitted }) };
+}
+
 function excessOf(metadata: ContainerMetadata): string | null {
-  const [count, bytes] = [Object.keys(metadata.labels).length, metadataBytes(metadata)];
+  const { sidecars = [] } = metadata;
+  const count = Math.max(
+    ...[metadata, ...sidecars].map(({ labels }) => Object.keys(labels).length),
+  );
+  const bytes = metadataBytes(metadata);
+  if (sidecars.length > MAX_SIDECARS) {
+    return `It has ${sidecars.length} sidecars, and the limit is ${MAX_SIDECARS}`;
+  }
   if (count > MAX_SHARED_LABELS) {
     return `It has ${count} shared labels, and the limit is ${MAX_SHARED_LABELS}`;
   }
@@ -211,7 +289,6 @@ function excessOf(metadata: ContainerMetadata): string | null {
     kib(MAX_METADATA_BYTES.container);
 }
 
-function notListed({ metadata }: Shared, network: ProjectedNetwork, reason: string): KnownFault {
-  const subject = metadata.name;
+function notListed(subject: string, network: ProjectedNetwork, reason: string): KnownFault {
   return { code: "container-not-listed", subject, arguments: { network: network.name, reason } };
 }

@@ -17,6 +17,7 @@ export { forgetJoin, forgetMembership, forgetNode } from "./membership.ts";
 export {
   BORDER_FILE,
   DEVICES_FILE,
+  DISCOVERY_FILE,
   FAILURES_FILE,
   FALLBACK_DIRECTORY,
   FALLBACK_VETO_FILE,

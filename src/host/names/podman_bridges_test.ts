@@ -8,8 +8,13 @@ Deno.test("a file of aardvark-dns has the server of a bridge and its containers"
     server: "10.89.0.1",
     isInternal: true,
     containers: new Map([
-      ["a0c1", { network: "inner", ip: "10.89.0.2", names: ["db", "a0c1", "sql"] }],
-      ["b2d3", { network: "inner", ip: "", names: ["six"] }],
+      ["a0c1", {
+        workloadId: "a0c1",
+        network: "inner",
+        ip: "10.89.0.2",
+        names: ["db", "a0c1", "sql"],
+      }],
+      ["b2d3", { workloadId: "b2d3", network: "inner", ip: "", names: ["six"] }],
     ]),
   }]);
   assert.deepEqual(parseBridge("aardvark.pid", "1234"), []);

@@ -15,6 +15,7 @@ import { type AttachmentRecord, isOfHost } from "./attachment_store.ts";
 import type { AttachmentsOptions, AttachOrigin } from "./attachments_options.ts";
 import { after } from "./endpoint_life.ts";
 import { EndpointSource } from "./endpoint_source.ts";
+import { AddressHandover } from "./identity/address_handover.ts";
 import { newIdentity } from "./identity/new_identity.ts";
 import { identityOf, isHandedOver, lastUseOf, placesOf } from "./kept_places.ts";
 import { KeyWait } from "./key_wait.ts";
@@ -30,6 +31,7 @@ export class Attachments {
   readonly #source: EndpointSource;
   readonly #lives: AttachmentLives;
   readonly #keyWait: KeyWait;
+  readonly #handover: AddressHandover;
   readonly #once = new OnceByRequest<AttachmentRecord>();
   readonly #closing = new AbortController();
   /** Endpoints that the leader has deleted. While the projection still has one, it looks like a reserved one. */
@@ -42,6 +44,7 @@ export class Attachments {
     this.#lives = new AttachmentLives(options.workloads, (id) => this.#leave(id));
     this.#records = options.records;
     this.#keyWait = new KeyWait(options, this.#closing.signal);
+    this.#handover = new AddressHandover(options.clock);
     this.#source = new EndpointSource(options, {
       draft: (request, origin) => this.#newRecord(request, origin),
       fail: (record, event) => this.#fail(record, event),
@@ -250,7 +253,14 @@ export class Attachments {
       const networkIds = this.#networksToAwait(record);
       const keys = this.#keyWait.forNetworks(networkIds);
       await this.#awaitKernel(record, origin.signal);
-      await unlessAborted(Promise.all([keys, this.#awaitPaths(networkIds)]), origin.signal);
+      const handover = this.#handover.wait(
+        placesOf(record, this.#options.projection.value),
+        origin.signal,
+      );
+      await unlessAborted(
+        Promise.all([keys, handover, this.#awaitPaths(networkIds)]),
+        origin.signal,
+      );
       return record;
     } catch (error) {
       // A start that fails costs no place, and earns none.
@@ -388,6 +398,7 @@ export class Attachments {
   }
 
   #release(going: AttachmentRecord): void {
+    this.#handover.note(placesOf(going, this.#options.projection.value));
     this.#options.workloads.release(going.workload);
     this.#letGo(going);
     this.#options.refresh();

@@ -10,6 +10,7 @@ import type {
   LocalEndpoint,
   OfflineOutlook,
   SpareCount,
+  Succession,
   WorkloadIdentity,
   WorkloadTarget,
 } from "../../model/mod.ts";
@@ -17,7 +18,7 @@ import { joinableOf, joiningFaults, workloadIdentityOf } from "../../protocol/mo
 import type { HostAgentOptions } from "../host_agent_options.ts";
 import { HostError } from "../host_error.ts";
 import type { LeaderRequests } from "../leader/leader_requests.ts";
-import type { LevelSource, PlaceUses } from "../ports.ts";
+import type { LevelSource, PlaceOccupant, PlaceUses } from "../ports.ts";
 import { requireFreeNames } from "./spares/choose_spare.ts";
 import { HostSpares } from "./spares/host_spares.ts";
 import type { Spare } from "./spares/spare.ts";
@@ -64,6 +65,7 @@ export class HostWorkloads {
   readonly #keeper: PlaceKeeper;
   readonly #identities: Identities;
   #uses: PlaceUses = new Map();
+  #predecessors: ReadonlyMap<Id, Succession> = new Map();
 
   /** Takes over those of an earlier process. */
   constructor(options: HostAgentOptions, parts: HostWorkloadsParts) {
@@ -186,6 +188,12 @@ export class HostWorkloads {
     if (record?.phase !== "present" || record.owner === owner) return;
     this.#records.note({ ...record, owner });
     this.#keeper.changed();
+  }
+
+  /** Tells proxies which containers have the shared labels of earlier ones, by endpoint. It replaces the last such list. */
+  setPredecessors(predecessors: ReadonlyMap<Id, Succession>): void {
+    this.#predecessors = predecessors;
+    this.#refresh();
   }
 
   /** Opens a lease of an attachment. Closing it only triggers a check of the workload. */
@@ -371,13 +379,22 @@ export class HostWorkloads {
     const misidentified = this.#identities.unconfirmed().filter(({ attached, own }) =>
       own.workloadId !== undefined && (attached.reserved || !this.#desired.connection.isConnected)
     );
+    const successors = [...this.#predecessors.keys()].flatMap((id) =>
+      this.#identities.placeOf(id) ?? []
+    );
+    const occupant = (id: Id, record: AttachmentRecord | undefined): PlaceOccupant => {
+      const succession = this.#predecessors.get(id);
+      // A different container may have taken the endpoint since.
+      const holds = succession?.workloadId === record?.workloadId;
+      return { ...workloadIdentityOf(record ?? {}), ...(holds && succession) };
+    };
     const uses: PlaceUses = new Map([
       ...stopped.map(({ own }) => [own.id, null] as const),
-      ...[...misidentified, ...this.#keeper.unclaimed()].map((place) =>
-        [place.own.id, { ...lastUseOf(place), ...workloadIdentityOf(place.record) }] as const
+      ...[...misidentified, ...successors, ...this.#keeper.unclaimed()].map((place) =>
+        [place.own.id, { ...lastUseOf(place), ...occupant(place.own.id, place.record) }] as const
       ),
       ...this.#spares.uses.entries().map(([id, use]) =>
-        [id, use && { ...use, ...workloadIdentityOf(this.#identities.recordOf(id) ?? {}) }] as const
+        [id, use && { ...use, ...occupant(id, this.#identities.recordOf(id)) }] as const
       ),
     ]);
     if (!isSameJson([...uses], [...this.#uses])) this.#uses = uses;

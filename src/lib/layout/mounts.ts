@@ -69,6 +69,17 @@ export class Mounts {
     return this.#mountOf(path)?.device;
   }
 
+  /** Whether another table has a bind mount of this directory, or of something in it. */
+  isBoundIn(other: Mounts, directory: string): boolean {
+    const mount = this.#mountOf(directory);
+    if (mount === undefined) return false;
+    const below = this.#locate(directory).path.slice(mount.point.length);
+    const source = `${mount.root}/${below}/`.replaceAll(/\/+/g, "/");
+    return other.#entries.some(({ device, root }) =>
+      device === mount.device && `${root}/`.startsWith(source)
+    );
+  }
+
   /** How new mounts below the path propagate. */
   propagationOf(path: string): Propagation {
     return this.#mountOf(path)?.propagation ?? {};

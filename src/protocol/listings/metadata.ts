@@ -14,6 +14,12 @@ export const MAX_METADATA_BYTES = {
 /** Maximum number of shared labels of one container. */
 export const MAX_SHARED_LABELS = 512;
 
+/** Maximum number of the sidecars of one container. Their metadata counts towards that container's size. */
+export const MAX_SIDECARS = 64;
+
+/** The reasons why a sidecar cannot serve. */
+export const SIDECAR_TROUBLES = ["starting", "unhealthy", "paused", "stopped"] as const;
+
 /** Maximum number of containers in one command, which must fit into an entry of the log. */
 export const MAX_METADATA_CHANGES = 16;
 
@@ -52,12 +58,45 @@ export function withSharedLabels(
   metadata: ContainerMetadata,
   prefixes: readonly string[],
 ): ContainerMetadata {
-  const labels: ContainerLabels = Object.fromEntries(
-    Object.entries(metadata.labels).filter(([key]) =>
-      isComposeLabel(key) || prefixes.some((prefix) => hasPrefix(key, prefix))
-    ),
-  );
-  return { ...metadata, labels };
+  const shared = <One extends Pick<ContainerMetadata, "labels">>(one: One): One => {
+    const labels: ContainerLabels = Object.fromEntries(
+      Object.entries(one.labels).filter(([key]) =>
+        isComposeLabel(key) || prefixes.some((prefix) => hasPrefix(key, prefix))
+      ),
+    );
+    return { ...one, labels };
+  };
+  const { sidecars } = metadata;
+  return { ...shared(metadata), ...(sidecars && { sidecars: sidecars.map(shared) }) };
+}
+
+/** The first of these prefixes whose labels ask a client to use the container. `PREFIX.enable=false` asks for the opposite. */
+export function findUsedPrefix(
+  labels: ContainerLabels,
+  prefixes: readonly string[],
+): string | undefined {
+  return prefixes.find((prefix) => {
+    const own = Object.entries(labels).filter(([key]) =>
+      !isComposeLabel(key) && hasPrefix(key, prefix)
+    );
+    return own.length > 0 &&
+      !own.some(([key, value]) => `${key}=${value}`.toLowerCase() === `${prefix}.enable=false`);
+  });
+}
+
+/** The warning for an update that drops some of a network's prefixes and keeps sharing; undefined: it does not. */
+export function formatDroppedPrefixes(
+  before: readonly string[] = [],
+  after: readonly string[] = [],
+): string | undefined {
+  const kept = after.map((prefix) => prefix.toLowerCase());
+  const dropped = before.filter((prefix) => !kept.some((other) => hasPrefix(prefix, other)));
+  if (dropped.length === 0 || kept.length === 0) return undefined;
+  return `The network no longer shares the labels of ${
+    dropped.join(", ")
+  }, but proxies still see its containers. ` +
+    "Their routes are gone, and a Traefik with exposedByDefault now serves each container by its name, without its authentication or allow list. " +
+    `To undo that, use --share-labels ${[...dropped, ...kept].sort().join(",")}.`;
 }
 
 /** A shared prefix that none of a container's labels has, although one has nearly that prefix. Short prefixes resemble too many words. */
@@ -92,5 +131,12 @@ export function metadataBytes(metadata: ContainerMetadata): number {
 
 /** Equal metadata has equal digests. */
 export function metadataDigest(metadata: ContainerMetadata): string {
-  return jsonDigest({ ...metadata });
+  return jsonDigest(JSON.parse(JSON.stringify(metadata)));
+}
+
+/** Containers with equal digests get the same requests from a proxy, so one can stand in for the other. */
+export function routingDigest({ name, ports, labels }: ContainerMetadata): string {
+  const { [COMPOSE_LABELS.number]: _, ...rest } = labels;
+  // A proxy derives its default names from the Compose service, or else from the container's name.
+  return jsonDigest([COMPOSE_LABELS.service in labels ? "" : name, [...ports], rest]);
 }

@@ -7,6 +7,8 @@ import {
   MAX_METADATA_BYTES,
   MAX_METADATA_CHANGES,
   MAX_SHARED_LABELS,
+  MAX_SIDECARS,
+  SIDECAR_TROUBLES,
 } from "../mod.ts";
 import { id, lineOfText, listOf, recordOf, wholeNumber } from "./parts.ts";
 import { modelShape, named, shape } from "./shape.ts";
@@ -25,18 +27,36 @@ const MAX_LENGTH = MAX_METADATA_BYTES.container;
 /** A proxy needs each label exactly as it was written, and the agent never prints one. */
 const verbatim = z.string().max(MAX_LENGTH);
 
+const containerFields = {
+  containerId: z.string().regex(LISTING_SYNTAX.containerId),
+  name: lineOfText(1, MAX_LENGTH),
+  image: lineOfText(0, MAX_LENGTH),
+  createdAtMs: wholeNumber,
+  ports: listOf(z.string().regex(LISTING_SYNTAX.port), 0, MAX_LENGTH),
+  labels: recordOf(verbatim, verbatim, {
+    max: MAX_SHARED_LABELS,
+    error: `A container can share at most ${MAX_SHARED_LABELS} labels`,
+  }),
+  details: modelShape("ContainerDetails", {
+    imageId: lineOfText(0, 256),
+    startedAtMs: wholeNumber,
+    hasHealthCheck: z.boolean(),
+  }).optional(),
+};
+
+const sidecar = modelShape("ContainerMetadata", {
+  ...containerFields,
+  trouble: [
+    z.enum(SIDECAR_TROUBLES).optional(),
+    "Why the sidecar cannot serve. Omitted if it can.",
+  ],
+});
+
 const metadata = named(
   "ContainerMetadata",
   modelShape("ContainerMetadata", {
-    containerId: z.string().regex(LISTING_SYNTAX.containerId),
-    name: lineOfText(1, MAX_LENGTH),
-    image: lineOfText(0, MAX_LENGTH),
-    createdAtMs: wholeNumber,
-    ports: listOf(z.string().regex(LISTING_SYNTAX.port), 0, MAX_LENGTH),
-    labels: recordOf(verbatim, verbatim, {
-      max: MAX_SHARED_LABELS,
-      error: `A container can share at most ${MAX_SHARED_LABELS} labels`,
-    }),
+    ...containerFields,
+    sidecars: listOf(sidecar, 1, MAX_SIDECARS).optional(),
   }),
 );
 

@@ -551,6 +551,7 @@ export const joinableNetwork: z.ZodType<JoinableNetwork> = named(
     mtuBytes: wholeNumber.exactOptional(),
     internal: z.boolean(),
     encrypted: z.boolean(),
+    shareLabels: labelPrefixes.exactOptional(),
   }),
 );
 

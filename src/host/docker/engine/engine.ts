@@ -62,6 +62,7 @@ const container = z.object({
   Id: z.string(),
   Created: z.string().optional(),
   Name: z.string(),
+  Image: z.string().optional(),
   State: z.object({
     Error: z.string(),
     Status: z.string().optional(),

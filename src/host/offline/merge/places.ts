@@ -3,12 +3,7 @@
  * endpoints, it could give the same names through the leader, and the leader's rules for names hold. All pure.
  */
 import { type Id, itemOf, view } from "../../../base/mod.ts";
-import type {
-  ProjectedEndpoint,
-  ProjectedNetwork,
-  Projection,
-  WorkloadIdentity,
-} from "../../../model/mod.ts";
+import type { ProjectedEndpoint, ProjectedNetwork, Projection } from "../../../model/mod.ts";
 import {
   BY_NAME,
   byId,
@@ -20,13 +15,13 @@ import {
   takenNames,
   workloadIdentityOf,
 } from "../../../protocol/mod.ts";
-import type { PlaceUse, PlaceUses } from "../../ports.ts";
+import type { PlaceOccupant, PlaceUse, PlaceUses } from "../../ports.ts";
 import type { SpareNames } from "../../workloads/spares/spare.ts";
 import { signersOf } from "../statement/peers.ts";
 import { type HostStatements, statedUse } from "../statement/statement.ts";
 
 /** Null: the endpoint does not run. Undefined: it is as the leader says. */
-type UseOf = (endpoint: ProjectedEndpoint) => (PlaceUse & WorkloadIdentity) | null | undefined;
+type UseOf = (endpoint: ProjectedEndpoint) => (PlaceUse & PlaceOccupant) | null | undefined;
 
 const STOPPED = { name: null, aliases: [], ports: [], isKept: true } as const;
 
@@ -117,6 +112,7 @@ function nameNetwork(
     merged.set(granted.id, {
       ...running,
       ...workloadIdentityOf(use),
+      ...(use.predecessorId !== undefined && { predecessorId: use.predecessorId }),
       name: use.name !== null && taken.includes(use.name) ? null : use.name,
       aliases: use.aliases.filter((alias) => !taken.includes(alias)),
       ports: use.ports.filter((port) =>

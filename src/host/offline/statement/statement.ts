@@ -13,11 +13,10 @@ import type {
   AbsentEndpoint,
   EndpointNames,
   ProjectedEndpoint,
-  WorkloadIdentity,
   WorkloadVerdict,
 } from "../../../model/mod.ts";
 import { CHECK_STATES, MAX_CHECKS, unreadyOf, workloadIdentityOf } from "../../../protocol/mod.ts";
-import type { PlaceUses } from "../../ports.ts";
+import type { PlaceOccupant, PlaceUses } from "../../ports.ts";
 import { isSpareNames } from "../names/name_message.ts";
 import type { StatementPeer } from "./peers.ts";
 
@@ -25,7 +24,7 @@ import type { StatementPeer } from "./peers.ts";
 const MAX_PLACES_BYTES = 40 * 1024;
 
 /** The names and the identity of an endpoint that runs. */
-export interface RunningPlace extends EndpointNames, WorkloadIdentity {
+export interface RunningPlace extends EndpointNames, PlaceOccupant {
   /** Its address, for a receiver that knows only its predecessor. */
   readonly ip?: string;
   /** They replace the names that the leader has told the receiver. Absent: the host only repeats its own projection. */
@@ -67,7 +66,13 @@ export function statePlaces(
     const said = uses.get(granted.id);
     if (said === null || (said === undefined && isVacant(granted))) return [];
     const { name, aliases } = said ?? granted;
-    const place = { name, aliases, ...workloadIdentityOf(said ?? granted), ip: granted.ip };
+    const place = {
+      name,
+      aliases,
+      ...workloadIdentityOf(said ?? granted),
+      ip: granted.ip,
+      ...(said?.predecessorId && { predecessorId: said.predecessorId }),
+    };
     return [[granted.id, runsAs(granted, place) ? place : { ...place, isNewer: true }]];
   });
   const ids = new Set(entries.map(([id]) => id));
@@ -197,8 +202,10 @@ export function isHostStatement(value: unknown): value is HostStatement {
 }
 
 function isIdentity(value: object): boolean {
-  const { workloadId, hostname }: Readonly<Record<string, unknown>> = { ...value };
-  return (workloadId === undefined || typeof workloadId === "string" && isWorkloadId(workloadId)) &&
+  const { workloadId, predecessorId, hostname }: Readonly<Record<string, unknown>> = { ...value };
+  return [workloadId, predecessorId].every((id) =>
+    id === undefined || typeof id === "string" && isWorkloadId(id)
+  ) &&
     (hostname === undefined || typeof hostname === "string" && isAlias(hostname));
 }
 
@@ -224,7 +231,11 @@ function isVacant({ isSpare, isKept }: ProjectedEndpoint): boolean {
 }
 
 /** An identity counts only if both sides have one: the leader or the host may be of an earlier release. */
-function runsAs(granted: ProjectedEndpoint, { name, aliases, workloadId }: RunningPlace): boolean {
+function runsAs(
+  granted: ProjectedEndpoint,
+  { name, aliases, workloadId, predecessorId }: RunningPlace,
+): boolean {
   return !isVacant(granted) && granted.name === name && granted.aliases.join() === aliases.join() &&
+    predecessorId === undefined &&
     (workloadId === undefined || workloadId === (granted.workloadId ?? workloadId));
 }

@@ -46,6 +46,13 @@ export class Identities {
     );
   }
 
+  /** That endpoint, as the leader has it. */
+  placeOf(endpointId: Id): HostPlace | undefined {
+    const record = this.recordOf(endpointId);
+    return record &&
+      placesOf(record, this.#options.desired.leader.value).find(({ own }) => own.id === endpointId);
+  }
+
   /** Adds the identities to a request for endpoints, if the cluster's format level allows that. */
   addTo(wanted: readonly WantedEndpoint[]): readonly WantedEndpoint[] {
     if (!this.#isAllowed) return wanted;
@@ -92,9 +99,7 @@ export class Identities {
     for (const id of this.#sent.keys()) if (!missing.has(id)) this.#sent.delete(id);
     for (const id of missing) {
       if (!desired.connection.isConnected || !this.#isAllowed || this.#task.isClosed) return;
-      const record = this.recordOf(id);
-      const place = record &&
-        placesOf(record, desired.leader.value).find(({ own }) => own.id === id);
+      const place = this.placeOf(id);
       // A spare or a kept place has to be claimed first.
       if (place === undefined || place.own.isSpare === true || isUnclaimed(place)) continue;
       this.#task.later(RETRY_MS);

@@ -9,6 +9,7 @@ import {
 } from "../../../protocol/http/mod.ts";
 import {
   connectionLimitsOf,
+  formatDroppedPrefixes,
   formatSkipWarning,
   hasLabel,
   isEncryptedNetwork,
@@ -301,6 +302,8 @@ const updateNetwork = clusterRoute({
       const warnings = [
         ...object && patch.encrypted ? switchoverWarnings(view, object) : [],
         ...(patch.giveUp ?? []).map(formatSkipWarning),
+        ...[formatDroppedPrefixes(object?.shareLabels, patch.shareLabels ?? undefined) ?? []]
+          .flat(),
       ];
       const update = {
         id,

@@ -7,9 +7,21 @@ import {
   MAX_LABEL_SELECTORS,
   MAX_METADATA_BYTES,
   MAX_METADATA_CHANGES,
+  MAX_SIDECARS,
   metadataBytes,
+  SIDECAR_TROUBLES,
 } from "../../../protocol/mod.ts";
-import { array, type Check, integer, nullable, object, pattern, text } from "../check.ts";
+import {
+  array,
+  type Check,
+  flag,
+  integer,
+  nullable,
+  object,
+  oneOf,
+  pattern,
+  text,
+} from "../check.ts";
 import { rejectValue } from "../rejected.ts";
 import { id } from "../validate.ts";
 
@@ -37,14 +49,29 @@ const containerLabels: Check<ContainerMetadata["labels"]> = (value, at) => {
   return Object.fromEntries(Object.keys(value).sort().map((key) => [key, label(value[key], at)]));
 };
 
-const anyMetadata: Check<ContainerMetadata> = object({
+const containerFields = {
   containerId: pattern(LISTING_SYNTAX.containerId, "64 hexadecimal digits"),
   name: text(1, MAX_BYTES),
   image: text(0, MAX_BYTES),
   createdAtMs: integer(0, Number.MAX_SAFE_INTEGER),
   ports: array(pattern(LISTING_SYNTAX.port, "a port such as 80/tcp"), 0, MAX_BYTES),
   labels: containerLabels,
+};
+
+const details = object({
+  imageId: text(0, 256),
+  startedAtMs: integer(0, Number.MAX_SAFE_INTEGER),
+  hasHealthCheck: flag,
 }, {});
+
+const anyMetadata: Check<ContainerMetadata> = object(containerFields, {
+  details,
+  sidecars: array(
+    object(containerFields, { details, trouble: oneOf(...SIDECAR_TROUBLES) }),
+    1,
+    MAX_SIDECARS,
+  ),
+});
 
 const metadata: Check<ContainerMetadata> = (value, at) => {
   const checked = anyMetadata(value, at);

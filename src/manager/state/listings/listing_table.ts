@@ -5,10 +5,12 @@ import type {
   ProjectedContainer,
   PublishedContainer,
 } from "../../../model/mod.ts";
-import { byId, metadataBytes, metadataDigest } from "../../../protocol/mod.ts";
+import { byId, metadataBytes, metadataDigest, routingDigest } from "../../../protocol/mod.ts";
 import { ListingPieces } from "./listing_pieces.ts";
 
 type Owner = Pick<Endpoint, "id" | "networkId" | "nodeId">;
+
+const routingDigests = new WeakMap<ContainerMetadata, string>();
 
 /** The metadata of one endpoint. */
 export interface StoredContainer extends Owner {
@@ -125,7 +127,15 @@ export class ListingTable {
     if (host === undefined) return undefined;
     return host.published ??= makePiece(
       [...host.containers.values()].sort(byId)
-        .map(({ id, digest }): PublishedContainer => ({ id, digest })),
+        .map(({ id, digest, metadata }): PublishedContainer => (
+          {
+            id,
+            digest,
+            networkId,
+            containerId: metadata.containerId,
+            routingDigest: routingDigests.getOrInsertComputed(metadata, routingDigest),
+          }
+        )),
     );
   }
 

@@ -8,7 +8,7 @@
  * | the removal or replacement of a node | ends with the node's endpoints |
  * | a conversion to a spoke | is deleted, and the spoke stops reading |
  * | the removal of its network | ends with the endpoints, and prevents nothing |
- * | a container's stop | stays with the kept place, so that an offline start is listed |
+ * | a container's stop | stays with the kept place, so that the container is listed as stopped, and after an offline start |
  * | an offline boot | comes from the reader's disk, which has each lost reader or prefix at once |
  * | a clock that jumps | is unaffected, because nothing expires |
  * | a fallback | stays until the container stops; the older host reads none, and `doctor` names it |
@@ -82,6 +82,13 @@ export function projectListings(
     },
     pieces: [...read, ...published],
   };
+}
+
+/** Whether all readers of a network ignore metadata that describes a different container than the one on its endpoint. */
+export function readersCheckIdentity(tables: Tables, networkId: Id): boolean {
+  return readersOf(tables, networkId).every((id) =>
+    (tables.nodes.get(id)?.facts.featureLevel ?? 0) >= Level.workloads
+  );
 }
 
 /** The hosts on a network that get its listing. */

@@ -5,6 +5,7 @@ import type { Decide } from "../decision.ts";
 import { isGatewayEndpoint, requireNoGateway, requireUnreserved } from "../devices/guards.ts";
 import { attach, holderOf, leave } from "../keys/holders.ts";
 import { withFirstStances } from "../keys/stances.ts";
+import { readersCheckIdentity } from "../listings/listings.ts";
 import { knowsSites, requireReachOn } from "../nodes/sites.ts";
 import { requireWithinQuota } from "../nodes/worker_quota.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
@@ -52,9 +53,14 @@ export const decideEndpoints: Decide<"endpoints.create"> = (tables, body) => {
         draft.index.lowestFree = draft.lowestFree;
         draft.names.commit(revision);
       }
-      // Any other workload that resumes a place may be a new container, with different labels.
-      const listed = made.filter(({ asked }) => asked.keepsMetadata === true)
-        .flatMap(({ asked }) => tables.listings.get(asked.id) ?? []);
+      // A workload that resumes a place may be a new container, with different labels. Its ID shows that.
+      const listed = made.flatMap(({ asked }) => {
+        const container = tables.listings.get(asked.id);
+        if (container === undefined) return [];
+        const isChecked = asked.workloadId !== undefined &&
+          readersCheckIdentity(tables, asked.networkId);
+        return asked.keepsMetadata === true || isChecked ? [container] : [];
+      });
       for (const { id } of [...replaced, ...yielding]) {
         tables.deleteEndpoint(present(tables.endpoints.get(id), "The endpoint"));
       }

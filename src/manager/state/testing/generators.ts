@@ -371,7 +371,15 @@ export const GENERATORS = {
     `endpoint ${network}/${fresh}@${host}`,
     {
       nodeId: idOf(host),
-      containers: [{ id: idOf(fresh), metadata: metadataOf(pick("web", "db")) }],
+      containers: [{
+        id: idOf(fresh),
+        metadata: {
+          ...metadataOf(pick("web", "db")),
+          ...pick({}, {}, { details: DETAILS }, {
+            sidecars: [{ ...metadataOf("vpn"), details: DETAILS, trouble: "starting" }],
+          }),
+        },
+      }],
     },
     ["endpoints.create", {
       endpoints: [{
@@ -388,6 +396,8 @@ export const GENERATORS = {
     { nodeId: idOf(host), stopped: [idOf(endpoint)], released: [idOf("x1")] },
   ],
 };
+
+const DETAILS = { imageId: "sha256:0", startedAtMs: 1, hasHealthCheck: true };
 
 /** One run of a kind's generator. The numbers decide its choices. */
 export function stepOf(kind) {

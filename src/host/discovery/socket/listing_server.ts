@@ -1,7 +1,10 @@
-import { type Clock, keepServing, type LastingServer, pause } from "../../base/mod.ts";
+import { type Clock, keepServing, type LastingServer, pause } from "../../../base/mod.ts";
+import type { KnownFault } from "../../../model/mod.ts";
+import { ContainerIndex } from "../containers/container_index.ts";
+import { LabelConflicts } from "../containers/label_conflicts.ts";
 import { dockerApi } from "./docker_api.ts";
 import { ListingEvents } from "./events.ts";
-import type { Listing } from "./listing.ts";
+import type { Listing } from "../listing.ts";
 
 /** How long a client that has listed containers may take to ask for the next one. */
 const INSPECTION_GAP_MS = 1_000;
@@ -16,27 +19,30 @@ export type Listen = (
   signal: AbortSignal,
 ) => Deno.HttpServer;
 
-/** Serves one network's listing. */
+/** Serves the listings of one or more networks on one socket. */
 export class ListingServer {
   readonly #clock: Clock;
   readonly #events: ListingEvents;
   readonly #server: LastingServer;
   readonly #aborting = new AbortController();
-  #listing: Listing;
+  readonly #containers = new ContainerIndex();
+  readonly #conflicts: LabelConflicts;
   #isClosing = false;
   /** The number of containers that clients have listed, and may still inspect. */
   #uninspected = 0;
   #askedAtMs = -Infinity;
 
   /** @throws if the socket cannot be opened */
-  constructor(clock: Clock, listing: Listing, listen: Listen) {
+  constructor(clock: Clock, name: string, listings: readonly Listing[], listen: Listen) {
     this.#clock = clock;
-    this.#listing = listing;
-    this.#events = new ListingEvents(clock, listing);
+    this.#events = new ListingEvents(clock);
+    this.#conflicts = new LabelConflicts(clock);
+    this.#conflicts.take(this.#containers.update(listings));
     const handler = dockerApi({
       clock,
       events: this.#events,
-      listing: () => this.#listing,
+      name,
+      containers: this.#containers,
       isClosing: () => this.#isClosing,
       onList: (count) => {
         this.#events.noteList();
@@ -50,10 +56,19 @@ export class ListingServer {
     });
   }
 
-  /** Takes the next version of the listing. */
-  update(listing: Listing): void {
-    this.#listing = listing;
-    this.#events.update(listing);
+  /** Takes the next version of the listings. */
+  update(listings: readonly Listing[]): void {
+    const changes = this.#containers.update(listings);
+    this.#conflicts.take(changes);
+    this.#events.announce(
+      changes,
+      listings.reduce((sum, { published }) => sum + published.length, 0),
+    );
+  }
+
+  /** The containers whose labels disagree. */
+  faults(): readonly KnownFault[] {
+    return this.#conflicts.faults();
   }
 
   /**

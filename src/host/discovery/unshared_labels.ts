@@ -1,0 +1,80 @@
+/** Finds this host's containers whose labels are meant for a proxy, but reach none. */
+import type { Id } from "../../base/mod.ts";
+import type { KnownFault, Projection } from "../../model/mod.ts";
+import { findUsedPrefix } from "../../protocol/mod.ts";
+import type { LocalContainer, MetadataSource } from "./source.ts";
+
+type ContainerLabels = LocalContainer["labels"];
+
+/** Labels that tools add by themselves. A short prefix such as `com` matches them, but nobody meant them for a proxy. */
+const AUTOMATIC =
+  /^(com\.docker|io\.(podman|buildah|containers)|org\.(opencontainers|label-schema))\./;
+
+/** What {@linkcode unsharedLabelFaults} looks at. */
+export interface LabelSurroundings {
+  readonly projection: Projection;
+  /** The prefixes that any network of this host shares, including those that it has not joined. */
+  readonly prefixes: readonly string[];
+  readonly runtime: MetadataSource;
+  /** Whether a workload of this host reads a discovery socket. */
+  readonly hasClients: boolean;
+  /** The labels of Podman's containers, by their names. */
+  readonly podman: ReadonlyMap<string, ContainerLabels>;
+}
+
+/** One fault for each such container. */
+export function unsharedLabelFaults(
+  { projection, prefixes, runtime, hasClients, podman }: LabelSurroundings,
+): readonly KnownFault[] {
+  if (prefixes.length === 0) return [];
+  const fault = (subject: string, labels: ContainerLabels, reason: string): KnownFault[] => {
+    const prefix = prefixOf(labels, prefixes);
+    return prefix === undefined
+      ? []
+      : [{ code: "labels-not-shared", subject, arguments: { prefix, reason } }];
+  };
+  const isShared = (labels: ContainerLabels, networkId: Id): boolean =>
+    !projection.node.isSpoke &&
+    prefixOf(labels, projection.networks.find(({ id }) => id === networkId)?.shareLabels ?? []) !==
+      undefined;
+  const unshared = runtime.find(({ labels }) => prefixOf(labels, prefixes) !== undefined)
+    .filter(({ isRunning, labels, networkIds }) =>
+      isRunning && !networkIds.some((id) => isShared(labels, id))
+    );
+  // Such a host may have a proxy of its own, which reads all labels from Docker.
+  const readsDocker = unshared.length > 0 && !hasClients &&
+    runtime.find(({ mounts }) => mounts.includes("/run/docker.sock")).some(({ isRunning }) =>
+      isRunning
+    );
+  return [
+    ...readsDocker
+      ? []
+      : unshared.flatMap((one) => fault(one.name, one.labels, reasonFor(one, projection))),
+    ...[...podman].flatMap(([name, labels]) =>
+      fault(
+        name,
+        labels,
+        "Only Docker's containers can share labels. Put its route into the proxy's own configuration, with the container's DNS name",
+      )
+    ),
+  ];
+}
+
+function prefixOf(labels: ContainerLabels, prefixes: readonly string[]): string | undefined {
+  const chosen = Object.entries(labels).filter(([key]) => !AUTOMATIC.test(key));
+  return findUsedPrefix(Object.fromEntries(chosen), prefixes);
+}
+
+function reasonFor(
+  { usesHostNetwork, networkIds }: LocalContainer,
+  { node, networks }: Projection,
+): string {
+  if (node.isSpoke) return "Its host is a spoke, and spokes share no labels";
+  if (usesHostNetwork) {
+    return "It uses the host's network. Put its route into the proxy's own configuration, or move the labels to a container on the proxy's network";
+  }
+  const [first] = networks.filter(({ id }) => networkIds.includes(id));
+  return first === undefined
+    ? "It is on none of the cluster's networks. Connect it to the proxy's network"
+    : `None of its networks shares them. Connect it to the proxy's network, or add the prefix to --share-labels of ${first.name}`;
+}
