@@ -7,13 +7,10 @@ networks:
     records:
       # The customer's own containers reach its public names without leaving the network.
       - { name: "*.acme.example", to: [proxy] }
-    services:
-      # nginx resolves a name once. This address stays right while replicas come and go.
-      - { name: acme-web, ports: [{ port: 80 }], check: { port: 80, path: / } }
+    shareLabels: [traefik.enable, traefik.http.services.acme_web.loadbalancer.server.port]
   - name: zeta
     maxConnections: 1000
     maxConnectionRate: 200
     records:
       - { name: "*.zeta.example", to: [proxy] }
-    services:
-      - { name: zeta-web, ports: [{ port: 80 }], check: { port: 80, path: / } }
+    shareLabels: [traefik.enable, traefik.http.services.zeta_web.loadbalancer.server.port]

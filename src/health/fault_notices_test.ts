@@ -9,6 +9,9 @@ function ofOther(...hostFaults: readonly Fault[]): readonly Notice[] {
   return noticesOf({ ...WELL, nodes: [node(2, { hostFaults })] });
 }
 
+/** A note is no notice. */
+const NOTICE_CODES = Object.keys(FAULT_TABLE).filter((code) => !FAULT_TABLE[code].isNote);
+
 function ofOwn(...hostFaults: readonly Fault[]): readonly Notice[] {
   return noticesOf({ ...WELL, host: host({ hostFaults }) });
 }
@@ -18,7 +21,7 @@ function full(path: string, free = "2 MB"): Fault {
 }
 
 Deno.test("each kind of fault has a notice that names the host, even without its arguments", () => {
-  for (const code of Object.keys(FAULT_TABLE)) {
+  for (const code of NOTICE_CODES) {
     const [notice, ...more] = ofOther({ code, subject: null, arguments: {} });
     assert.deepEqual(more, [], code);
     assert.match(`${notice?.title} ${notice?.text}`, /host2/, code);
@@ -66,7 +69,7 @@ Deno.test("a cause hides what follows from it, but only on its own host", () => 
 });
 
 Deno.test("no two kinds hide each other", () => {
-  const all = Object.keys(FAULT_TABLE).map((code) => ({ code, subject: null, arguments: {} }));
+  const all = NOTICE_CODES.map((code) => ({ code, subject: null, arguments: {} }));
   for (const one of all) for (const other of all) assert.notDeepEqual(ofOther(one, other), []);
 });
 

@@ -101,7 +101,8 @@ async function setUp(count: number) {
   const directory = Deno.makeTempDirSync();
   const discovery = new Discovery({
     ...{ clock: realClock, logger: keepingLogger(), directory, peers: { answers: () => true } },
-    runtime: { containers: () => new Map(), mounts: () => [] },
+    runtime: { containers: () => new Map(), find: () => [] },
+    ...{ proxyDirectory: `${directory}/.proxies`, files: { write() {} }, attachments: () => [] },
     agent: () => ({ projection: () => projection, connected: true }),
   });
   const [[reader, ...others], pieces] = [hosts, new PieceReader()];

@@ -1,11 +1,10 @@
 // needs: root vxlan nft rules by-name
-// uses: nginx
 import assert from "node:assert/strict";
 import { Cluster } from "../lab/cluster/cluster.ts";
 import { blocksOf, copyExample, ROOT } from "../lab/cluster/examples.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
-import { COMPOSE, prints } from "./docker_scene.ts";
-import { importNginx } from "./nginx.ts";
+import { COMPOSE, prints, serve } from "./docker_scene.ts";
+import { importTraefik } from "./proxy_scene.ts";
 import { startDocker, withRuntimeHosts } from "./runtimes.ts";
 
 const LOAD = `python3 -S ${ROOT}tests/lab/traffic/connections.py`;
@@ -42,7 +41,7 @@ Deno.test("the example of hosting", (t) =>
     await Cluster.form(hosts);
     await second.sh(`ip address add ${FIXED}/32 dev eth0`);
     for (const host of hosts) await startDocker(host);
-    await importNginx(first);
+    await importTraefik(first);
     const begins = new Map();
     for (const host of hosts) begins.set(host, await copyExample(host, "hosting"));
     for (const [at, block] of blocksOf("examples/hosting/README.md").entries()) {
@@ -65,6 +64,29 @@ Deno.test("the example of hosting", (t) =>
         assert.deepEqual([...seen].map((one) => one.split(" ")[0]), [customer, customer]);
       }
       await assert.rejects(first.sh(get("acme", "shop.zeta.example")), /bad address/);
+    });
+
+    await t.step("a customer's labels and names reach nothing of the other's", async () => {
+      const labels = [
+        "traefik.enable=true",
+        "traefik.http.routers.mine.rule=Host(`shop.zeta.example`)",
+        "traefik.http.routers.mine.priority=9999",
+        "traefik.http.services.zeta_web.loadbalancer.server.port=80",
+      ].map((label) => `-l '${label}'`).join(" ");
+      await serve(second, "zeta_web", `--network acme --expose 80 ${labels}`);
+      // Traefik has read that container once it uses a later one.
+      await serve(
+        second,
+        "later",
+        "--network zeta -l traefik.enable=true -l traefik.http.services.zeta_web.loadbalancer.server.port=80",
+      );
+      await waitFor("the later container", async () => await visit("zeta") === "later\n");
+      for (let turn = 0; turn < 8; turn++) assert.match(await visit("zeta"), /^(zeta |later)/);
+      await second.sh("docker rm -f zeta_web later");
+      await waitFor("its end", async () => {
+        for (let turn = 0; turn < 4; turn++) assert.match(await visit("zeta"), /^zeta /);
+        return true;
+      });
     });
 
     await t.step("the partner sees the fixed address, but only from zeta", async () => {

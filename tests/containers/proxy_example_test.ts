@@ -5,21 +5,11 @@ import { blocksOf, copyExample } from "../lab/cluster/examples.ts";
 import { unpackedTree } from "../lab/cluster/programs.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 import { COMPOSE } from "./docker_scene.ts";
-import { IMAGE_ROOT, startDocker, withRuntimeCluster } from "./runtimes.ts";
+import { importImage, importTraefik } from "./proxy_scene.ts";
+import { startDocker, withRuntimeCluster } from "./runtimes.ts";
 
 const DOMAIN = "shop.test";
 const CLIENT = "192.0.2.9";
-
-/** Hosts reach no registry. The image starts its program as the official one does, and trusts `/run/roots.pem` if the host has that. */
-function importImage(host, image, program, ...command) {
-  const entrypoint = JSON.stringify(["/bin/program", ...command]);
-  return host.sh(`set -e; cp -a ${IMAGE_ROOT} /var/lib/image; cd /var/lib/image
-    cp ${program} bin/program
-    cp -L --parents /etc/passwd /etc/group $({ ldd ${program}; ldd /usr/bin/env; } | grep -o '/[^ ]*' | sort -u) .
-    [ ! -f /run/roots.pem ] || install -D /run/roots.pem etc/ssl/certs/ca-certificates.crt
-    tar -c . | docker import --change 'ENTRYPOINT ${entrypoint}' - ${image}
-    rm -r /var/lib/image`);
-}
 
 /** Starts an ACME server with its own name server, which resolves every name to `address`. Resolves with the certificate of its API. */
 async function startPebble(host, address) {
@@ -65,7 +55,7 @@ Deno.test("in the example, Traefik serves the replicas of two hosts by HTTPS, an
       await startPebble(client, first.address),
     );
     for (const host of hosts) await startDocker(host);
-    await importImage(first, "traefik", `${await unpackedTree("--traefik")}/traefik`);
+    await importTraefik(first);
     await importImage(
       first,
       "prom/prometheus",

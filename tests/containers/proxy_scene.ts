@@ -4,29 +4,59 @@ import type { ClusterHost } from "../lab/cluster/cluster.ts";
 import { unpackedTree } from "../lab/cluster/programs.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 import { COMPOSE } from "./docker_scene.ts";
+import { IMAGE_ROOT } from "./runtimes.ts";
 
 /** The directory of the network `proxy`. */
 export const DISCOVERY = "/run/agent/discovery/proxy";
 
-/** Starts Traefik on the network `proxy`, without root, at the host's port 8000. */
-export async function startTraefik(host: ClusterHost): Promise<void> {
+/** Hosts reach no registry. The image starts its program as the official one does, and trusts `/run/roots.pem` if the host has that. */
+export function importImage(host, image, program, ...command) {
+  const entrypoint = JSON.stringify(["/bin/program", ...command]);
+  return host.sh(`set -e; cp -a ${IMAGE_ROOT} /var/lib/image; cd /var/lib/image
+    cp ${program} bin/program
+    cp -L --parents /etc/passwd /etc/group $({ ldd ${program}; ldd /usr/bin/env; } | grep -o '/[^ ]*' | sort -u) .
+    [ ! -f /run/roots.pem ] || install -D /run/roots.pem etc/ssl/certs/ca-certificates.crt
+    tar -c . | docker import --change 'ENTRYPOINT ${entrypoint}' - ${image}
+    rm -r /var/lib/image`);
+}
+
+/** Gives a host the image `traefik`. */
+export async function importTraefik(host: ClusterHost): Promise<void> {
+  await importImage(host, "traefik", `${await unpackedTree("--traefik")}/traefik`);
+}
+
+/**
+ * Starts Traefik without root. Its API is at the port after `port`.
+ *
+ * @param options.docker options of `docker run`, which must mount `/discovery`
+ */
+export async function startTraefik(
+  host: ClusterHost,
+  {
+    name = "traefik",
+    port = 8000,
+    docker = `--network proxy -v ${DISCOVERY}:/discovery:ro`,
+    flags = "",
+  } = {},
+): Promise<void> {
   // The program has 266 MB, so a mount is much faster than an image.
-  const mounts = `-v ${await unpackedTree(
-    "--traefik",
-  )}/traefik:/traefik:ro -v /usr/lib:/lib:ro -v /usr/lib64:/lib64:ro`;
-  await host.sh(`docker run -d --name traefik --restart always --network proxy --user 65534 \
-    -p 127.0.0.1:8000:8000 -v ${DISCOVERY}:/discovery:ro --stop-signal KILL ${mounts} busybox /traefik \
-    --global.checknewversion=false --entrypoints.web.address=:8000 \
+  const program = `${await unpackedTree("--traefik")}/traefik`;
+  const mounts = `-v ${program}:/traefik:ro -v /usr/lib:/lib:ro -v /usr/lib64:/lib64:ro`;
+  await host.sh(`docker run -d --name ${name} --restart always --user 65534 ${docker} \
+    -p 127.0.0.1:${port}:8000 -p 127.0.0.1:${
+    port + 1
+  }:8080 --stop-signal KILL ${mounts} busybox /traefik \
+    --global.checknewversion=false --entrypoints.web.address=:8000 --api.insecure ${flags} \
     --providers.docker.exposedbydefault=false --providers.docker.endpoint=unix:///discovery/docker.sock`);
   await waitFor(
     "Traefik",
-    () => host.sh(`${request("none")} || { docker logs traefik >&2; false; }`),
+    () => host.sh(`${request("none", port)} || { docker logs ${name} >&2; false; }`),
   );
 }
 
 /** A command that asks Traefik for a site. */
-export function request(site: string): string {
-  return `curl -sS --noproxy '*' -m 10 -H 'Host: ${site}' http://127.0.0.1:8000/`;
+export function request(site: string, port: number = 8000): string {
+  return `curl -sS --noproxy '*' -m 10 -H 'Host: ${site}' http://127.0.0.1:${port}/`;
 }
 
 /** Waits until Traefik answers for a site with each of these lines, and with no other. */

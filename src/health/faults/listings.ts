@@ -92,12 +92,12 @@ export const LISTING_FAULTS = {
     }),
   },
   "labels-conflict": {
-    notice: ({ containers }) => ({
+    notice: ({ host, containers }) => ({
       subject: "workloads",
       tone: "warn",
       title: `The shared labels of ${containers} have differed for over ten minutes`,
       text:
-        "A proxy takes these containers for one application, so it may mix their requests or drop their router. " +
+        `A proxy on ${host} takes these containers for one application, so it may mix their requests or drop their router. ` +
         `Finish the update, or rename one application. ${SHARED_NAMES}`,
     }),
   },

@@ -12,11 +12,12 @@ const JUDGEMENTS = [
   [{ isSilent: true, verdict: "paused" }, "paused"],
   [{ echoes: "unheard", verdict: "unhealthy" }, "unhealthy"],
   [{ echoes: "unreachable", verdict: "paused", isSilent: true }, "unreachable"],
-  [{ echoes: "lost", verdict: "starting" }, "lost"],
+  [{ echoes: "lost", verdict: "unhealthy" }, "lost"],
+  [{ echoes: "lost", verdict: "starting" }, "starting"],
   [{ isDrained: true, echoes: "lost", verdict: "paused", isSilent: true }, "drained"],
 ];
 
-Deno.test("a drain wins over echoes, these over the host's verdict, and that over silence", () => {
+Deno.test("a drain wins over echoes, these over any verdict but a start, and that over silence", () => {
   for (const [record, reason] of JUDGEMENTS) {
     assert.equal(judgeReadiness(record), reason, JSON.stringify(record));
   }

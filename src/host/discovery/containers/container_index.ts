@@ -11,9 +11,9 @@ import type { ProjectedContainer, ProjectedNetwork } from "../../../model/mod.ts
 import { chooseBackends, replicaKeysOf } from "../../../protocol/mod.ts";
 import type { Listing } from "../listing.ts";
 import {
+  type ContainerPlacement,
   type JoinedContainer,
   joinPlacements,
-  type Placement,
   placementsOf,
 } from "./placements.ts";
 import { type ContainerChange, type ShownContainer, stateOf } from "./states.ts";
@@ -26,7 +26,7 @@ interface Entry {
   /** The ID that clients see. */
   readonly id: string;
   /** By the item of a listing that each comes from. */
-  readonly placements: Map<string, Placement>;
+  readonly placements: Map<string, ContainerPlacement>;
   joined: JoinedContainer | null;
   shown: ShownContainer | null;
 }
@@ -84,7 +84,7 @@ export class ContainerIndex {
         const { removed, added } = changesBetween<ProjectedContainer>(from ?? null, to);
         const change = (
           item: ProjectedContainer,
-          apply: (entry: Entry, source: string, placement: Placement) => void,
+          apply: (entry: Entry, source: string, placement: ContainerPlacement) => void,
         ): void => {
           for (const placement of placementsOf(id, item)) {
             const entry = this.#entryOf(placement);
@@ -109,7 +109,7 @@ export class ContainerIndex {
   }
 
   /** Hosts that were made from one disk image have containers with the same ID. All but the first of them get another. */
-  #entryOf({ host, metadata: { containerId } }: Placement): Entry {
+  #entryOf({ host, metadata: { containerId } }: ContainerPlacement): Entry {
     return this.#entries.getOrInsertComputed(`${host} ${containerId}`, (key) => {
       let id = containerId;
       while (this.#byId.has(id)) id = dockerIdFrom(`${key} ${id}`);

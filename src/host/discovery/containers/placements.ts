@@ -11,7 +11,7 @@ import { rankOf, worstOf } from "../../../protocol/mod.ts";
 import type { JudgedContainer } from "../listing.ts";
 
 /** What one item of a listing says of one container. */
-export interface Placement {
+export interface ContainerPlacement {
   readonly networkId: Id;
   /** The name of the container's node. */
   readonly host: string;
@@ -25,10 +25,10 @@ export interface Placement {
 }
 
 /** One of a container's addresses. */
-export type ContainerPlace = Required<Pick<Placement, "networkId" | "endpoint">>;
+export type ContainerPlace = Required<Pick<ContainerPlacement, "networkId" | "endpoint">>;
 
 /** A container on all networks of a socket. */
-export interface JoinedContainer extends Omit<Placement, "networkId" | "endpoint"> {
+export interface JoinedContainer extends Omit<ContainerPlacement, "networkId" | "endpoint"> {
   /** All of those that list it. */
   readonly networkIds: readonly Id[];
   /** Where a proxy reaches it best. Empty: it has stopped. */
@@ -48,11 +48,11 @@ const OWNERS_REASONS: readonly UnreadyReason[] = [
 export function placementsOf(
   networkId: Id,
   item: ProjectedContainer | JudgedContainer,
-): readonly Placement[] {
+): readonly ContainerPlacement[] {
   const { hostname: host, metadata } = item;
   const { endpoint, reason, isChecked = false }: Partial<JudgedContainer> = item;
   const inherited = OWNERS_REASONS.some((one) => one === reason) ? undefined : reason;
-  const ofSidecar = (sidecar: SidecarMetadata): Placement => {
+  const ofSidecar = (sidecar: SidecarMetadata): ContainerPlacement => {
     const { trouble } = sidecar;
     const placement = { networkId, host, metadata: sidecar, isChecked: true };
     if (endpoint === undefined || trouble === "stopped") return placement;
@@ -66,7 +66,7 @@ export function placementsOf(
 }
 
 /** Joins the placements of one container. Null: there are none. */
-export function joinPlacements(placements: readonly Placement[]): JoinedContainer | null {
+export function joinPlacements(placements: readonly ContainerPlacement[]): JoinedContainer | null {
   const ordered = placements.toSorted((one, other) =>
     troubleOf(one) - troubleOf(other) || one.networkId.localeCompare(other.networkId)
   );
@@ -93,6 +93,6 @@ export function joinPlacements(placements: readonly Placement[]): JoinedContaine
 }
 
 /** Lower is better. */
-function troubleOf({ endpoint, reason }: Placement): number {
+function troubleOf({ endpoint, reason }: ContainerPlacement): number {
   return endpoint === undefined ? Number.MAX_SAFE_INTEGER : rankOf(reason);
 }
