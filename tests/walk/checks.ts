@@ -127,11 +127,11 @@ async function wrongEndpoints({ managers, endpoints, tunnel }: Model): Promise<s
     .map((text) => `agent endpoint ls ${listed.has(text) ? "has" : "lacks"}: ${text}`);
 }
 
-/** Asserts that the agent has logged no error. */
-export function checkLog(host: ClusterHost): void {
+/** Asserts that the agent has logged no error, except those that are `expected`. */
+export function checkLog(host: ClusterHost, expected?: RegExp): void {
   const errors = host.log(Infinity).split("\n").filter((line) =>
     /"level":"error"|Uncaught|TypeError|RangeError|InvariantError|panic/.test(line) &&
-    !line.includes("was removed from the cluster")
+    !line.includes("was removed from the cluster") && !expected?.test(line)
   );
   assertNone(`The log of ${host.name} has errors`, errors);
 }

@@ -74,7 +74,7 @@ async function runWalk(options: WalkOptions, seed: number): Promise<void> {
       }
       if (hasDocker(walk)) await Promise.all(hosts.map((host) => setUpDocker(walk, host)));
       await (options.encrypts ? watchEncryption(walk, play) : play());
-      hosts.forEach(checkLog);
+      for (const host of hosts) checkLog(host);
     } catch (cause) {
       const again = `WALK_SEEDS=${seed} WALK_STEPS=${steps} ./scripts/test walk ${file}`;
       const lines = [...walk.journal, "", ...await diagnoses(walk), `To repeat it: ${again}`];

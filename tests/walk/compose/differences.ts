@@ -122,6 +122,7 @@ function* probesOf(walk: ComposeWalk, live: readonly Live[]) {
   const { model, host, outside } = walk;
   for (const one of live) {
     const { container } = one;
+    if (model.isFlushed && model.networksOf(container).has(LOCAL)) continue;
     const right = model.hasEgress(container) ? "outside" : SILENCE;
     yield { ...from(one), kind: "connect", to: OUTSIDE, right };
     if (container.port === undefined) continue;
@@ -189,7 +190,8 @@ function* remoteProbes(walk: ComposeWalk, network, members: readonly Live[]) {
     const probe = { ...client, port: portOf(container), right: container.name };
     const needs = needsOf(container);
     const address = addressOn(network, member);
-    if (address) yield { ...probe, kind: "connect", to: address, needs };
+    const isKnown = model.outage?.kind !== "stopped" || !container.isUnannounced;
+    if (address && isKnown) yield { ...probe, kind: "connect", to: address, needs };
     for (const to of model.hasLeader ? namesOn(walk, name, container) : []) {
       yield { ...probe, kind: "name", to, needs };
     }

@@ -5,9 +5,10 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import type { Notice } from "../../../src/health/mod.ts";
+import type { ClusterHost } from "../../lab/cluster/cluster.ts";
 import { pause } from "../../lab/cluster/wait.ts";
 import { noticesOn } from "../../lab/sites/doctor.ts";
-import { assertNone } from "../checks.ts";
+import { assertNone, checkLog as checkAgentLog } from "../checks.ts";
 import { type Difference, findDifferences } from "./differences.ts";
 import { observeDocker, recreateLine } from "./docker.ts";
 import { restartDocker } from "./machines.ts";
@@ -25,7 +26,13 @@ const DOCTOR_INTERVAL_MS = 5000;
 /** Maximum number of times that the user must ask the doctor after one step. A new container leaves its sidecar behind. */
 const MAX_CONSULTATIONS = 3;
 /** Warnings about what the user has asked for. */
-const HARMLESS = /bypass/;
+const HARMLESS = /has egress although \S+ denies it/;
+/** What the agent may log as an error: `nft flush ruleset` has removed a table that it was about to change. */
+const FLUSHED = /of table \w+ agent\w*: ENOENT/;
+
+export function checkLog(host: ClusterHost): void {
+  checkAgentLog(host, FLUSHED);
+}
 
 const wordsOf = ({ title, text, command }: Notice): string =>
   `${title}: ${text}${command ? ` \`${command}\`` : ""}`;

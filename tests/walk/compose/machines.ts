@@ -125,6 +125,7 @@ export async function restartDocker(walk: ComposeWalk): Promise<void> {
   walk.note(`${walk.host.name}# systemctl restart docker`);
   await stopDocker(walk.host, "TERM");
   await startDockerd(walk.host);
+  walk.model.isFlushed = false;
   if (!walk.variants.hasLiveRestore) walk.model.applyRestartPolicies();
 }
 

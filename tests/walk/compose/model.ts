@@ -38,6 +38,8 @@ export interface Container {
   state: "running" | "stopped" | "absent";
   /** Whether its host keeps an endpoint on each of its networks, so that it can start without a leader. */
   hasEndpoints?: boolean;
+  /** Whether it started without a leader. A peer whose agent is stopped then has no way to it. */
+  isUnannounced?: boolean;
   /** What must stay the same until the user restarts it: its process, and its address on each network. */
   seen?: { readonly pid: number; readonly addresses: Map<string, string> };
 }
@@ -77,6 +79,8 @@ export class Model {
   outage?: { readonly kind: Outage; readonly sinceStep: number };
   /** Whether the host lacks the node label that some networks need. */
   lacksLabel = false;
+  /** Whether Docker's own firewall rules are missing. What that does to its bridges is not the agent's to report. */
+  isFlushed = false;
 
   get hasLeader(): boolean {
     return this.outage === undefined;
@@ -130,6 +134,7 @@ export class Model {
   markStarted(containers: readonly Container[]): void {
     for (const container of containers) {
       Object.assign(container, { state: "running", hasEndpoints: true, seen: undefined });
+      container.isUnannounced = !this.hasLeader;
     }
   }
 

@@ -2,9 +2,8 @@
 import assert from "node:assert/strict";
 import { RELEASE, withRuntimeHosts } from "../../containers/runtimes.ts";
 import { noticesOn } from "../../lab/sites/doctor.ts";
-import { checkLog } from "../checks.ts";
 import { namesOf } from "./docker.ts";
-import { Judge } from "./judge.ts";
+import { checkLog, Judge } from "./judge.ts";
 import { setUp } from "./machines.ts";
 import { Prober } from "./prober.ts";
 import { containerSteps, start } from "./steps/containers.ts";
@@ -96,10 +95,10 @@ async function finish(walk: ComposeWalk): Promise<void> {
   await walk.judge.check();
   await walk.until("the doctor to report nothing of Docker", async () => {
     const notices = (await noticesOn(host)).map(({ title, text }) => `${title}: ${text}`);
-    assert.deepEqual(notices.filter((words) => /docker/i.test(words) && !/bypass/.test(words)), []);
+    assert.deepEqual(notices.filter((words) => /docker/i.test(words)), []);
     return true;
   });
-  [manager, host].forEach(checkLog);
+  for (const machine of [manager, host]) checkLog(machine);
 }
 
 async function diagnosis({ host }: ComposeWalk): Promise<string> {

@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import { STATE_DIR } from "../../../lab/cluster/cluster.ts";
 import { pause, waitFor } from "../../../lab/cluster/wait.ts";
-import { checkLog } from "../../checks.ts";
 import { namesOf, runLine } from "../docker.ts";
+import { checkLog } from "../judge.ts";
 import {
   cutPower,
   join,
@@ -110,8 +110,11 @@ export const hostSteps: Record<string, Step> = {
   "the firewall is flushed": {
     weight: 1,
     async run(walk) {
+      const { model, judge } = walk;
       await walk.sh("nft flush ruleset");
-      return walk.model.running.map(({ name }) => name);
+      model.isFlushed = true;
+      await judge.check(model.running.map(({ name }) => name));
+      if (model.isFlushed) await restartDocker(walk);
     },
   },
 
