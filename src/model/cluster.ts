@@ -1,5 +1,5 @@
 import type { Id, JsonObject, MacText } from "../base/mod.ts";
-import type { NetworkOptions } from "./network_options.ts";
+import type { NetworkOptions, OperatorConnectionLimits } from "./network_options.ts";
 import type { KubernetesRanges } from "./routes.ts";
 import type { MachineClaims, NodePlace } from "./sites.ts";
 
@@ -364,6 +364,8 @@ export interface Network extends NetworkOptions {
   readonly mtuReduction?: MtuReduction;
   /** The newest epoch of its last cancelled switchover. Hosts never install an epoch twice, so the next one starts above it. */
   readonly cancelledEpoch?: number;
+  /** Absent: no limited operator has set a connection limit. */
+  readonly operatorConnectionLimits?: OperatorConnectionLimits;
   /** Absent: it is no pod network. Chosen when it is made. */
   readonly kubernetes?: KubernetesRanges;
   /** The set of `agent apply` that has made it, and may prune it. Absent: none. */

@@ -14,8 +14,13 @@ import type {
 } from "./cluster.ts";
 import type { DeviceCommands } from "./devices/state.ts";
 import type { ListingCommands } from "./listings.ts";
-import type { NetworkOptionChanges, NetworkOptions, NetworkPut } from "./network_options.ts";
-import type { NewOperator } from "./operator.ts";
+import type {
+  NetworkOptionChanges,
+  NetworkOptions,
+  NetworkPut,
+  OnBehalfOfOperator,
+} from "./network_options.ts";
+import type { NewOperator, OperatorLimits } from "./operator.ts";
 import type { Avoidance } from "./prefix_uses.ts";
 import type { RecordCommands } from "./records/record.ts";
 import type { RolloutCommands } from "./releases/rollout.ts";
@@ -238,7 +243,7 @@ export interface CommandBodies
     readonly name: string;
   };
   /** Absent `subnet`: the next free one of the pool. Absent `mtuBytes`: what the underlay carries. */
-  readonly "network.create": NetworkOptions & Avoidance & {
+  readonly "network.create": NetworkOptions & Avoidance & OnBehalfOfOperator & {
     readonly id: Id;
     readonly name: string;
     readonly subnet?: string;
@@ -260,7 +265,7 @@ export interface CommandBodies
     };
   };
   /** Absent fields do not change. Attached nodes must stay allowed. */
-  readonly "network.update": NetworkOptionChanges & Avoidance & {
+  readonly "network.update": NetworkOptionChanges & Avoidance & OnBehalfOfOperator & {
     /** True: the cluster adds a subnet from its pool. */
     readonly grow?: boolean;
     /** Begins the switchover of a plain network: the secret of its first epoch. An encrypted network ignores it. */
@@ -345,6 +350,12 @@ export interface CommandBodies
   readonly "operator.login": { readonly id: Id; readonly spkiHash: string };
   /** Its rights last at least this long from now; absent: its last lifetime. Its tokens with approval that ended with them follow. */
   readonly "operator.extend": { readonly id: Id; readonly lifetimeMs?: number };
+  /** Replaces the given limits of an operator that has limits. */
+  readonly "operator.update": {
+    readonly id: Id;
+    readonly limits: Partial<OperatorLimits>;
+    readonly ifRevision?: number;
+  };
   /** The join tokens that it has made are deleted, too. */
   readonly "operator.delete": { readonly id: Id; readonly ifRevision?: number };
   /** Rejected while the network has other endpoints than spares, unless `force` deletes them. Its routes and rules are deleted, too. */

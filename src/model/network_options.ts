@@ -14,6 +14,18 @@ export interface ConnectionLimits {
   readonly maxConnectionRate?: number;
 }
 
+/** The connection limits that a limited operator has set on a network. It has at least one. */
+export interface OperatorConnectionLimits extends ConnectionLimits {
+  /** The operator's patterns. A workload that is also on any other network is exempt. */
+  readonly networks: readonly string[];
+}
+
+/** The part of a command that a limited operator's request gets. */
+export interface OnBehalfOfOperator {
+  /** The operator's patterns. The command's connection limits are then the operator's, and not the administrator's. */
+  readonly operatorNetworks?: readonly string[];
+}
+
 /** One of these limits. */
 export type ConnectionLimitName = keyof ConnectionLimits;
 
@@ -76,6 +88,7 @@ export type SettingName =
     | "switchover"
     | "mtuReduction"
     | "cancelledEpoch"
+    | "operatorConnectionLimits"
     | "keys"
     | "nextPodPrefix"
     | "set"
@@ -102,6 +115,7 @@ export interface SpecLists {
 export interface NetworkPut
   extends
     TagCondition,
+    OnBehalfOfOperator,
     Partial<SpecLists>,
     Partial<Pick<Network, "subnet" | "internal">>,
     Pick<

@@ -162,6 +162,7 @@ export const Level = {
    *
    * - The state remembers the IDs of deleted networks, and a host can ask about one.
    * - One command deletes a network together with its endpoints.
+   * - An operator's limits can change. A limited operator's connection limits are stored separately.
    * - An endpoint has a workload ID and a hostname. A listed container names its node.
    * - Each network has a chain of loan secrets, and the static loan secrets can be retired.
    * - A device remembers that it declines a pre-shared key.

@@ -31,6 +31,16 @@ export function isWithinLimits(
   ) ?? true;
 }
 
+/** The patterns for the names that match both lists. The result keeps the order of the first. */
+export function commonPatterns(first: readonly string[], second: readonly string[]): string[] {
+  const isCoveredBy = (patterns: readonly string[], pattern: string): boolean =>
+    isWithinLimits({ networks: patterns }, pattern);
+  const common = first.flatMap((one) =>
+    isCoveredBy(second, one) ? [one] : second.filter((other) => isCoveredBy([one], other))
+  );
+  return [...new Set(common)].slice(0, MAX_NETWORK_PATTERNS);
+}
+
 /** The message for something that a limited operator may not do. @param action such as `choose a subnet` */
 export function formatLimitRefusal({ networks }: OperatorLimits, action: string): string {
   return `An operator that is limited to ${networks.join(", ")} is not allowed to ${action}. ` +

@@ -82,6 +82,7 @@ const NETWORK = {
   banned: true,
   maxConnections: true,
   maxConnectionRate: true,
+  operatorConnectionLimits: true,
   switchover: true,
   addedSubnets: true,
   shareLabels: true,

@@ -136,6 +136,16 @@ Deno.test("a host without ESP moves only when an encrypted network is created", 
   assert.equal(cloud.sites, "first:default four:four three:three two:two");
 });
 
+Deno.test("a limited operator's network neither moves nor names a host outside its grant", async () => {
+  await using cloud = await Cloud.start();
+  await Promise.all([cloud.join("two"), cloud.join("three")]);
+  const { id } = await cloud.manager.cluster.encrypted("pr-1");
+  const grant = { ids: [cloud.state.nodeByName("two").id], labels: {} };
+  const notes = await cloud.manager.plane.leader().moveHostsWithoutEsp(id, grant);
+  assert.equal(cloud.sites, "first:default three:default! two:two");
+  assert.doesNotMatch(notes.join(), /three/);
+});
+
 Deno.test("a host stays, and is cleared, if ESP passes by the time it is needed", async () => {
   await using cloud = await Cloud.start();
   await cloud.join("two");

@@ -83,7 +83,7 @@ function buildNetwork(
 ): BuiltNetwork["desired"] {
   const { node, plainVxlanPort, copiesDscp } = surroundings;
   const { id, name, vni, port, unguardedNodes, subnet6, rules } = network;
-  const { subnet, endpoints } = network;
+  const { subnet, endpoints, operatorConnectionLimits } = network;
   const routed = routesOf(network);
   const realPrefixes = realPrefixesOf(surroundings, id);
   return {
@@ -96,6 +96,7 @@ function buildNetwork(
     vtepAddress: node.vtepAddress,
     nameServer: nameServerOf(network),
     ...projectedOptionsOf(network),
+    ...(operatorConnectionLimits && { operatorConnectionLimits }),
     ...(network.switchover && { switchover: { ...network.switchover, plainPort: plainVxlanPort } }),
     ...(routed.length > 0 && { routed }),
     ...(realPrefixes.length > 0 && { realPrefixes }),

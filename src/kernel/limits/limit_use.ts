@@ -1,7 +1,7 @@
 /** Explains what has used up a network's `maxConnections`. Pure. */
 import type { FlowPhase, FlowState } from "../../lib/netlink/mod.ts";
 import type { FaultCode, KnownFault } from "../../model/mod.ts";
-import type { EgressSource } from "./sources.ts";
+import { boundSources, type EgressSource } from "./sources.ts";
 import type { NetworkLimit } from "./table.ts";
 
 /** Minimum part of a limit that one kind of flow must have, to be named as the cause. Flows end between a refusal and the reading. */
@@ -16,12 +16,13 @@ const CODES = {
 
 /** Names the most common kind of flow, its largest user, and that user's main destination. Null: no kind explains the limit. */
 export function explainLimit(
-  { network, value }: NetworkLimit,
+  limit: NetworkLimit,
   sources: readonly EgressSource[],
   flows: readonly FlowState[],
 ): KnownFault | null {
+  const { network, value } = limit;
   const titles = new Map(
-    sources.filter(({ networkIds }) => networkIds.includes(network.id))
+    boundSources([limit], sources)
       .flatMap(({ title, addresses }) => addresses.map((address) => [`${address}`, title])),
   );
   const titleOf = ({ source }: FlowState): string | undefined => titles.get(`${source}`);

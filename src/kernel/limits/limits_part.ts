@@ -57,11 +57,15 @@ export class LimitsPart implements KernelPart {
       .map((place) => new LimitedPlace(place, { ...options, onNews }));
   }
 
-  /** As of the last reading. */
+  /** As of the last reading. An operator's limit and the administrator's count together. */
   get refused(): readonly LimitedConnections[] {
-    return [...this.#readings.values()].map(({ limit: { network, name }, attempts }) => (
-      { networkName: network.name, limit: name, attempts: Number(attempts) }
-    ));
+    const sums = new Map<string, LimitedConnections>();
+    for (const { limit: { network, name }, attempts } of this.#readings.values()) {
+      const key = `${network.id} ${name}`;
+      const sum = (sums.get(key)?.attempts ?? 0) + Number(attempts);
+      sums.set(key, { networkName: network.name, limit: name, attempts: sum });
+    }
+    return [...sums.values()];
   }
 
   readAgain(): void {

@@ -67,14 +67,29 @@ export function addressesInUse(
   return addresses && new Set(addresses.map(String));
 }
 
+/** The part of a limit that says which workloads it binds. */
+interface Binding {
+  readonly network: { readonly id: Id };
+  readonly within?: ReadonlySet<Id>;
+}
+
+/** The workloads that one of these limits binds. A limited operator's spares those that are also on somebody else's network. */
+export function boundSources(
+  limits: readonly Binding[],
+  sources: readonly EgressSource[],
+): readonly EgressSource[] {
+  const byNetwork = Map.groupBy(limits, ({ network }) => network.id);
+  return sources.filter(({ networkIds }) =>
+    networkIds.some((id) =>
+      byNetwork.get(id)?.some(({ within }) => !within || networkIds.every((one) => within.has(one)))
+    )
+  );
+}
+
 /** The addresses whose connections count against one of these limits. */
 export function countedAddresses(
-  limits: readonly { readonly network: { readonly id: Id } }[],
+  limits: readonly Binding[],
   sources: readonly EgressSource[],
 ): ReadonlySet<string> {
-  const ids = new Set(limits.map(({ network }) => network.id));
-  return new Set(
-    sources.filter(({ networkIds }) => networkIds.some((id) => ids.has(id)))
-      .flatMap(({ addresses }) => addresses.map(String)),
-  );
+  return new Set(boundSources(limits, sources).flatMap(({ addresses }) => addresses.map(String)));
 }

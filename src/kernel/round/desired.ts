@@ -2,6 +2,7 @@ import type { Id, MacText, Table } from "../../base/mod.ts";
 import type {
   Multicast,
   OpenPorts,
+  OperatorConnectionLimits,
   ProjectedEndpoint,
   ProjectedOptions,
   ProjectedRoute,
@@ -113,6 +114,8 @@ export interface DesiredSubnets {
 
 /** A network on which this host has an endpoint. */
 export interface DesiredNetwork extends IpsecNetwork, ProjectedOptions {
+  /** Absent: no limited operator has set a connection limit. */
+  readonly operatorConnectionLimits?: OperatorConnectionLimits;
   /** VXLAN network identifier. */
   readonly vni: number;
   /** Underlay address of this host. */

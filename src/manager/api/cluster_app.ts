@@ -112,7 +112,9 @@ export function createClusterApp(control: Control, options: AppOptions): Cluster
     routes: clusterAppRoutes(options.agentVersion, options.metrics),
     // A browser has no certificate of the cluster, and can do nothing without one.
     screen: () => null,
-    admit: async ({ access, method, scope }, { control, principal, headers, peerAddress }) => {
+    admit: async (route, { control, principal, headers, peerAddress }, request) => {
+      const { access, scope } = route;
+      const method = route.hasDryRun && isDryRun(request) ? "GET" : route.method;
       if (access === "local-root") return;
       if (principal.kind === "node" || principal.kind === "recovering") {
         control.heard(principal.id, headers, peerAddress);
@@ -141,6 +143,10 @@ export function createClusterApp(control: Control, options: AppOptions): Cluster
       return app.counters;
     },
   };
+}
+
+function isDryRun({ url }: Request): boolean {
+  return new URL(url).searchParams.getAll("dryRun").join() === "true";
 }
 
 /** Reads the headers that a node sends to its leader. */

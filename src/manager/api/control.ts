@@ -2,6 +2,7 @@ import type { Id } from "../../base/mod.ts";
 import type { ProgramStore } from "../../lib/releases/mod.ts";
 import type {
   AbsentEndpoint,
+  AllowedNodes,
   Approval,
   Backup,
   CertifyReply,
@@ -121,8 +122,9 @@ export interface LeaderControl {
    * Returns what it has done, and warnings about the others. It takes some seconds at most, and never rejects.
    *
    * @param networkId the encrypted network that was just created
+   * @param grant the hosts of a limited caller. No other host is tested, moved or named
    */
-  moveHostsWithoutEsp(networkId: Id): Promise<readonly string[]>;
+  moveHostsWithoutEsp(networkId: Id, grant?: AllowedNodes): Promise<readonly string[]>;
   /** Tests ESP between a node and the site into which it may move. Rejects if that site cannot reach the node at all. */
   testMove(node: Node, site: string): Promise<MoveTest>;
   /** Draws a secret, and writes `network.rotate`. It may take some seconds when keys change very often. */

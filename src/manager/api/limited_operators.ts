@@ -3,15 +3,21 @@
  * state decides what such an operator may write: see `state/operator_limits`.
  */
 import { formatPrincipal, type Id, type Principal } from "../../base/mod.ts";
-import type { AllowedNodes, Command, Network, OperatorLimits } from "../../model/mod.ts";
+import type {
+  AllowedNodes,
+  Command,
+  Network,
+  OnBehalfOfOperator,
+  OperatorLimits,
+} from "../../model/mod.ts";
 import {
   ApiProblem,
   type Call,
   problemOfRejection,
   type RouteScope,
 } from "../../protocol/http/mod.ts";
-import { formatLimitRefusal, isWithinLimits } from "../../protocol/mod.ts";
-import { grantedNodesOf } from "../state/mod.ts";
+import { formatLimitRefusal, isWithinLimits, Level } from "../../protocol/mod.ts";
+import { grantedNodesOf, withEffectiveLimits } from "../state/mod.ts";
 import type { Control } from "./control.ts";
 
 interface Caller {
@@ -54,10 +60,28 @@ export function visibleItems<Item>(
   return caller.control.state.networksWithin(limits).flatMap(({ id }) => itemsOf(id));
 }
 
+/** A network as the caller sees it. */
+export function networkSeenBy(caller: Caller, network: Network): Network {
+  return limitsOf(caller) === undefined ? network : withEffectiveLimits(network);
+}
+
+/** The fields that make the connection limits of a command the caller's own. */
+export function onBehalfOf(caller: Caller): OnBehalfOfOperator {
+  const limits = limitsOf(caller);
+  return limits && caller.control.state.level >= Level.workloads
+    ? { operatorNetworks: limits.networks }
+    : {};
+}
+
+/** The hosts that a limited caller may affect and hear of. Undefined: the caller has no limits. */
+export function grantOf(caller: Caller): AllowedNodes | undefined {
+  const limits = limitsOf(caller);
+  return limits && grantedNodesOf(limits);
+}
+
 /** The hosts that a new network allows if the caller chooses none. */
 export function defaultNodesOf(caller: Caller): AllowedNodes {
-  const limits = limitsOf(caller);
-  return limits === undefined ? "any" : grantedNodesOf(limits);
+  return grantOf(caller) ?? "any";
 }
 
 /** The refusal does not depend on whether a network has this name. @throws {ApiProblem} 403 */

@@ -1,4 +1,4 @@
-/** A limited operator calls every route, beside a stranger's network. */
+/** A limited operator calls every route, beside a stranger's network that its patterns have just lost. */
 import assert from "node:assert/strict";
 import { encodeSnapshot } from "../state/mod.ts";
 import { makeSubjects, requestFor } from "./testing/access.ts";
@@ -12,7 +12,7 @@ const SECRET = "zebra";
 
 /** The calls that a limited operator can make on its own networks. Written by hand, and not taken from the scopes. */
 const PERMITTED = `
-  GET /v1/ca, GET /healthz, GET /readyz, GET /openapi.json, POST /v1/login, GET /v1/events, GET /v1/node-names,
+  GET /v1/ca, GET /healthz, GET /readyz, GET /openapi.json, POST /v1/login, GET /v1/access, GET /v1/events, GET /v1/node-names,
   GET /v1/networks, POST /v1/networks, GET /v1/networks/{network}, PATCH /v1/networks/{network}, DELETE /v1/networks/{network},
   GET /v1/networks/{network}/spec, PUT /v1/networks/{network}/spec, GET /v1/networks/{network}/switchover,
   POST /v1/networks/{network}/rotate, POST /v1/networks/{network}/check, GET /v1/networks/{network}/check, GET /v1/checks,
@@ -53,9 +53,14 @@ async function setScene() {
     silent: [],
   });
   const callers = {
-    operator: await addLimited(client, "ci", { networks: OWN }),
-    viewer: await addLimited(client, "watcher", { networks: OWN }, "viewer"),
+    operator: await addLimited(client, "ci", { networks: [...OWN, `${SECRET}*`] }),
+    viewer: await addLimited(client, "watcher", { networks: [...OWN, SECRET] }, "viewer"),
   };
+  // Both have had access, and keep the identity that their connection had then.
+  for (const ask of Object.values(callers)) {
+    assert.match((await ask("GET", "/v1/networks")).text, new RegExp(SECRET));
+    await must(client, "PATCH", `/v1/operators/${ask.principal.id}`, { limits: { networks: OWN } });
+  }
   const traces = [SECRET, network.id, endpoint.id, `"${network.subnet}"`, "192.168.99."];
   const strangerState = async () =>
     JSON.stringify([

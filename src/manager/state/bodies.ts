@@ -8,7 +8,7 @@ import { optionChangeChecks, optionChecks } from "./networks/options.ts";
 import { avoid, subnet } from "./networks/subnet.ts";
 import { lastContact } from "./nodes/contacts.ts";
 import { MAX_EXCLUDED } from "./nodes/departed_nodes.ts";
-import { operatorLimits } from "./operator_limits/checks.ts";
+import { networkPatterns, operatorLimitChanges, operatorLimits } from "./operator_limits/checks.ts";
 import { namedRecord, newRecord } from "./records/checks.ts";
 import { rolloutBodies } from "./rollout/checks.ts";
 import { kubernetesRanges, newRoute, routePrefix } from "./routes/checks.ts";
@@ -164,6 +164,7 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
       kubernetes: kubernetesRanges,
       ipv6: flag,
       ...optionChecks,
+      operatorNetworks: networkPatterns,
       encryption: object({ secret: key32 }, { rotationIntervalMs }),
     },
   ),
@@ -185,6 +186,7 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
       rotationIntervalMs: nullable(rotationIntervalMs),
       ipv6: flag,
       ...optionChangeChecks,
+      operatorNetworks: networkPatterns,
       ifRevision: revision,
     },
   ),
@@ -225,6 +227,7 @@ export const bodies: { readonly [Kind in CommandKind]: Check<CommandBodies[Kind]
   }, { limits: operatorLimits }),
   "operator.login": object({ id, spkiHash: sha256Text }, {}),
   "operator.extend": object({ id }, { lifetimeMs: integer(...DURATIONS_MS.lifetime) }),
+  "operator.update": object({ id, limits: operatorLimitChanges }, { ifRevision: revision }),
   "operator.delete": identified,
   "network.delete": object({ id }, { ifRevision: revision, force: flag }),
   "route.add": withTag(newRoute),

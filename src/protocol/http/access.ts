@@ -19,7 +19,7 @@ const CALLER_NAMES: Readonly<Record<Caller, string>> = {
  * but not on those of others. The handler knows the owner, and calls {@linkcode assertOwn}. An attacker that
  * controls a worker must not control the cluster.
  *
- * A viewer may call the routes of operators whose method is GET.
+ * A viewer may call the routes of operators whose method is GET, and make their dry runs.
  */
 export const ACCESS = {
   anyone: {

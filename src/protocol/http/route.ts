@@ -41,6 +41,8 @@ export interface RouteFacts {
   readonly access: AccessRule | "local-root";
   /** Every route of the control port has a scope. A host's own routes have none, because operators cannot call them. */
   readonly scope?: RouteScope;
+  /** Whether `dryRun=true` turns the write into a read, which a viewer may make. */
+  readonly hasDryRun?: true;
   readonly status: 200 | 201 | 204;
   /** Whether the route uses `If-Match`. Any other write refuses that header. */
   readonly conditional?: "if-match";

@@ -43,7 +43,7 @@ export interface AppSpec<Context> {
   /** Refusal of a request that does not depend on its path; null when it is accepted. */
   screen(request: Request): PortError | null;
   /** Checks whether the caller may call the route. @throws {PortError} when not */
-  admit(route: Route<Context>, context: Context): void | Promise<void>;
+  admit(route: Route<Context>, context: Context, request: Request): void | Promise<void>;
   /** The caller, for log lines. */
   callerOf(context: Context): { readonly principal: string; readonly peer: string };
   /** Answers requests for paths without a route. */
@@ -143,7 +143,7 @@ export class RouteApp<Context extends object> {
       if (input.request.method === "HEAD" && route.streamType !== undefined) {
         throw methodNotAllowed(route.path, [route], "HEAD would open a stream");
       }
-      await this.#spec.admit(route, input.context);
+      await this.#spec.admit(route, input.context, input.request);
       const response = await route.run(input);
       this.#log(route, input, { status: response.status });
       return response;

@@ -436,6 +436,18 @@ export const networkView = named(
     ],
     kubernetes: [kubernetesRanges.optional(), "Present only for pod networks."],
     ...shownOptions,
+    operatorConnectionLimits: [
+      shape({
+        networks: [
+          z.array(z.string()).readonly(),
+          "The operator's patterns. A workload that is also on any other network is exempt.",
+        ],
+        maxConnections: shownOptions.maxConnections,
+        maxConnectionRate: shownOptions.maxConnectionRate,
+      }).optional(),
+      "The connection limits that a limited operator has set. Omitted if there are none. " +
+      "A limited operator instead gets the tighter values in `maxConnections` and `maxConnectionRate`.",
+    ],
     limitsIgnoredBy: [
       z.array(z.string()).optional(),
       "Names of the network's hosts that are too old to enforce its connection limits. Omitted if empty.",

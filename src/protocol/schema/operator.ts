@@ -80,6 +80,35 @@ export const operatorExtension = named(
 );
 export type OperatorExtension = z.output<typeof operatorExtension>;
 
+export const operatorPatch = named(
+  "OperatorPatch",
+  shape({
+    limits: [
+      shape({
+        networks: [networks.optional(), "Network names, or prefixes followed by `*`."],
+        nodeLabels: [labels.optional(), "Labels that a node must have for the operator to use it."],
+        maxNetworks: [quota.optional(), "Maximum number of its networks."],
+        maxRules: [quota.optional(), "Maximum number of rules on all of its networks."],
+        maxEndpoints: [
+          quota.optional(),
+          "Maximum number of endpoints and services on all of its networks.",
+        ],
+      }),
+      "Each given field replaces its current value as a whole.",
+    ],
+  }),
+);
+export type OperatorPatch = z.output<typeof operatorPatch>;
+
+export const accessView = named(
+  "Access",
+  shape({
+    role: [z.enum(["viewer", "operator", "manager"]), "The caller's access level."],
+    limits: [limits.optional(), "Omitted if the role applies to the whole cluster."],
+  }),
+);
+export type AccessView = z.output<typeof accessView>;
+
 const fields = {
   id,
   name,

@@ -87,7 +87,7 @@ export const specReadQuery = shape({
 });
 
 export const specQuery = shape({
-  dryRun: [yesOrNo, "If true, only reports what would change."],
+  dryRun: [yesOrNo, "If true, only reports what would change. A viewer may do that, too."],
   force: [
     yesOrNo,
     "If true, continue even if hosts lose access to addresses in the network's subnet, " +

@@ -92,9 +92,9 @@ export function blockedEspWarnings(
   ];
 }
 
-/** The outlook of a host that cannot be moved. @param obstacle a clause about the host */
-export function formatNotMoved(obstacle: string): string {
-  return `The host is not moved automatically, because ${obstacle}.`;
+/** The outlook of a host that cannot be moved. @param obstacle a clause about the host; null: the reader may not know it */
+export function formatNotMoved(obstacle: string | null): string {
+  return `The host is not moved automatically${obstacle === null ? "" : `, because ${obstacle}`}.`;
 }
 
 /** Warns that plain networks between two hosts of a site cross the internet in the clear. @param mover the host that should leave */

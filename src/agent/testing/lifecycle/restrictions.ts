@@ -393,17 +393,21 @@ export const RESTRICTIONS: Readonly<Record<string, LifecycleRow>> = {
     },
   },
   "an operator's limits": {
-    kinds: ["operator.create", "operator.login", "operator.extend"],
+    kinds: ["operator.create", "operator.login", "operator.extend", "operator.update"],
     prepare(world) {
       const identity = newOperator(world);
       const { id, role, spkiHash } = identity;
       const quotas = { maxNetworks: 1, maxRules: 2, maxEndpoints: 3 };
       const limits = { networks: ["pr-*"], nodeLabels: { pool: "ci" }, ...quotas };
-      const body = { id, name: "ci", role, limits, secretHash: someHash(), lifetimeMs: 3_600_000 };
+      const body = { id, name: "ci", role, secretHash: someHash(), lifetimeMs: 3_600_000 };
       let isAdded = false;
       return {
         async impose() {
-          await world.write("operator.create", body);
+          await world.write("operator.create", {
+            ...body,
+            limits: { ...limits, networks: ["p*"] },
+          });
+          await world.write("operator.update", { id, limits: { networks: limits.networks } });
           await world.write("operator.login", { id, spkiHash });
           await world.write("operator.extend", { id, lifetimeMs: 7_200_000 });
           isAdded = true;

@@ -1,6 +1,6 @@
 import { isUserName } from "../../../base/mod.ts";
 import type { Page } from "../../../protocol/schema/mod.ts";
-import { connectError, refusalOf } from "../errors.ts";
+import { connectError, refusalOf, RefusedError } from "../errors.ts";
 import { encodeRequest, type HttpRequest, HttpResponseReader } from "./http_text.ts";
 
 const READ_BYTES = 64 * 1024;
@@ -12,6 +12,8 @@ type Send = (request: HttpRequest) => Promise<{ readonly status: number; readonl
 
 /** Carries requests to the API, and throws its refusals. It knows no route. */
 export class ApiCaller {
+  /** Is added to the refusal of a request that a worker may not make. */
+  workerAdvice: string | undefined;
   readonly #path: string;
   readonly #remote: Send | undefined;
 
@@ -63,8 +65,16 @@ export class ApiCaller {
 
   protected async request(request: HttpRequest): Promise<string> {
     const { status, body } = await (this.#remote?.(request) ?? askSocket(this.#path, request));
-    if (status >= 300) throw refusalOf(status, body);
+    if (status >= 300) throw this.#withAdvice(refusalOf(status, body));
     return body;
+  }
+
+  #withAdvice(error: Error): Error {
+    if (!(error instanceof RefusedError) || this.workerAdvice === undefined) return error;
+    const { problem } = error;
+    return problem.detail.startsWith("A worker is not allowed")
+      ? new RefusedError({ ...problem, detail: `${problem.detail}. ${this.workerAdvice}` })
+      : error;
   }
 }
 

@@ -20,8 +20,9 @@ export const DEFAULT_LOGIN = "default";
 export async function clusterClient(ports: Ports, runDir: string): Promise<AgentClient> {
   const isNamed = namedLogin(ports) !== undefined;
   const isLocal = runDir !== DEFAULT_DIRECTORIES.runDir ||
-    (!isNamed && (isVisible(socketPath(runDir)) || isMember()));
-  if (isLocal || (!isNamed && !mayHaveLogin(ports))) return new AgentClient(runDir);
+    (!isNamed && prefersLocalAgent());
+  if (isLocal) return localClient(ports, runDir);
+  if (!isNamed && !mayHaveLogin(ports)) return new AgentClient(runDir);
   const logins = await loadLogins(ports);
   if (!isNamed && logins.names().length === 0) return new AgentClient(runDir);
   const session = logins.open(chooseLogin(logins, namedLogin(ports)));
@@ -29,6 +30,21 @@ export async function clusterClient(ports: Ports, runDir: string): Promise<Agent
     const answer = await session.send({ ...request, path: target }).catch(throwAsCommand);
     return { status: answer.status, body: answer.text() };
   });
+}
+
+/** A job that runs as root on a worker may expect its login to be used. */
+function localClient(ports: Ports, runDir: string): AgentClient {
+  const agent = new AgentClient(runDir);
+  if (runDir === DEFAULT_DIRECTORIES.runDir && mayHaveLogin(ports)) {
+    agent.workerAdvice =
+      `To use your login instead, set AGENT_CLUSTER to its name, such as ${DEFAULT_LOGIN}`;
+  }
+  return agent;
+}
+
+/** Whether commands ask this host's agent, unless `AGENT_CLUSTER` names a login. */
+export function prefersLocalAgent(): boolean {
+  return isVisible(socketPath(DEFAULT_DIRECTORIES.runDir)) || isMember();
 }
 
 /** Whether the user has ever logged in. It loads no code of logins. */

@@ -67,6 +67,7 @@ const NETWORK: Rows<ProjectedNetwork> = {
   // A host that boots into the same leak must have the limit that was set against it.
   maxConnections: "urgent",
   maxConnectionRate: "urgent",
+  operatorConnectionLimits: "urgent",
   switchover: "urgent",
   addedSubnets: "urgent",
   shareLabels: ({ shareLabels = [] }) => shareLabels,

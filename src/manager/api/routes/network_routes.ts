@@ -51,7 +51,14 @@ import {
 } from "../cluster_context.ts";
 import type { View } from "../control.ts";
 import { DeviceViews } from "../devices/views.ts";
-import { assertWithinLimits, defaultNodesOf, visibleNetworks } from "../limited_operators.ts";
+import {
+  assertWithinLimits,
+  defaultNodesOf,
+  grantOf,
+  networkSeenBy,
+  onBehalfOf,
+  visibleNetworks,
+} from "../limited_operators.ts";
 import { pageOf } from "../page.ts";
 import { unresolvedRecordsOf } from "../records/record_targets.ts";
 import { hostsBelow } from "../older_hosts.ts";
@@ -112,6 +119,7 @@ const createNetwork = clusterRoute({
       internal: internal ?? false,
       ...kubernetesOf(call.body),
       ...newOptionsOf(call.body),
+      ...onBehalfOf(call.context),
     };
     const encryption = encryptionOf({
       ...call.body,
@@ -132,10 +140,11 @@ const createNetwork = clusterRoute({
     const network = valueOf("network.create", doneOf(outcome, { found, fieldOf: fieldOfCreation }));
     const warnings = [
       ...advice.warningsFor(network),
-      ...await placeHostsFor(leader, state, network),
+      ...await placeHostsFor(leader, state, network, grantOf(call.context)),
     ];
+    const seen = networkSeenBy(call.context, network);
     return {
-      body: { ...viewOf(network, state, []), ...(warnings.length > 0 && { warnings }) },
+      body: { ...viewOf(seen, state, []), ...(warnings.length > 0 && { warnings }) },
       revision: network.revision,
       location: `/v1/networks/${network.id}`,
     };
@@ -158,7 +167,9 @@ const listNetworks = clusterRoute({
     const view = await context.control.leader().read();
     const listed = Iterator.from(visibleNetworks(context))
       .filter(({ labels }) => query.label === undefined || hasLabel(labels, query.label));
-    return { body: pageOf(listed, query, (one) => presentViewOf(one, view)) };
+    return {
+      body: pageOf(listed, query, (one) => presentViewOf(networkSeenBy(context, one), view)),
+    };
   },
 });
 
@@ -221,7 +232,10 @@ const getNetwork = clusterRoute({
     const view = await call.context.control.leader().read();
     const found = new Found(view, call);
     const network = found.must(found.network(call.param, IN_PATH).object);
-    return { body: presentViewOf(network, view), revision: network.revision };
+    return {
+      body: presentViewOf(networkSeenBy(call.context, network), view),
+      revision: network.revision,
+    };
   },
 });
 
@@ -240,7 +254,7 @@ const previewSwitchover = clusterRoute({
   handle: async (call) => {
     const found = new Found(await call.context.control.leader().read(), call);
     const network = found.must(found.network(call.param, IN_PATH).object);
-    return { body: { warnings: switchoverWarnings(found.view, network) } };
+    return { body: { warnings: switchoverWarnings(found.view, network, grantOf(call.context)) } };
   },
 });
 
@@ -275,7 +289,9 @@ const updateNetwork = clusterRoute({
     patching(call, async (found) => {
       const { view } = found;
       const { id, object } = found.network(call.param, IN_PATH);
-      const patch = askedBy(call.body, () => object && liveViewOf(object, view), [
+      const shown = (one: Network): NetworkView =>
+        liveViewOf(networkSeenBy(call.context, one), view);
+      const patch = askedBy(call.body, () => object && shown(object), [
         "id",
         "name",
         "vni",
@@ -300,7 +316,7 @@ const updateNetwork = clusterRoute({
         requireHarmlessSkip(view, object, giveUp);
       }
       const warnings = [
-        ...object && patch.encrypted ? switchoverWarnings(view, object) : [],
+        ...object && patch.encrypted ? switchoverWarnings(view, object, grantOf(call.context)) : [],
         ...(patch.giveUp ?? []).map(formatSkipWarning),
         ...[formatDroppedPrefixes(object?.shareLabels, patch.shareLabels ?? undefined) ?? []]
           .flat(),
@@ -310,6 +326,7 @@ const updateNetwork = clusterRoute({
         ...(giveUp && { giveUp }),
         ...(patch.cancelEncryption && { cancelEncryption: true }),
         ...changesOf(withNodeIds({ ...intervalIn(patch), ...patch }, found)),
+        ...onBehalfOf(call.context),
       };
       const asked = found.mergesInState ? { ...update, ...found.revisionAsked() } : {
         ...mergeNetworkUpdate(object ?? { labels: {}, allowedNodes: "any" }, update),
@@ -329,7 +346,7 @@ const updateNetwork = clusterRoute({
       const network = valueOf("network.update", value);
       warnings.push(...advice.warningsFor(network));
       return {
-        body: { ...liveViewOf(network, view), ...(warnings.length > 0 && { warnings }) },
+        body: { ...shown(network), ...(warnings.length > 0 && { warnings }) },
         revision: network.revision,
       };
     }),
@@ -362,7 +379,7 @@ const rotateNetwork = clusterRoute({
     }
     const outcome = await control.leader().rotateNetwork({ ...originOf(call), networkId: id });
     const network = valueOf("network.rotate", doneOf(outcome, { found, fieldOf: () => null }));
-    return answerOf(network, state);
+    return answerOf(networkSeenBy(call.context, network), state);
   },
 });
 
@@ -417,6 +434,12 @@ function presentViewOf(network: Network, view: View): NetworkView {
   const mtuReduction = mtuReductionOf(network, view);
   const hasLimits = connectionLimitsOf(network).length > 0;
   const older = network.records || hasLimits ? hostsBelow(Level.tenants, view.state, network) : [];
+  // A limited operator's copy of the network does not say whose limits they are.
+  const unlimited = view.state.networks.get(network.id)?.operatorConnectionLimits
+    ? hostsBelow(Level.workloads, view.state, network)
+    : hasLimits
+    ? older
+    : [];
   // Records are often added before the first workload starts.
   const unresolvedRecords = network.records && view.state.nodesOfNetwork(network.id).length > 0
     ? unresolvedRecordsOf(view.state, network)
@@ -433,7 +456,7 @@ function presentViewOf(network: Network, view: View): NetworkView {
     ...(mtuReduction && { mtuReduction }),
     ...(unresolvedRecords.length > 0 && { unresolvedRecords: [...unresolvedRecords] }),
     ...(older.length > 0 && network.records && { recordsIgnoredBy: older }),
-    ...(older.length > 0 && hasLimits && { limitsIgnoredBy: older }),
+    ...(unlimited.length > 0 && { limitsIgnoredBy: unlimited }),
     ...(unlisted.length > 0 && { labelsIgnoredBy: unlisted }),
   };
 }
@@ -469,7 +492,7 @@ function viewOf(
   const hostnames = (ids: readonly Id[]): string[] =>
     ids.flatMap((id) => state.nodes.get(id)?.facts.hostname ?? []).sort();
   const { id, name, vni, subnet, labels, mtuBytes, allowedNodes, unguardedNodes, keys } = network;
-  const { internal, kubernetes, createdAtMs, revision } = network;
+  const { internal, kubernetes, operatorConnectionLimits, createdAtMs, revision } = network;
   return {
     id,
     name,
@@ -493,6 +516,7 @@ function viewOf(
       }),
     ...(kubernetes !== undefined && { kubernetes }),
     ...optionsOf(network),
+    ...(operatorConnectionLimits && { operatorConnectionLimits }),
     set: network.set,
     ...(network.exclusive && { exclusiveSet: setsOf(network)[0] }),
     createdAt: formatTime(createdAtMs),

@@ -4,11 +4,13 @@ import { ApiProblem, type Route } from "../../../protocol/http/mod.ts";
 import { DEFAULT_LIFETIMES_MS } from "../../../protocol/mod.ts";
 import type { OperatorView } from "../../../protocol/schema/mod.ts";
 import {
+  accessView,
   loginReply,
   loginRequest,
   nodeName,
   operatorCreated,
   operatorExtension,
+  operatorPatch,
   operatorRequest,
   operatorView,
 } from "../../../protocol/schema/operator.ts";
@@ -115,6 +117,54 @@ const extendOperator = clusterRoute({
   },
 });
 
+const updateOperator = clusterRoute({
+  method: "PATCH",
+  path: "/v1/operators/{operator}",
+  operationId: "updateOperator",
+  summary: "Change a limited operator's patterns, node labels or quotas, with immediate effect",
+  access: "manager",
+  scope: "cluster",
+  status: 200,
+  conditional: "if-match",
+  problems: ["not-found", "revision-mismatch", "upgrade-needed"],
+  body: operatorPatch,
+  query: noQuery,
+  reply: operatorView,
+  handle: async (call) => {
+    const found = new Found(await call.context.control.leader().read(), call);
+    const given = Object.entries(call.body.limits).filter(([, value]) => value !== undefined);
+    const body = {
+      id: idIn(found, call.param),
+      limits: Object.fromEntries(given),
+      ...found.revisionAsked(),
+    };
+    const done = await submit(call, { kind: "operator.update", body }, { found });
+    const operator = valueOf("operator.update", done);
+    return { body: viewOf(operator, found.view.state.now), revision: operator.revision };
+  },
+});
+
+const getAccess = clusterRoute({
+  method: "GET",
+  path: "/v1/access",
+  operationId: "getAccess",
+  summary: "Get the caller's own role and limits",
+  access: "operator",
+  scope: "open",
+  status: 200,
+  problems: [],
+  body: nothing,
+  query: noQuery,
+  reply: accessView,
+  handle: async ({ context }) => {
+    // Another manager may not know the latest limits.
+    await context.control.leader().read();
+    const [{ principal }, limits] = [context, limitsOf(context)];
+    const role = principal.kind === "operator" ? principal.role : "manager" as const;
+    return { body: { role, ...(limits && { limits }) } };
+  },
+});
+
 const deleteOperator = clusterRoute({
   method: "DELETE",
   path: "/v1/operators/{operator}",
@@ -186,12 +236,14 @@ const listNodeNames = clusterRoute({
   },
 });
 
-/** `/v1/operators`, `/v1/login` and `/v1/node-names`. */
+/** `/v1/operators`, `/v1/access`, `/v1/login` and `/v1/node-names`. */
 export const operatorRoutes: readonly Route<ClusterContext>[] = [
   createOperator,
   listOperators,
   extendOperator,
+  updateOperator,
   deleteOperator,
+  getAccess,
   login,
   listNodeNames,
 ];

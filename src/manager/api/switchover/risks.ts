@@ -1,14 +1,18 @@
 /** The traffic that a switchover cannot protect. The API and the CLI show the same warnings. */
 import type { Id } from "../../../base/mod.ts";
-import type { Network, Node } from "../../../model/mod.ts";
+import type { AllowedNodes, Network, Node } from "../../../model/mod.ts";
 import { ApiProblem } from "../../../protocol/http/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
 import { hostnamesOf } from "../../state/mod.ts";
 import type { View } from "../control.ts";
 import { switchoverEspWarnings } from "../spec/placement_warnings.ts";
 
-/** What encrypting this network may interrupt. Empty unless it is plain. */
-export function switchoverWarnings(view: View, network: Network): readonly string[] {
+/** What encrypting this network may interrupt. Empty unless it is plain. @param grant the hosts of a limited caller */
+export function switchoverWarnings(
+  view: View,
+  network: Network,
+  grant: AllowedNodes | undefined,
+): readonly string[] {
   if (network.keys !== null) return [];
   const [{ state }, { id, name }] = [view, network];
   const { all, near, hasIngress } = state.switchoverHostsOf(id);
@@ -16,7 +20,7 @@ export function switchoverWarnings(view: View, network: Network): readonly strin
   const blocking = down.filter((node) => near.has(node.id));
   const skipped = all.size > 1 ? down.filter((node) => !near.has(node.id)) : [];
   return [
-    ...switchoverEspWarnings(state),
+    ...switchoverEspWarnings(state, grant),
     ...mtuWarnings(view, network),
     hasIngress &&
     `The ingress ports of ${name} will need ESP on every host, but only hosts on ${name} are tested. ` +

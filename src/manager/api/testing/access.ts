@@ -109,7 +109,9 @@ export const ALLOWED_CALLERS: Readonly<Record<string, string>> = {
   "POST /v1/operators": "manager",
   "GET /v1/operators": READ,
   "POST /v1/operators/{operator}/extend": "manager",
+  "PATCH /v1/operators/{operator}": "manager",
   "DELETE /v1/operators/{operator}": "manager",
+  "GET /v1/access": READ,
   "POST /v1/login": "anonymous worker manager operator viewer",
   "GET /v1/node-names": READ,
   "GET /v1/events": READ,
@@ -152,6 +154,7 @@ export async function makeSubjects(
   node: string,
 ): Promise<Subjects> {
   await make("/v1/operators", { name: "alice", role: "operator" });
+  await make("/v1/operators", { name: "carol", limits: { networks: ["pr-*"] } });
   await make("/v1/networks", { name: "shop" });
   await make("/v1/networks", { name: "empty" });
   await make("/v1/networks", { name: "bank", encrypted: true });
@@ -181,7 +184,7 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     .replace("{network}/rules", method === "DELETE" ? `bank/rules?id=${ANY_TO_ANY}` : "shop/rules")
     .replace("{network}", method === "DELETE" ? "empty" : "shop")
     .replace("{endpoint}", endpoint)
-    .replace("{operator}", "alice")
+    .replace("{operator}", method === "PATCH" ? "carol" : "alice")
     .replace("{site}", method === "DELETE" ? "closed" : method === "PATCH" ? "shop7" : "default")
     .replace("{host}", "aaaa-aaaa-aaaa-aaaa")
     .replace("{sha256}", "0".repeat(64))
@@ -233,6 +236,7 @@ export function requestFor(route: string, { node, endpoint, token }: Subjects) {
     "POST /v1/tokens": {},
     "POST /v1/tokens/{token}/extend": {},
     "POST /v1/operators/{operator}/extend": {},
+    "PATCH /v1/operators/{operator}": { limits: { maxNetworks: 7 } },
     "POST /v1/operators": { name: "bob" },
     "PATCH /v1/autolock": { lockKey: null },
     "POST /v1/login": { csr: bytesText("csr") },

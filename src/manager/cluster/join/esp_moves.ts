@@ -6,7 +6,13 @@ import {
   messageOf,
   type Random,
 } from "../../../base/mod.ts";
-import type { CommandBodies, Node, ProbedTransport, TransportResult } from "../../../model/mod.ts";
+import type {
+  AllowedNodes,
+  CommandBodies,
+  Node,
+  ProbedTransport,
+  TransportResult,
+} from "../../../model/mod.ts";
 import {
   blockedEspWarnings,
   type BlockedHost,
@@ -17,7 +23,7 @@ import {
   ownSiteName,
   siteOf,
 } from "../../../protocol/mod.ts";
-import type { ClusterState } from "../../state/mod.ts";
+import { type ClusterState, isAllowed } from "../../state/mod.ts";
 import { PROBE_BYTES } from "./site_probe.ts";
 import type { TransportTests } from "./transport_tests.ts";
 
@@ -56,13 +62,17 @@ export class EspMoves {
     this.#options = options;
   }
 
-  /** Returns what was done, and a warning for each host that stays. Never rejects. */
-  moveFor(networkId: Id): Promise<readonly string[]> {
-    const { state, clock } = this.#options;
+  /**
+   * Returns what was done, and a warning for each host that stays. Never rejects.
+   *
+   * @param grant the hosts of a limited caller. No other host is moved or named
+   */
+  moveFor(networkId: Id, grant?: AllowedNodes): Promise<readonly string[]> {
+    const { clock } = this.#options;
     const known = this.#results.get(networkId);
     if (known !== undefined) return known.notes;
-    if (state().hostsWithoutEsp().length === 0) return Promise.resolve([]);
-    const notes = this.#moveAll();
+    if (this.#blocked(grant).length === 0) return Promise.resolve([]);
+    const notes = this.#moveAll(grant);
     const forget = clock.schedule(RESULT_LASTS_MS, () => this.#results.delete(networkId));
     this.#results.set(networkId, { notes, forget });
     return notes;
@@ -72,16 +82,22 @@ export class EspMoves {
     for (const { forget } of this.#results.values()) forget();
   }
 
-  async #moveAll(): Promise<readonly string[]> {
+  #blocked(grant: AllowedNodes | undefined): readonly Node[] {
+    return this.#options.state().hostsWithoutEsp().filter((node) =>
+      !grant || isAllowed(grant, node)
+    );
+  }
+
+  async #moveAll(grant: AllowedNodes | undefined): Promise<readonly string[]> {
     const { state, transports } = this.#options;
-    const awaited = [...state().managers(), ...state().hostsWithoutEsp().slice(0, MAX_HOSTS)];
+    const awaited = [...state().managers(), ...this.#blocked(grant).slice(0, MAX_HOSTS)];
     await Promise.all([
       transports.untilConnected(awaited.map(({ id }) => id), START_TIMEOUT_MS),
       transports.untilIpsecTested(START_TIMEOUT_MS),
     ]);
     // Hosts that can move come first, so that those which never can do not use up the limit.
     const { true: movable = [], false: others = [] } = Object.groupBy(
-      state().hostsWithoutEsp(),
+      this.#blocked(grant),
       (node) => `${transports.isAvailable(node) && state().obstacleToOwnSite(node) === null}`,
     );
     const hosts = [...movable, ...others];
@@ -97,9 +113,12 @@ export class EspMoves {
         );
       }
     }
-    const staying = state().hostsWithoutEsp().map((node): BlockedHost => ({
+    const staying = this.#blocked(grant).map((node): BlockedHost => ({
       node,
-      outlook: formatNotMoved(obstacles.get(node.id) ?? "this command has not tested it"),
+      // An obstacle can name other networks and hosts.
+      outlook: formatNotMoved(
+        grant ? null : obstacles.get(node.id) ?? "this command has not tested it",
+      ),
     }));
     return [...notes, ...blockedEspWarnings(staying, state().sites.keys())];
   }

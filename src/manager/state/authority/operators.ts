@@ -1,7 +1,8 @@
-import { type Id, quote } from "../../../base/mod.ts";
+import { type Id, isSameJson, quote } from "../../../base/mod.ts";
 import type { Moment, Operator } from "../../../model/mod.ts";
 import { ageMs } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
+import { narrowConnectionLimits } from "../operator_limits/connections.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 import { extendedBy, remainingMs } from "./lifetimes.ts";
@@ -105,6 +106,31 @@ export const extendOperator: Decide<"operator.extend"> = (tables, { id, lifetime
       const updated: Operator = { ...extended, revision };
       tables.operators.set(id, updated);
       return { value: updated, touched: {} };
+    },
+  };
+};
+
+export const updateOperator: Decide<"operator.update"> = (tables, body) => {
+  const operator = findOperator(tables, body.id);
+  requireRevision(operator.revision, body.ifRevision);
+  const { id, name, limits: before } = operator;
+  // Its join tokens, and the hosts that they have admitted, would outlast a limit.
+  if (before === undefined) {
+    rejectValue(
+      "/limits",
+      `${name} has no limits to change. To limit the operator, run \`agent operator rm ${name}\`, ` +
+        "then add it again with --networks",
+    );
+  }
+  const after = { ...before, ...body.limits };
+  if (isSameJson(after, before)) return { value: operator };
+  return {
+    commit: (revision) => {
+      const nodes = narrowConnectionLimits(tables, { before, after }, revision);
+      tables.networksByPattern.forget(before);
+      const updated: Operator = { ...operator, limits: after, revision };
+      tables.operators.set(id, updated);
+      return { value: updated, touched: { nodes } };
     },
   };
 };

@@ -9,6 +9,7 @@ import { dropUnsharedLabels } from "../listings/listings.ts";
 import { enforces, refusing, requireEnforced } from "../restrictions.ts";
 import { mergeNetworkUpdate } from "../patches.ts";
 import { withMtuReduction } from "../nodes/mtu_reduction.ts";
+import { operatorLimitsAfter, withoutOperatorLimits } from "../operator_limits/connections.ts";
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import { requireFreeRanges } from "../routes/pods.ts";
 import type { Tables } from "../tables.ts";
@@ -49,7 +50,7 @@ export const createNetwork = (
   const options = optionsAfter(
     tables,
     { name: body.name, subnet, ...(kubernetes && { kubernetes }) },
-    body,
+    withoutOperatorLimits(body),
   );
   requireChosenIpv6Mtu({ ...options, name: body.name, mtuBytes: body.mtuBytes ?? null });
   const vni = tables.vnis.peek();
@@ -72,6 +73,7 @@ export const createNetwork = (
     },
     ...(kubernetes !== undefined && { kubernetes }),
     ...options,
+    ...operatorLimitsAfter({}, body),
     ...(body.set !== undefined && { set: body.set }),
     createdAtMs: tables.timeMs,
     revision: tables.revision,
@@ -98,12 +100,13 @@ export const updateNetwork = (
   const network = findNetwork(tables, asked.id);
   requireRevision(network.revision, asked.ifRevision);
   const body = checkBody("network.update", mergeNetworkUpdate(network, asked));
-  const keyed = withSwitchover(tables, network, body);
+  const { operatorConnectionLimits: _, ...keyed } = withSwitchover(tables, network, body);
   const getsKeys = network.keys === null && keyed.keys !== null;
   const changesStep = keyed.switchover?.step !== network.switchover?.step;
   const updated: Network = {
     ...withoutOptions(keyed),
-    ...optionsAfter(tables, network, body),
+    ...optionsAfter(tables, network, withoutOperatorLimits(body)),
+    ...operatorLimitsAfter(network, body),
     labels: body.labels ?? network.labels,
     mtuBytes: body.mtuBytes === undefined ? network.mtuBytes : body.mtuBytes,
     allowedNodes: body.allowedNodes ?? network.allowedNodes,

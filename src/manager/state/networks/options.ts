@@ -95,7 +95,8 @@ function requireRangeIn(subnet: string, range: string): void {
   if (first > last) rejectValue("/ipRange", `The range ${range} has only reserved addresses`);
 }
 
-/** Whether two networks have the same. */
-export function isSameOptions(one: NetworkOptions, other: NetworkOptions): boolean {
-  return isSameJson(optionsOf(one), optionsOf(other));
+/** Whether two networks have the same, and the same connection limits of an operator. */
+export function isSameOptions(one: Network, other: Network): boolean {
+  return isSameJson(optionsOf(one), optionsOf(other)) &&
+    isSameJson(one.operatorConnectionLimits, other.operatorConnectionLimits);
 }

@@ -46,14 +46,14 @@ type CommandCheck<Kind extends CommandKind> = (scope: Scope, body: CommandBodies
 const CHECKS: { readonly [Kind in CommandKind]?: CommandCheck<Kind> } = {
   "network.create": (scope, { name, allowedNodes, encryption, ...settings }) => {
     requireOwnName(scope.limits, name);
-    requireListedSettings(scope.limits, undefined, { ...settings, ...encryption });
+    requireListedSettings(scope, undefined, { ...settings, ...encryption });
     requireWithinGrant(scope.tables, scope.limits, undefined, allowedNodes);
     return { networks: scope.tables.networkByName.has(name) ? 0 : 1 };
   },
   "network.update": (scope, body) => {
     const network = ownNetwork(scope, body.id);
     const { allowedNodes, ...settings } = mergeNetworkUpdate(network, body);
-    requireListedSettings(scope.limits, network, settings);
+    requireListedSettings(scope, network, settings);
     requireAllowedNodes(scope, network, allowedNodes);
     return {};
   },
@@ -128,7 +128,7 @@ function checkPut(scope: Scope, body: CommandBodies["network.put"]): Growth {
   if (set !== undefined && !isWithinLimits(limits, set) && !setsOf(network ?? {}).includes(set)) {
     refuse(limits, "use a set whose name does not match that limit");
   }
-  requireListedSettings(limits, network, settings);
+  requireListedSettings(scope, network, settings);
   requireAllowedNodes(scope, network, allowedNodes);
   if (routes !== undefined && !keepsRoutes(tables, network?.id ?? body.newId, routes)) {
     refuse(limits, "change routes", "/routes");

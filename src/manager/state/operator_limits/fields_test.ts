@@ -5,7 +5,10 @@ const limits = { networks: ["pr-*"] };
 
 Deno.test("a field that nobody has listed is refused, unless it repeats its current value", () => {
   const refusal = /not allowed to set "future"/;
-  assert.throws(() => requireListedSettings(limits, undefined, { future: 1 }), refusal);
+  assert.throws(
+    () => requireListedSettings({ limits, tables: { level: 15 } }, undefined, { future: 1 }),
+    refusal,
+  );
   const check = (current) =>
     requireListed(limits, SERVICE_FIELDS, { asked: { future: 1 }, current, at: "" });
   assert.throws(() => check(undefined), refusal);

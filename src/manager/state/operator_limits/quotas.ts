@@ -1,5 +1,6 @@
 /** What the networks of a limited operator may take from the cluster. Everything on them counts, whoever created it. */
 import type { OperatorLimits } from "../../../model/mod.ts";
+import { Level } from "../../../protocol/mod.ts";
 import { reject } from "../rejected.ts";
 import type { Tables } from "../tables.ts";
 
@@ -29,12 +30,15 @@ export function requireWithinQuotas(
     [rules, used.rules, limits.maxRules, "rules", "--max-rules"],
     [endpoints, used.endpoints, limits.maxEndpoints, "endpoints and services", "--max-endpoints"],
   ] as const;
+  const remedy = tables.level >= Level.workloads
+    ? "run `agent operator update`"
+    : "add the operator again";
   for (const [added, count, max, noun, flag] of quotas) {
     if (added <= 0 || count + added <= max) continue;
     reject(
       "quota-exceeded",
       `This would exceed the operator's quota of ${noun} (${count} of ${max} in use). ` +
-        `Delete some, or ask root on a manager to add the operator again with a higher ${flag}`,
+        `Delete some, or ask root on a manager to ${remedy} with a higher ${flag}`,
     );
   }
 }

@@ -95,6 +95,8 @@ function makeNetwork(
     ...(records.length > 0 && { records: namePieces(records) }),
     ...(kubernetes !== undefined && { kubernetes }),
     ...projectedOptionsOf(network),
+    ...(network.operatorConnectionLimits &&
+      { operatorConnectionLimits: network.operatorConnectionLimits }),
     ...(rules !== null && { rules: rules.value }),
     ...(border !== null && { border: border.value }),
     ...(level > Level.rules && { level }),

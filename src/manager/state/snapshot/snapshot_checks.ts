@@ -16,7 +16,7 @@ import { array, type Check, flag, integer, nullable, object, oneOf, text } from 
 import type { RoundRobinState } from "../networks/round_robin.ts";
 import { optionChecks } from "../networks/options.ts";
 import { subnet } from "../networks/subnet.ts";
-import { operatorLimits } from "../operator_limits/checks.ts";
+import { operatorConnectionLimits, operatorLimits } from "../operator_limits/checks.ts";
 import { rejectValue } from "../rejected.ts";
 import { savedRollout } from "../rollout/checks.ts";
 import { kubernetesRanges } from "../routes/checks.ts";
@@ -124,6 +124,7 @@ export const network: Check<Network> = object({
   }, { formerMtuBytes: nullable(mtuBytes), isCancelled: flag }),
   mtuReduction: object({ formerMtuBytes: nullable(mtuBytes), revision }, {}),
   cancelledEpoch: integer(1, Number.MAX_SAFE_INTEGER),
+  operatorConnectionLimits,
   nextPodPrefix: integer(0, 65535),
   ...optionChecks,
 });

@@ -5,6 +5,7 @@ import { MAX_ROUTES, MAX_RULES, MAX_SERVICES, MAX_STANDBYS } from "../../../prot
 import { array, type Check, flag, nullable, object } from "../check.ts";
 import { optionChangeChecks } from "../networks/options.ts";
 import { avoid, subnet } from "../networks/subnet.ts";
+import { networkPatterns } from "../operator_limits/checks.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import { kubernetesRanges, routePrefix, routeSource } from "../routes/checks.ts";
 import { terms } from "../rules/checks.ts";
@@ -76,6 +77,7 @@ const anyPut = object({ name: endpointName, newId: id }, {
   secret: key32,
   set: name,
   exclusive: flag,
+  operatorNetworks: networkPatterns,
 });
 
 /** The body of `network.put`. */

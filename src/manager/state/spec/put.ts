@@ -28,6 +28,7 @@ import {
 import type { Decide, Decision, Touched } from "../decision.ts";
 import { createNetwork, updateNetwork } from "../networks/networks.ts";
 import { requireNotCancelled } from "../networks/switchover_cancel.ts";
+import { withEffectiveLimits } from "../operator_limits/connections.ts";
 import { reject, Rejected, rejectValue } from "../rejected.ts";
 import { addRoute, deleteRoute } from "../routes/routes.ts";
 import { changeRules, planRules } from "../rules/rules.ts";
@@ -81,7 +82,7 @@ export function planPut(
     );
   }
   if (before && body.set !== undefined) requireNotExclusive(before, body.set);
-  const fieldsBefore = before ? fieldsOf(tables, before) : null;
+  const fieldsBefore = before ? fieldsOf(tables, asSeenBy(body, before)) : null;
   const own = before ? decideUpdate(tables, before, body) : decideCreation(tables, body);
   const ownership = ownershipAfter(tables.level, before, body);
   const network = withOwnership(own.network, ownership);
@@ -103,12 +104,17 @@ export function planPut(
         steps.push(step);
       }
     }
-    const fields = fieldsOf(tables, network, planRules(tables, change).rules);
+    const fields = fieldsOf(tables, asSeenBy(body, network), planRules(tables, change).rules);
     return { steps, network, result: resultOf(body, fieldsBefore, fields) };
   });
   // An export of all networks has no set, and must still fit its cluster.
   if (before && plan.result.action !== "unchanged") requireNotExclusive(before, body.set);
   return plan;
+}
+
+/** A network with the connection limits that the author of a specification sees. */
+function asSeenBy({ operatorNetworks }: NetworkPut, network: Network): Network {
+  return operatorNetworks === undefined ? network : withEffectiveLimits(network);
 }
 
 function decideCreation(tables: Tables, body: NetworkPut): ReturnType<typeof createNetwork> {
@@ -137,7 +143,7 @@ function decideUpdate(
   body: NetworkPut,
 ): ReturnType<typeof updateNetwork> {
   if (body.encrypted !== undefined) requireNotCancelled(network);
-  const present = settingsOf(network, network.keys);
+  const present = settingsOf(asSeenBy(body, network), network.keys);
   // An entry of an earlier level was refused, and its replay must be, too.
   const encrypts = body.encrypted === true && !present.encrypted && tables.level >= Level.fleets;
   const differing = Object.entries(body).filter(([name, value]) =>
@@ -161,10 +167,11 @@ function decideUpdate(
     );
   }
   // The update checks its body again. It needs `ipv6` to refuse a prefix that contradicts it.
-  const { ipv6 } = body;
+  const { ipv6, operatorNetworks } = body;
   return updateNetwork(tables, {
     ...Object.fromEntries(differing),
     ...(ipv6 === false && { ipv6 }),
+    ...(operatorNetworks && { operatorNetworks }),
     // A dry run has no secret, and needs none.
     ...(encrypts && { secret: body.secret ?? "A".repeat(43) }),
     id: network.id,

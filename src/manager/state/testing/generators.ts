@@ -30,6 +30,8 @@ const TENANT_OPTIONS = {
   records: [{ name: "erp.corp.example", to: ["192.0.2.20"] }],
 };
 
+const OPERATOR_LIMITS = { operatorNetworks: ["a*", "c"], maxConnections: 50, maxConnectionRate: 9 };
+
 const SHARING = { shareLabels: ["traefik"], labelReaders: ["role=edge"] };
 
 /** The command of a line, with further fields. */
@@ -195,6 +197,14 @@ export const GENERATORS = {
     ["operator.login"],
     { id: idOf(fresh), lifetimeMs: 7_200_000 },
   ],
+  "operator.update": ({ state, pick, fresh }) => [["operator.create"], () => ({
+    id: idOf(fresh),
+    ...pick({}, { ifRevision: state.revision }),
+    limits: pick(
+      { networks: ["a", "b*"] },
+      { nodeLabels: { pool: "ci" }, maxNetworks: 3, maxRules: 3, maxEndpoints: 3 },
+    ),
+  })],
   "operator.delete": ({ fresh }) => [["operator.create"], { id: idOf(fresh) }],
 
   "network.create": (
@@ -202,7 +212,7 @@ export const GENERATORS = {
   ) => [
     extended(
       "network a|b|c|d |encrypted=yes ||ipv6=yes|default=deny|pods=10.244.0.0/16",
-      pick({}, {}, TENANT_OPTIONS, SHARING),
+      pick({}, {}, TENANT_OPTIONS, SHARING, OPERATOR_LIMITS),
     ),
   ],
   "network.update": ({ pick, network, networkId: id, fresh, host }) => [pick(
@@ -210,6 +220,7 @@ export const GENERATORS = {
     `change ${network} ipv6=yes|default=deny|multicast=100|egress=deny`,
     { id, grow: true, ...pick({}, TENANT_OPTIONS) },
     { id, maxConnections: pick(0, 5000), maxConnectionRate: pick(0, 200) },
+    { id, ...OPERATOR_LIMITS },
     { id, shareLabels: pick([], ["traefik"]), labelReaders: pick([], ["role=edge"]) },
     { id, secret: hashOf(fresh), giveUp: pick([], [idOf(host)]) },
     { id, cancelEncryption: true },
@@ -235,6 +246,7 @@ export const GENERATORS = {
       { rules: [], routes: [] },
       TENANT_OPTIONS,
       SHARING,
+      OPERATOR_LIMITS,
       {
         routes: [{
           prefix: "198.51.100.0/24",

@@ -4,6 +4,7 @@ import {
   DEFAULT_LOGIN,
   loadLogins,
   namedLogin,
+  prefersLocalAgent,
   throwAsCommand,
 } from "../../api/cluster_client.ts";
 import { command, option, optionalArgument } from "../../command.ts";
@@ -68,6 +69,13 @@ export const login = command("login", {
       () => `Logged in to cluster ${clusterId} as ${name} (role: ${role}).\n`,
     );
     note(ports, `The key is in ${directory}.`);
+    if (secret !== null && namedLogin(ports) === undefined && prefersLocalAgent()) {
+      note(
+        ports,
+        "This host is a cluster member, so commands use its own agent. " +
+          `To use the login, set AGENT_CLUSTER=${cluster ?? DEFAULT_LOGIN}.`,
+      );
+    }
     return EXIT_CODES.ok;
   },
 });

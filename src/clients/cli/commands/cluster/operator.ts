@@ -8,7 +8,13 @@ import { note, print } from "../../print.ts";
 import { removeEach } from "../../remove.ts";
 import { formatTable } from "../../table.ts";
 import { noteOperatorDevices } from "../device/device_notes.ts";
-import { describeLimits, limitParameters, limitsFrom } from "./operator_limits.ts";
+import {
+  describeLimits,
+  limitChangeParameters,
+  limitChangesFrom,
+  limitParameters,
+  limitsFrom,
+} from "./operator_limits.ts";
 
 const add = command("add", {
   brief: "Add an operator and print their login command.",
@@ -102,6 +108,30 @@ const extend = command("extend", {
   },
 });
 
+const update = command("update", {
+  brief: "Change a limited operator's networks, hosts or quotas, without a new login.",
+  description: "Takes effect immediately. Omitted options keep their values. Existing networks " +
+    "stay, even above a quota, and keep their hosts. Requires root on a manager.",
+  examples: [
+    "agent operator update ci --max-networks 500",
+    "agent operator update ci --networks 'pr-*,preview-*'",
+  ],
+  parameters: {
+    ...client,
+    name: argument(reference("OPERATOR"), "Operator name or ID."),
+    ...limitChangeParameters,
+  },
+  run: async (ports, { runDir, format, name, ...options }) => {
+    const limits = limitChangesFrom(options);
+    const agent = await clusterClient(ports, runDir);
+    const networks = limits.networks === undefined ? null : await agent.networks();
+    const view = await agent.updateOperator(name, { limits });
+    print(ports, format, view, () => `${view.name}\n`);
+    if (networks && view.limits) note(ports, describeLimits(view.name, view.limits, networks));
+    return EXIT_CODES.ok;
+  },
+});
+
 const rm = command("rm", {
   brief: "Remove operators immediately, and revoke the join tokens they created.",
   examples: ["agent operator rm alice"],
@@ -123,5 +153,5 @@ const rm = command("rm", {
 export const operator = group("operator", {
   brief: "Give people and programs cluster access without root on a host.",
   examples: ["agent operator add alice"],
-  commands: [add, ls, extend, rm],
+  commands: [add, ls, update, extend, rm],
 });

@@ -1,4 +1,4 @@
-/** The options of `agent operator add` that confine an operator to some networks. */
+/** The options of `agent operator add` and `update` that confine an operator to some networks. */
 import type { OperatorLimits } from "../../../../model/mod.ts";
 import {
   DEFAULT_OPERATOR_QUOTAS,
@@ -7,7 +7,11 @@ import {
   NETWORK_PATTERN,
   NETWORK_PATTERN_RULE,
 } from "../../../../protocol/mod.ts";
-import type { NetworkView, OperatorRequest } from "../../../../protocol/schema/mod.ts";
+import type {
+  NetworkView,
+  OperatorPatch,
+  OperatorRequest,
+} from "../../../../protocol/schema/mod.ts";
 import { map, option, repeatedOption, type Results } from "../../command.ts";
 import { CommandError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
@@ -19,16 +23,17 @@ const MAX_NAMED = 10;
 const quota = integer("N", 0, MAX_OPERATOR_QUOTA);
 const defaults = DEFAULT_OPERATOR_QUOTAS;
 
-/** The options. */
-export const limitParameters = {
-  networks: map(
-    repeatedOption(
-      "--networks",
-      text("PATTERN"),
-      "Limit access to networks with this name, or with a prefix such as 'pr-*'. " +
-        "Separate several patterns with commas (default: the whole cluster).",
-    ),
+const patternsOption = (description: string) =>
+  map(
+    repeatedOption("--networks", text("PATTERN"), description),
     (lists) => lists.flatMap((list) => list.split(",")).map((pattern) => pattern.trim()),
+  );
+
+/** The options of `add`. */
+export const limitParameters = {
+  networks: patternsOption(
+    "Limit access to networks with this name, or with a prefix such as 'pr-*'. " +
+      "Separate several patterns with commas (default: the whole cluster).",
   ),
   nodeLabels: labelOptions(
     "--allow-label",
@@ -52,6 +57,32 @@ export const limitParameters = {
   ),
 };
 
+/** The options of `update`. */
+export const limitChangeParameters = {
+  networks: patternsOption("Replace the network names and prefixes, separated by commas."),
+  nodeLabels: labelOptions("--allow-label", "Replace the labels that its hosts must have."),
+  maxNetworks: option("--max-networks", quota, "Maximum number of networks."),
+  maxRules: option("--max-rules", quota, "Maximum total number of rules."),
+  maxEndpoints: option("--max-endpoints", quota, "Maximum total number of endpoints and services."),
+};
+
+/** @throws {CommandError} if the options change nothing, or a pattern is invalid */
+export function limitChangesFrom(
+  { networks, nodeLabels, ...quotas }: Results<typeof limitChangeParameters>,
+): OperatorPatch["limits"] {
+  requireValidPatterns(networks);
+  const changes = {
+    ...quotas,
+    ...(networks.length > 0 && { networks }),
+    ...(Object.keys(nodeLabels).length > 0 && { nodeLabels }),
+  };
+  if (Object.values(changes).some((value) => value !== undefined)) return changes;
+  throw new CommandError(
+    EXIT_CODES.usage,
+    "Specify --networks, --allow-label, --max-networks, --max-rules or --max-endpoints",
+  );
+}
+
 /** @throws {CommandError} if the options look like a limit, but would add an operator without one */
 export function limitsFrom(
   { networks, nodeLabels, ...quotas }: Results<typeof limitParameters>,
@@ -67,13 +98,7 @@ export function limitsFrom(
       "--allow-label, --max-networks, --max-rules and --max-endpoints require --networks",
     );
   }
-  const invalid = networks.find((pattern) => !NETWORK_PATTERN.test(pattern));
-  if (invalid !== undefined) {
-    throw new CommandError(
-      EXIT_CODES.usage,
-      `Invalid value ${JSON.stringify(invalid)} for --networks. ${NETWORK_PATTERN_RULE}`,
-    );
-  }
+  requireValidPatterns(networks);
   return {
     networks,
     nodeLabels,
@@ -81,6 +106,15 @@ export function limitsFrom(
     maxRules: quotas.maxRules ?? defaults.maxRules,
     maxEndpoints: quotas.maxEndpoints ?? defaults.maxEndpoints,
   };
+}
+
+function requireValidPatterns(patterns: readonly string[]): void {
+  const invalid = patterns.find((pattern) => !NETWORK_PATTERN.test(pattern));
+  if (invalid === undefined) return;
+  throw new CommandError(
+    EXIT_CODES.usage,
+    `Invalid value ${JSON.stringify(invalid)} for --networks. ${NETWORK_PATTERN_RULE}`,
+  );
 }
 
 /** Names the existing networks that match, because a short prefix can cover more than was meant. */

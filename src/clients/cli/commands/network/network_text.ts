@@ -22,6 +22,7 @@ export function formatNetwork(network: NetworkView, names: Names, columns?: numb
   const { id, name, subnet, vni, encryption, allowedNodes, labels, createdAt } = network;
   const { unguardedNodes, internal, kubernetes, subnet6, multicast, defaultAction } = network;
   const limits = formatConnectionLimits(network);
+  const own = network.operatorConnectionLimits;
   const facts = formatFacts([
     ["Network", name],
     ["Id", id],
@@ -47,6 +48,12 @@ export function formatNetwork(network: NetworkView, names: Names, columns?: numb
     ...(defaultAction === undefined ? [] : [["Default action", defaultAction] as const]),
     ...(network.egress === undefined ? [] : [["Egress", network.egress] as const]),
     ...(limits === null ? [] : [["Egress limit", limits] as const]),
+    ...(own === undefined ? [] : [
+      [
+        "Operator's limit",
+        `${formatConnectionLimits(own)}, for workloads that are only on ${own.networks.join(", ")}`,
+      ] as const,
+    ]),
     ...(network.limitsIgnoredBy
       ? [["Not limited on", network.limitsIgnoredBy.join(", ")] as const]
       : []),

@@ -1,11 +1,12 @@
 /** What `agent apply` does beyond its usual steps, for a file of Compose. Only such a file loads this module. */
 import { findUnmet, howToProtect, messageOf } from "../../../../base/mod.ts";
-import type { ServiceTerms } from "../../../../model/mod.ts";
+import type { OperatorLimits, ServiceTerms } from "../../../../model/mod.ts";
 import {
   clusterNameOf,
   DOCKER_DRIVER,
   formatServiceIngresses,
   formatServicePort,
+  isWithinLimits,
   shellWord,
 } from "../../../../protocol/mod.ts";
 import type { NetworkSpec, NetworkView } from "../../../../protocol/schema/mod.ts";
@@ -17,10 +18,12 @@ import {
   withPorts,
 } from "../../../spec/mod.ts";
 import type { AgentClient } from "../../api/client.ts";
+import { ownLimits } from "../../api/limited_operator.ts";
 import { CommandError } from "../../errors.ts";
 import { EXIT_CODES } from "../../exit.ts";
 import type { Ports } from "../../ports.ts";
 import type { ComposeInput } from "./compose.ts";
+import { forLimitedOperator, withOwnPorts } from "./compose_limits.ts";
 import { findNamesakes } from "./compose_namesakes.ts";
 import { withWildcardRecords } from "./compose_records.ts";
 
@@ -44,8 +47,10 @@ type Findings = { readonly edits: readonly ComposeEdit[]; readonly notes: readon
 /** One Compose file, on its way into a cluster. */
 export class ComposeJob {
   readonly #agent: AgentClient;
-  readonly #file: ComposeInput;
+  #file: ComposeInput;
   readonly #flags: ComposeFlags;
+  /** The limits of the caller. Known after {@linkcode ComposeJob.specs}. */
+  #limits: OperatorLimits | undefined;
   /** Notes on the ports and records that stay although the file differs. */
   readonly #kept: string[] = [];
   /** Warnings about the file's networks that another project may have, by their names. Known after {@linkcode ComposeJob.specs}. */
@@ -64,12 +69,20 @@ export class ComposeJob {
 
   /** The file's own networks, and then the external ones that need a DNS record. */
   async specs(): Promise<NetworkSpec[]> {
-    const { networks, compose } = this.#file;
     const all = await this.#agent.networks();
+    this.#limits = await ownLimits(this.#agent);
+    if (this.#limits !== undefined) {
+      const { file, notes } = withOwnPorts(this.#file, all, await this.#agent.services());
+      this.#file = file;
+      this.#kept.push(...notes);
+    }
+    const { networks, compose } = this.#file;
     this.#requireProtectedExternals(all);
     this.namesakes = findNamesakes(this.#file, all);
     const own = this.#flags.hasServices ? await this.#withServices(all) : networks;
-    const { specs, notes } = await withWildcardRecords(this.#agent, compose, own, all);
+    const { specs, notes } = await withWildcardRecords(this.#agent, compose, own, all, {
+      isLimited: this.#limits !== undefined,
+    });
     this.#kept.push(...notes);
     return specs;
   }
@@ -146,7 +159,7 @@ export class ComposeJob {
       ],
       ignored: [
         ...new Set([...compose.ignored, ...this.#kept, ...findings.flatMap(({ notes }) => notes)]),
-      ],
+      ].map((note) => this.#limits === undefined ? note : forLimitedOperator(note)),
       ...(isWritten && override && { override: override.path }),
     };
   }
@@ -220,6 +233,11 @@ export class ComposeJob {
   #ofExternal(key: string, all: readonly NetworkView[]): Findings {
     const name = this.#file.compose.external.get(key) ?? key;
     const found = all.find((one) => one.name === clusterNameOf(name));
+    if (!isWithinLimits(this.#limits, clusterNameOf(name))) {
+      const note = `networks.${key} is external, and ${name} is outside this operator's limit, ` +
+        "so it was not checked.";
+      return { edits: [], notes: [note] };
+    }
     if (found === undefined) {
       const flags = this.#file.compose.protectionsOf(key).map(({ protection }) =>
         ` --${protection}`

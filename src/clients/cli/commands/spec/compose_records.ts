@@ -32,6 +32,7 @@ export async function withWildcardRecords(
   project: ComposeProject,
   own: readonly NetworkSpec[],
   all: readonly NetworkView[],
+  { isLimited }: { readonly isLimited: boolean },
 ): Promise<SpecsWithRecords> {
   const found = (name: string): NetworkView | undefined => all.find((one) => one.name === name);
   const places = [
@@ -47,6 +48,12 @@ export async function withWildcardRecords(
   const merged = places.map((place) => ({ ...place, ...merge(project, place) }));
   const notes = merged.flatMap((one) => one.notes);
   const isChanging = merged.some(({ changed }) => changed !== null);
+  if (isChanging && isLimited) {
+    notes.push(
+      "Wildcard aliases have no effect, because a limited operator cannot add DNS records.",
+    );
+    return { specs: [...own], notes };
+  }
   if (isChanging && ((await agent.cluster()).level ?? 0) < Level.tenants) {
     notes.push("Wildcard aliases have no effect until all managers run version 0.8.0.");
     return { specs: [...own], notes };
