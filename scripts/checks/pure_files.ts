@@ -16,6 +16,7 @@ export const pureFiles: readonly RegExp[] = [
   /(^|\/)src\/host\/workloads\/spares\/(?!host_spares|spare_keeper|spares)/,
   /(^|\/)src\/host\/names\/server\//,
   /(^|\/)src\/host\/trace\/(packets|table|passages|net_files)\.ts$/,
+  /(^|\/)src\/host\/docker\/(plan\/|record\/observe)/,
   /(^|\/)src\/host\/metrics\//,
   /(^|\/)src\/kernel\/networks\/plan/,
   /(^|\/)src\/kernel\/filters\/plan/,

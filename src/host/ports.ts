@@ -4,6 +4,7 @@ import type {
   AttachmentRequest,
   CertifyReply,
   CertifyRequest,
+  ContainerPort,
   DeviceStatus,
   EncryptionStatus,
   EndpointNames,
@@ -322,7 +323,11 @@ export interface DockerKernel {
     readonly table: { readonly family: string; readonly name: string };
     readonly name: string;
   } | undefined;
-  /** Calls back when the NAT, the forwarding or the firewall may have changed. */
+  /** The bridge ports of the containers whose namespaces are at these paths. A namespace that is gone has no entry. */
+  readPorts(paths: readonly string[]): ReadonlyMap<string, readonly ContainerPort[]>;
+  /** Brings up the ports of a container that the host's removal has cut off. */
+  restorePorts(path: string): void;
+  /** Calls back when the NAT, the forwarding, the firewall or a port may have changed. */
   watch(onChange: () => void): Cancel;
 }
 

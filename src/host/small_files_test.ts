@@ -1,8 +1,6 @@
 /** Earlier releases read these files after a downgrade, so their bytes must not change. */
 import assert from "node:assert/strict";
 import { decodeUtf8, encodeUtf8 } from "../base/mod.ts";
-import { LostNetworks } from "./docker/lost_networks.ts";
-import { RestartingContainers } from "./docker/restarting.ts";
 import { JsonFile, LIVENESS_FILE } from "./files/mod.ts";
 import { LastAddresses } from "./identity/last_addresses.ts";
 import { readSetting, writeSetting } from "./kubernetes/pod_files.ts";
@@ -35,7 +33,6 @@ const statements = (files) =>
     isStatement: (value) => typeof value === "string",
     logger,
   });
-const containers = ["web", "db"].map((name) => ({ networkId: "n", name, isShared: false }));
 const podSetting = { configDirectory: "/etc/cni", pluginDirectory: null, prefix: null };
 
 /** Files whose readers take a missing or damaged one as `empty`. */
@@ -83,27 +80,6 @@ const tolerant = [{
     })),
   read: (files) => [...readLiveness(new JsonFile(files, LIVENESS_FILE)).verdicts],
   value: [["a", "dead"]],
-  empty: [],
-}, {
-  name: "docker-restarting",
-  verb: "write",
-  text:
-    '[{"networkId":"n","name":"db","isShared":false},\n{"networkId":"n","name":"web","isShared":false}]\n',
-  write: (files) => new RestartingContainers(files).replace(containers),
-  read: (files) => new RestartingContainers(files).on("n"),
-  value: containers.toReversed(),
-  empty: [],
-}, {
-  name: "docker-starts",
-  verb: "write",
-  text: '{"c":{"networks":["back","shop"]}}',
-  write: (files) =>
-    new LostNetworks(files).expect({
-      Id: "c",
-      NetworkSettings: { Networks: { shop: {}, back: {} } },
-    }),
-  read: (files) => new LostNetworks(files).networksOf("c"),
-  value: ["back", "shop"],
   empty: [],
 }, {
   name: "manager-addresses.json",

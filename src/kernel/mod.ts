@@ -135,7 +135,9 @@ export {
   MAX_TTL_SECONDS,
   type NameGate,
   type OutsideAnswer,
+  readContainerPorts,
   type ResolvedAddress,
+  restoreCutOffPorts,
 } from "./border/mod.ts";
 export {
   findDroppingChain,

@@ -156,8 +156,8 @@ export interface FaultArguments {
   "line-lossy": never;
   /** Its round trips to all of them are very long. */
   "line-congested": never;
-  /** Docker does not have all that it should. */
-  "docker": "reason";
+  /** Docker does not have all that it should. `kind` is the code of a `DockerFault`, which hosts before 0.10.0 do not send. */
+  "docker": "reason" | "kind";
   /** A container lacks an alias on other hosts, or has data under a name that it shares with one there. */
   "container-names": "reason";
   /** Members of a clustered application get new addresses at a boot, on the network that is the subject. Spaces separate their names. */

@@ -190,6 +190,26 @@ export interface DockerStatus {
   readonly problems: readonly string[];
   /** The same for names of containers that may surprise. They fail no command. Absent: there are none. */
   readonly warnings?: readonly string[];
+  /** The same problems, each with a code. Absent: there are none, or the agent is older than 0.10.0. */
+  readonly faults?: readonly DockerFault[];
+}
+
+/** One problem that Docker has with the cluster's networks. */
+export interface DockerFault {
+  /** Its kind, such as `container-network-dropped`. Later versions add codes. */
+  readonly code: string;
+  /** The names of the containers that have it. Empty if it concerns a network or the host. */
+  readonly containers: readonly string[];
+  /** Its line in `problems`. */
+  readonly problem: string;
+}
+
+/** The host's end of a container's interface on one of Docker's bridges. */
+export interface ContainerPort {
+  /** The name of the bridge. */
+  readonly bridge: string;
+  /** Whether the agent took it down when the host was removed from its cluster. */
+  readonly isCutOff: boolean;
 }
 
 /** What an agent can run out of. */

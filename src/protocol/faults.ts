@@ -142,9 +142,12 @@ export function joiningFaults(attachments: readonly Attachment[]): KnownFault[] 
 
 /** A fault for each problem that Docker has with the cluster's networks. */
 export function dockerFaults(docker: HostStatus["docker"]): KnownFault[] {
-  const { problems = [], warnings = [] } = docker ?? {};
+  const { problems = [], warnings = [], faults = [] } = docker ?? {};
   return [
-    ...problems.flatMap((problem) => faultIf("docker", problem)),
+    ...problems.map((reason): KnownFault => {
+      const kind = faults.find(({ problem }) => problem === reason)?.code ?? "";
+      return { code: "docker", subject: null, arguments: { reason, kind } };
+    }),
     ...warnings.flatMap((warning) => faultIf("container-names", warning)),
   ];
 }

@@ -105,7 +105,11 @@ const STEPS: Record<string, (scene: Scene) => Promise<void>> = {
     await host.sh("docker restart web; kill -9 $(docker inspect -f '{{.State.Pid}}' free)");
     await prints(host, "docker inspect -f '{{.RestartCount}} {{.State.Status}}' free", "1 running");
     assert.equal(await addressOf(host, "free"), before);
-    await prints(host, `grep -o 'free\\|web' ${STATE_DIR}/docker-restarting`, "free");
+    await prints(
+      host,
+      `grep -o '\\w*","isShared":false,"startsAtBoot":true' ${STATE_DIR}/docker-record | cut -d'"' -f1`,
+      "free",
+    );
     await stopDocker(host, "TERM");
     await startDocker(host);
     assert.equal(await addressOf(host, "free"), before);

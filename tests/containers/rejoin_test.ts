@@ -80,7 +80,7 @@ Deno.test("a removed host returns only if the removal was automatic", (t) =>
       await run("late", "--restart always");
       await serves("late", "late");
       await waitFor("a clean report", () => host.must("doctor"));
-      await host.sh(`test ! -e ${STATE}/removed && test ! -e ${STATE}/docker-rejoined`);
+      await host.sh(`test ! -e ${STATE}/removed`);
     });
 
     await t.step(

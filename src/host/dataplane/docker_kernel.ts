@@ -4,6 +4,8 @@ import {
   type Host,
   lacksForwarding,
   listBridges,
+  readContainerPorts,
+  restoreCutOffPorts,
   watchDockerEgress,
 } from "../../kernel/mod.ts";
 import type { DockerKernel } from "../mod.ts";
@@ -15,6 +17,8 @@ export function dockerKernelOf(host: Host): DockerKernel {
     hasMasquerade: (bridge) => hasDockerMasquerade(host, bridge),
     lacksForwarding: (bridge) => lacksForwarding(host, bridge),
     findDroppingChain: (bridge) => findDroppingChain(host, bridge),
+    readPorts: (paths) => readContainerPorts(host, paths),
+    restorePorts: (path) => restoreCutOffPorts(host, path),
     watch: (onChange) => watchDockerEgress(host, onChange),
   };
 }

@@ -1,48 +1,41 @@
 import { constants } from "node:os";
 import { type Clock, RepeatingTask } from "../../base/mod.ts";
 import type { WorkloadTrouble } from "../../model/mod.ts";
-import type { ContainerView } from "./container_view.ts";
-import { type ContainerEvent, type DockerContainer, dockerdRuns, engine } from "./engine/engine.ts";
+import type { DockerContainer, DockerEvent } from "./engine/objects.ts";
 import { CONTAINER_PREFIX } from "./host.ts";
+import type { ContainerView } from "./view.ts";
 
-/** How long to wait before dockerd is asked again: at first, and at most. */
-const RETRY_MS = { first: 250, most: 8_000 };
 /** How long a container counts as stopping beyond its own timeout. It may ignore the signal of `docker kill`. */
 const STOPPING_MS = 60_000;
-const EVENTS = ["start", "kill", "pause", "unpause", "health_status"];
 const SIGNALS: ReadonlyMap<string, number> = new Map([...Object.entries(constants.signals), [
   "SIGRTMIN",
   34,
 ]]);
 
-/** A container in one run. */
+/** A container on one network, in one run. */
 interface Followed {
-  readonly id: string;
-  readonly config: DockerContainer["Config"];
-  readonly state: WorkloadTrouble | "ready";
+  /** Its last inspection. Undefined: dockerd has not told yet. */
+  container?: DockerContainer;
+  state?: WorkloadTrouble | "ready";
+  stoppingUntilMs?: number | undefined;
 }
 
-/** Follows what dockerd says of the containers on our networks. It has a connection only while there are any. */
+/** Derives from the view whether the containers on our networks are ready. */
 export class DockerHealth {
   readonly #clock: Clock;
   readonly #view: ContainerView;
   readonly #onChange: () => void;
-  readonly #looks: RepeatingTask;
-  /** By the `container` of an attachment. Null: dockerd has not listed it yet. */
-  readonly #followed = new Map<string, Followed | null>();
-  /** By the same key. */
-  readonly #stoppingUntilMs = new Map<string, number>();
-  /** Ids of the containers that have to be inspected. */
-  readonly #due = new Set<string>();
-  #events: AbortController | null = null;
-  #retryMs = RETRY_MS.first;
+  readonly #updates: RepeatingTask;
+  /** By the `container` of an attachment. */
+  readonly #followed = new Map<string, Followed>();
 
-  /** `onChange` is never called within a call of this object. */
+  /** `onChange` follows each change of the view, and is never called within a call of this object. */
   constructor(clock: Clock, view: ContainerView, onChange: () => void) {
     this.#view = view;
     this.#clock = clock;
     this.#onChange = onChange;
-    this.#looks = new RepeatingTask(clock, () => this.#look().catch(() => this.#retry()));
+    this.#updates = new RepeatingTask(clock, () => this.#update());
+    view.watch({ onChange: () => this.#updates.later(0), onEvent: (event) => this.#hear(event) });
   }
 
   /** Follows those of these containers that are Docker's, and no others. */
@@ -50,90 +43,45 @@ export class DockerHealth {
     const wanted = new Set(containers.filter((key) => key.startsWith(CONTAINER_PREFIX)));
     for (const key of this.#followed.keys()) if (!wanted.has(key)) this.#followed.delete(key);
     for (const key of wanted.difference(this.#followed)) {
-      this.#followed.set(key, null);
-      this.#retryMs = RETRY_MS.first;
-      this.#looks.later(0);
+      this.#followed.set(key, {});
+      this.#updates.later(0);
     }
-    if (wanted.size === 0) this.#events?.abort();
   }
 
   /** Undefined: dockerd has not told yet. While it is away, its last word holds. */
-  stateOf(container: string): Followed["state"] | undefined {
-    if (!this.#followed.has(container)) return "ready";
-    return this.#stoppingUntilMs.has(container) ? "stopping" : this.#followed.get(container)?.state;
+  stateOf(container: string): Followed["state"] {
+    const one = this.#followed.get(container);
+    if (one === undefined) return "ready";
+    return one.stoppingUntilMs === undefined ? one.state : "stopping";
   }
 
   /** Ends its timers. */
   close(): void {
-    this.#looks.close();
-    this.watch([]);
+    this.#updates.close();
+    this.#followed.clear();
   }
 
-  async #look(): Promise<void> {
-    this.#forgetOldStops();
-    if (this.#followed.size === 0) return;
-    if (!dockerdRuns()) return this.#retry();
-    if (this.#events === null) await this.#listen();
-    const hasUnknown = (): boolean => this.#followed.values().some((one) => one === null);
-    for (const container of hasUnknown() ? await this.#view.running() : []) {
-      if (keysOf(container).some((key) => this.#followed.get(key) === null)) {
-        this.#due.add(container.Id);
-      }
-    }
-    await Promise.all([...this.#due].map((id) => this.#inspect(id)));
-    if (hasUnknown()) this.#retry();
-  }
-
-  #retry(): void {
-    this.#looks.later(this.#retryMs);
-    this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS.most);
-  }
-
-  async #listen(): Promise<void> {
-    const control = new AbortController();
-    await engine.follow(EVENTS, control.signal, (event) => this.#hear(event), () => {
-      this.#events = null;
-      // A connection to a dockerd that is just stopping would have systemd start it again.
-      if (this.#followed.size > 0) this.#looks.later(control.signal.aborted ? 0 : RETRY_MS.most);
-    });
-    this.#events = control;
-    if (this.#followed.size === 0) control.abort();
-    for (const one of this.#followed.values()) if (one !== null) this.#due.add(one.id);
-  }
-
-  #hear({ Action, Actor: { ID, Attributes } }: ContainerEvent): void {
+  #update(): void {
     for (const [key, one] of this.#followed) {
-      if (one?.id !== ID) continue;
-      if (Action !== "kill") this.#due.add(ID);
-      else if (isStopSignal(Number(Attributes?.signal), one.config.StopSignal)) {
-        const timeoutMs = 1000 * Math.max(one.config.StopTimeout ?? 0, 0);
-        this.#stoppingUntilMs.set(key, this.#clock.monotonicMs() + timeoutMs + STOPPING_MS);
-        this.#onChange();
-      }
-    }
-    void this.#looks.want();
-  }
-
-  async #inspect(id: string): Promise<void> {
-    // An event that comes meanwhile makes it due again.
-    this.#due.delete(id);
-    const container = await this.#view.inspect(id).catch((error) => {
-      this.#due.add(id);
-      throw error;
-    });
-    if (container === null) return;
-    for (const key of keysOf(container).filter((one) => this.#followed.has(one))) {
-      const state = stateAfter(this.#followed.get(key)?.state, container.State);
-      this.#followed.set(key, { id, config: container.Config, state });
+      const leftMs = (one.stoppingUntilMs ?? 0) - this.#clock.monotonicMs();
+      if (leftMs > 0) this.#updates.later(leftMs);
+      else one.stoppingUntilMs = undefined;
+      const container = this.#view.withEndpoint(key.slice(CONTAINER_PREFIX.length));
+      if (container === undefined || container === one.container) continue;
+      one.container = container;
+      one.state = stateAfter(one.state, container.State);
     }
     this.#onChange();
   }
 
-  #forgetOldStops(): void {
-    for (const [key, untilMs] of this.#stoppingUntilMs) {
-      const leftMs = this.#followed.has(key) ? untilMs - this.#clock.monotonicMs() : 0;
-      if (leftMs > 0) this.#looks.later(leftMs);
-      else if (this.#stoppingUntilMs.delete(key)) this.#onChange();
+  #hear({ Action, Actor: { ID, Attributes } }: DockerEvent): void {
+    for (const one of Action === "kill" ? this.#followed.values() : []) {
+      if (one.container?.Id !== ID) continue;
+      const { StopSignal, StopTimeout } = one.container.Config;
+      if (!isStopSignal(Number(Attributes?.signal), StopSignal)) continue;
+      const timeoutMs = 1000 * Math.max(StopTimeout ?? 0, 0);
+      one.stoppingUntilMs = this.#clock.monotonicMs() + timeoutMs + STOPPING_MS;
+      void this.#updates.want();
     }
   }
 }
@@ -152,9 +100,9 @@ export function isStopSignal(signal: number, stopSignal: string | null | undefin
  * calls each container `starting` again after its own start, until the next probe. That says nothing about the container.
  */
 export function stateAfter(
-  before: Followed["state"] | undefined,
+  before: Followed["state"],
   { Paused, Health, StartedAt }: DockerContainer["State"],
-): Followed["state"] {
+): NonNullable<Followed["state"]> {
   if (Paused) return "paused";
   if (Health?.Status === "unhealthy") return before === "starting" ? "starting" : "unhealthy";
   if (Health?.Status !== "starting") return "ready";
@@ -164,17 +112,4 @@ export function stateAfter(
   return last?.ExitCode === 0 && Date.parse(last.Start) >= Date.parse(StartedAt ?? "")
     ? "ready"
     : "starting";
-}
-
-function keysOf(
-  { NetworkSettings }: {
-    readonly NetworkSettings?:
-      | Pick<DockerContainer["NetworkSettings"], "Networks">
-      | null
-      | undefined;
-  },
-): readonly string[] {
-  return Object.values(NetworkSettings?.Networks ?? {}).map(({ EndpointID }) =>
-    CONTAINER_PREFIX + EndpointID
-  );
 }

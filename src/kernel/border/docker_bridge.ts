@@ -49,7 +49,7 @@ export interface DockerContainers {
 export type AssignedAddresses = Pick<DockerSendersPart, "addressesAt">;
 
 /** The alias of a port that was taken down for good. `ip link` shows it. */
-const CUT_OFF = "cut off by agent: the host has left its cluster";
+export const CUT_OFF = "cut off by agent: the host has left its cluster";
 
 /** Tells a person which ports {@linkcode DockerBridge.cutPortsOff} has left, and how to remove them. Null: none. */
 export function describeCutOffPorts(host: Host): string | null {

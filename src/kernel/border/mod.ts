@@ -17,6 +17,7 @@
 export type { AskDocker } from "./attached_ports.ts";
 export { type BorderFile, BorderPart } from "./border_part.ts";
 export { buildBorder } from "./desired.ts";
+export { readContainerPorts, restoreCutOffPorts } from "./container_ports.ts";
 export { describeCutOffPorts } from "./docker_bridge.ts";
 export { FLUSH_GUARD_PRIORITY } from "./flush_guard.ts";
 export type { NameGate } from "./name_gate.ts";

@@ -123,6 +123,7 @@ export const EFD_NONBLOCK = 0o4000;
 export const IN_CLOEXEC = O_CLOEXEC;
 export const IN_NONBLOCK = 0o4000;
 export const IN_CREATE = 0x100;
+export const IN_ONESHOT = 0x8000_0000;
 export const SIGHUP = 1;
 export const SIGINT = 2;
 export const SIGUSR1 = 10;

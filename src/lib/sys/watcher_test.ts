@@ -208,6 +208,18 @@ Deno.test("a new file is reported, also in a directory that was replaced", async
     await expectChange(() => Deno.removeSync(directory, { recursive: true }));
   }
   assert.throws(() => watch.add(directory), { errnoName: "ENOENT" });
+
+  const reported = [];
+  for (const name of ["one", "two"]) {
+    Deno.mkdirSync(`${directory}/${name}`, { recursive: true });
+    watch.addOnce(`${directory}/${name}`, () => reported.push(name));
+  }
+  const create = (...names) =>
+    names.forEach((name) => Deno.createSync(`${directory}/${name}`).close());
+  await expectChange(() => create("two/a", "two/b"));
+  await expectChange(() => create("two/c", "one/a"));
+  assert.deepEqual(reported, ["two", "one"]);
+  Deno.removeSync(directory, { recursive: true });
   watch.close();
   assert.throws(() => watch.add("/"), /closed/);
 });

@@ -4,6 +4,7 @@ import type {
   AdvertisedAddresses,
   Attachment,
   AttachmentRequest,
+  DockerFault,
   DockerStatus,
   HostStatus,
   ManagerAddress,
@@ -138,12 +139,22 @@ export const dockerRequest = named(
   }),
 );
 
+const dockerFault: z.ZodType<DockerFault> = named(
+  "DockerFault",
+  modelShape("DockerFault", {
+    code: z.string(),
+    containers: z.array(z.string()),
+    problem: z.string(),
+  }),
+);
+
 export const dockerStatus: z.ZodType<DockerStatus> = named(
   "DockerStatus",
   modelShape("DockerStatus", {
     networks: z.array(networkName),
     problems: z.array(z.string()),
     warnings: z.array(z.string()).exactOptional(),
+    faults: z.array(dockerFault).exactOptional(),
   }),
 );
 

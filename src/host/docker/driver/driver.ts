@@ -12,33 +12,27 @@
  * network got it later, dockerd takes that address from the network driver all the same. `pools.ts` has the calls that make a network.
  *
  * `DeleteEndpoint` ends the attachment. `ReleaseAddress` follows and does nothing, because the address may belong to
- * the next container by then. If dockerd gives up before step 2, `containers.ts` ends the attachment.
+ * the next container by then. If dockerd gives up before step 2, the plan ends the attachment.
+ *
+ * dockerd answers no request while it waits for the driver. So the driver reads the record from memory, and never waits for the plan.
  */
 import * as z from "zod";
-import {
-  Cidr,
-  type Id,
-  IpAddress,
-  type JsonObject,
-  messageOf,
-  parseMac,
-  present,
-} from "../../../base/mod.ts";
+import { Cidr, type Id, IpAddress, type JsonObject, parseMac, present } from "../../../base/mod.ts";
 import type { Attachment, AttachmentInterface, JoinableNetwork } from "../../../model/mod.ts";
 import { IPV4_GROUPS, subnetsBeside, subnetsOf } from "../../../protocol/mod.ts";
 import { type AddressTurns } from "./address_turns.ts";
-import { CONTAINER_PREFIX, type DockerHost, hasCode } from "../host.ts";
+import { CONTAINER_PREFIX, dockerAttachments, type DockerHost, hasCode } from "../host.ts";
 import type { HostsFiles } from "../workarounds/hosts_files.ts";
 import { firstNames, type KnownContainer } from "../names/identity.ts";
 import { networkCall, poolCall, type Pools, readPoolId } from "./pools.ts";
 import { IDLE_METHODS, type Methods } from "./protocol.ts";
 import type { Identified } from "../workarounds/starting.ts";
-import { PASSING } from "../stranded.ts";
+import { refusalOf, REFUSALS } from "./refusals.ts";
 
 /** The option in which Docker 29 sends the name of the container. */
 const NAME_OPTION = "com.docker.network.endpoint.name";
 
-/** The advice in an error of `Join`. See `lost_networks.ts`. */
+/** The advice in an error of `Join`. Docker 29 drops the network from the container then. */
 const AFTER_FAILED_JOIN = "Check `agent doctor` before you start the container again";
 
 /** libnetwork's type of a route without a next hop. */
@@ -65,16 +59,22 @@ type AddressCall = z.infer<typeof addressCall>;
 export interface DriverListener {
   /** A container has joined a network or left it. */
   onChange(): void;
-  /** A container has joined this network of Docker. */
-  onJoined(dockerId: string): void;
-  /** A container could not start, but a later try may succeed. */
-  onStranded(): void;
+  /** The driver has failed a container's start. */
+  onRefused(): void;
   /** dockerd creates a network of its own, which leads to this one of the cluster. */
   onCreated(dockerId: string, network: JoinableNetwork): void;
   /** dockerd deletes this network of its own. It waits until this resolves, and no longer lists the network. */
   onDeleted(dockerId: string): Promise<void>;
-  /** Throws if a container on this network would cut off those of a bridge. */
-  requireHarmless(networkId: Id): void;
+  /** The name of a cluster network, even if it is gone. */
+  nameOf(networkId: Id): string;
+  /** Why a container on this network would cut off those of a bridge. */
+  harmOf(networkId: Id): string | undefined;
+  /** Whether this network of Docker gives its containers no egress. */
+  isInternal(dockerId: string): boolean;
+  /** The address that a container had before the host's removal, while the agent reconnects it. */
+  formerAddress(container: string, networkId: Id): string | undefined;
+  /** The address of an endpoint that Docker still has, but the agent does not. */
+  addressOf(endpointId: string): string | undefined;
   /** Rejects if this Docker network belongs to a different cluster network than its Compose file names. */
   requireAccepted(dockerId: string): Promise<void>;
   /** The container that waits for an address of this network, if it can be found. `told` is the name that dockerd sent, and `ip` its `--ip`. */
@@ -98,22 +98,24 @@ export function driverMethods(
   const read = <Call>(schema: z.ZodType<Call>, body: unknown, advice = "Try again"): Call => {
     if (body !== null) return schema.parse(body);
     // dockerd can repeat a call without its body. Docker 29.7 still does.
-    listener.onStranded();
-    throw new Error(`${PASSING.interrupted}. ${advice}`);
+    throw new Error(`${REFUSALS.interrupted}. ${advice}`);
   };
   const giveAddress = async (call: AddressCall, signal: AbortSignal): Promise<JsonObject> => {
     if (call.Options?.RequestAddressType !== undefined) {
       return pools.gateway(call.PoolID, call.Address);
     }
     const { networkId, isIpv6 } = readPoolId(call.PoolID);
-    if (isIpv6) return await giveIpv6(host, listener, turns, networkId, call.Address);
-    listener.requireHarmless(networkId);
+    if (isIpv6) return await giveIpv6(host, turns, networkId, call.Address);
+    const harm = listener.harmOf(networkId);
+    // A further container does no further harm.
+    const isOnIt = ({ interfaces }: Attachment): boolean => interfaces[0]?.networkId === networkId;
+    if (harm !== undefined && !dockerAttachments(host).some(isOnIt)) throw new Error(harm);
     // After a refusal in `Join`, Docker 29 would remove the network from the container.
     if (!await host.gateway.confirm()) {
-      listener.onStranded();
-      throw new Error(`${PASSING.unknownBridge}, so the container cannot be isolated. Try again`);
+      throw new Error(`${REFUSALS.unknownBridge}, so the container cannot be isolated. Try again`);
     }
-    const { id, interfaces } = await attach(host, listener, call, signal);
+    const { id, interfaces } = await attach(host, listener, call, signal)
+      .catch((cause: unknown) => Promise.reject(refusalOf(cause, listener.nameOf(networkId))));
     const { ip, ip6, prefixLength } = present(interfaces[0], "The interface of a new attachment");
     if (ip6 !== undefined) await turns.begin(networkId, id);
     return { Address: `${ip}/${prefixLength}` };
@@ -121,7 +123,16 @@ export function driverMethods(
   /** The address of the endpoint that a call names. A call that may have no effect must not fail. */
   const addressIn = (body: unknown): string | undefined => {
     const call = endpointCall.safeParse(body).data;
-    return call && findClaimed(host, call)?.interfaces[0]?.ip;
+    return call &&
+      (findClaimed(host, call)?.interfaces[0]?.ip ?? listener.addressOf(call.EndpointID));
+  };
+  const joining = (method: Methods[string]): Methods[string] => async (body, signal) => {
+    try {
+      return await method(body, signal);
+    } catch (error) {
+      listener.onRefused();
+      throw error;
+    }
   };
   return {
     ...IDLE_METHODS,
@@ -139,24 +150,17 @@ export function driverMethods(
       await listener.onDeleted(read(deletionCall, body).NetworkID);
       return {};
     },
-    "IpamDriver.RequestAddress": (body, signal) =>
-      giveAddress(read(addressCall, body), signal).catch((cause: unknown) => {
-        if (hasCode(cause, "address-taken")) {
-          throw new Error(`${PASSING.addressTaken}: ${messageOf(cause)}`, { cause });
-        }
-        if (!hasCode(cause, "unavailable")) throw cause;
-        listener.onStranded();
-        throw new Error(`${PASSING.noLeader}: ${messageOf(cause)}`, { cause });
-      }),
-    "NetworkDriver.CreateEndpoint": (body) =>
-      createEndpoint(host, listener, turns, read(creationCall, body)),
-    "NetworkDriver.Join": async (body) => {
-      const call = read(joinCall, body, AFTER_FAILED_JOIN);
-      const answer = await join(host, call);
-      if (call.NetworkID !== undefined) listener.onJoined(call.NetworkID);
+    "IpamDriver.RequestAddress": joining((body, signal) =>
+      giveAddress(read(addressCall, body), signal)
+    ),
+    "NetworkDriver.CreateEndpoint": joining((body) =>
+      createEndpoint(host, listener, turns, read(creationCall, body))
+    ),
+    "NetworkDriver.Join": joining(async (body) => {
+      const answer = await join(host, read(joinCall, body, AFTER_FAILED_JOIN));
       listener.onChange();
       return answer;
-    },
+    }),
     "NetworkDriver.EndpointOperInfo": async (body) => {
       const ip = addressIn(body);
       if (ip !== undefined) await hostsFiles.correct(ip);
@@ -182,38 +186,42 @@ async function attach(
   { PoolID, Address, Options }: AddressCall,
   signal: AbortSignal,
 ): Promise<Attachment> {
-  const networks = [{ network: PoolID, ip: Address === "" ? undefined : Address }];
-  const request = { handover: true, container: CONTAINER_PREFIX, networks } as const;
+  const fixed = Address === "" ? undefined : Address;
   const told = Options?.[NAME_OPTION];
   const needsPlace = (await host.keptContainers(PoolID)).length > 0 &&
     host.offlineNetworks() !== null;
   const { container, together } = needsPlace ? await listener.identifyStarting(PoolID, told) : {
-    container: await listener.findStarting(PoolID, told, networks[0]?.ip),
+    container: await listener.findStarting(PoolID, told, fixed),
     together: [],
   };
   const isUnnamed = needsPlace && container === null && host.worksAlone();
   const refuseUnnamed = (): never => {
-    listener.onStranded();
-    throw new Error(`${PASSING.unnamed}. Restart this container while no others are starting`);
+    throw new Error(`${REFUSALS.unnamed}. Restart this container while no others are starting`);
   };
   // dockerd itself is starting, and no command waits. One by one, each container gets its own address.
   if (isUnnamed && together.length === 0) refuseUnnamed();
   const origin = { owner: container?.name ?? told, together };
-  for (const { name, aliases } of firstNames(container)) {
-    try {
-      return await host.attach({ ...request, name: name ?? undefined, aliases }, signal, origin);
-    } catch (error) {
-      if (!hasCode(error, "name-taken")) throw error;
+  const attachAt = async (ip: string | undefined): Promise<Attachment> => {
+    const networks = [{ network: PoolID, ip }];
+    const request = { handover: true, container: CONTAINER_PREFIX, networks } as const;
+    for (const { name, aliases } of firstNames(container)) {
+      try {
+        return await host.attach({ ...request, name: name ?? undefined, aliases }, signal, origin);
+      } catch (error) {
+        if (!hasCode(error, "name-taken")) throw error;
+      }
     }
-  }
-  return await host.attach(request, signal, origin).catch(
-    (error) => isUnnamed && hasCode(error, "unavailable") ? refuseUnnamed() : Promise.reject(error),
-  );
+    return await host.attach(request, signal, origin);
+  };
+  const former = fixed === undefined && container && listener.formerAddress(container.name, PoolID);
+  return await attachAt(former || fixed).catch((error: unknown) => {
+    if (former && hasCode(error, "address-taken")) return attachAt(undefined);
+    return isUnnamed && hasCode(error, "unavailable") ? refuseUnnamed() : Promise.reject(error);
+  });
 }
 
 async function giveIpv6(
   host: DockerHost,
-  listener: DriverListener,
   turns: AddressTurns,
   networkId: Id,
   asked: string,
@@ -221,8 +229,7 @@ async function giveIpv6(
   const attachment = host.attachments().find(({ id }) => id === turns.present(networkId));
   const { ip, ip6 } = attachment?.interfaces[0] ?? {};
   if (attachment === undefined || ip6 === undefined) {
-    listener.onStranded();
-    throw new Error(`${PASSING.interrupted}. Try again`);
+    throw new Error(`${REFUSALS.interrupted}. Try again`);
   }
   turns.end(networkId, attachment.id);
   if (asked === "" || `${IpAddress.parse(asked)}` === ip6) return { Address: `${ip6}/64` };
@@ -247,11 +254,14 @@ async function createEndpoint(
   );
   turns.end(own.networkId, own.id);
   // This is the first call that says which Docker network the container is on.
-  await listener.requireAccepted(call.NetworkID).catch(async (error: unknown) => {
+  try {
+    await listener.requireAccepted(call.NetworkID);
+    const hasEgress = host.network(own.networkId)?.internal === false;
+    if (hasEgress && !listener.isInternal(call.NetworkID)) await host.gateway.provide();
+  } catch (error) {
     await host.detach(own.id);
-    if (messageOf(error).startsWith(PASSING.unchecked)) listener.onStranded();
     throw error;
-  });
+  }
   if (AddressIPv6 !== "" && AddressIPv6 !== `${own.ip6}/64`) {
     await host.detach(own.id);
     throw new Error(

@@ -12,10 +12,10 @@ import {
 import type { NodeFiles } from "../../mod.ts";
 import { isDockerEnabled } from "../docker_setting.ts";
 import { IDLE_METHODS, type Methods, servePlugin } from "./protocol.ts";
-import { PASSING } from "../stranded.ts";
+import { REFUSALS } from "./refusals.ts";
 
 const refuse = (): never => {
-  throw new Error(`${PASSING.locked}. Run \`agent unlock\``);
+  throw new Error(`${REFUSALS.locked}. Run \`agent unlock\``);
 };
 
 /** Whatever dockerd removes meanwhile, the agent notices after the unlock, as it does after a stop. */

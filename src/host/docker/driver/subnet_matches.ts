@@ -11,9 +11,9 @@ import { type Clock, type Id, pause } from "../../../base/mod.ts";
 import type { JoinableNetwork } from "../../../model/mod.ts";
 import { JsonFile } from "../../files/mod.ts";
 import type { NodeFiles } from "../../mod.ts";
-import type { DockerNetwork } from "../engine/engine.ts";
-import { describeMismatch, isMismatch } from "../plan/networks.ts";
-import { PASSING } from "../stranded.ts";
+import type { DockerNetwork } from "../engine/objects.ts";
+import { describeMismatch, isMismatch } from "../plan/docker_networks.ts";
+import { REFUSALS } from "./refusals.ts";
 
 /** Name of the file in the state directory. */
 export const SUBNET_MATCHES_FILE = "docker-subnet-matches";
@@ -115,7 +115,7 @@ export class SubnetMatches {
     if (found === undefined) return;
     throw new Error(
       found.refusedName === undefined
-        ? `${PASSING.unchecked}. Try again`
+        ? `${REFUSALS.unchecked}. Try again`
         : describeMismatch(found.refusedName, found.network, { isRefused: true }),
     );
   }

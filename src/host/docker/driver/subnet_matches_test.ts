@@ -37,6 +37,7 @@ Deno.test("the driver refuses a container whose Compose file has another network
   const calls = [];
   const interfaces = [{ networkId: CRM.id, ip: "10.64.0.2", interface: "ag0" }];
   const host = {
+    network() {},
     offlineNetworks: () => [CRM],
     started() {},
     attachments: () => [{ id: "a", container: "docker/", interfaces }],
@@ -44,6 +45,7 @@ Deno.test("the driver refuses a container whose Compose file has another network
     detach: () => calls.push("detach"),
   };
   const listener = {
+    onRefused() {},
     onCreated: (id, network) => matches.add(id, network),
     requireAccepted: (id) => matches.requireAccepted(id),
   };

@@ -4,6 +4,13 @@ import { type IncomingMessage, request } from "node:http";
 import { createInterface } from "node:readline";
 import * as z from "zod";
 import { type EngineRequest, sendRequest } from "./engine_socket.ts";
+import {
+  dockerContainer,
+  type DockerEvent,
+  dockerEvent,
+  dockerNetwork,
+  listedContainer,
+} from "./objects.ts";
 import { SocketActivation } from "./socket_activation.ts";
 
 const SOCKET = "/run/docker.sock";
@@ -13,117 +20,9 @@ export const PID_FILE = "/run/docker.pid";
 /** How long dockerd may take. It does not answer about a container while that container starts. */
 const ANSWER_MS = 30_000;
 
-const texts = z.record(z.string(), z.string()).nullish();
-const member = z.object({
-  Name: z.string(),
-  EndpointID: z.string(),
-  MacAddress: z.string().nullish(),
-  /** Both addresses have a prefix length, or are empty. */
-  IPv4Address: z.string().nullish(),
-  IPv6Address: z.string().nullish(),
-});
-const network = z.object({
-  Id: z.string(),
-  Created: z.string().optional(),
-  Name: z.string(),
-  Driver: z.string(),
-  Labels: texts,
-  Internal: z.boolean().optional(),
-  Attachable: z.boolean().optional(),
-  EnableIPv6: z.boolean().optional(),
-  Options: texts,
-  IPAM: z.object({
-    Driver: z.string().optional(),
-    Options: texts,
-    Config: z.array(
-      z.object({
-        Subnet: z.string().optional(),
-        IPRange: z.string().optional(),
-        Gateway: z.string().optional(),
-      }),
-    ).nullish(),
-  }),
-  /** By the id of the container. Lists of networks leave them out. */
-  Containers: z.record(z.string(), member).nullish(),
-});
-const names = z.array(z.string()).nullish();
-const endpoint = z.object({
-  NetworkID: z.string(),
-  EndpointID: z.string(),
-  IPAddress: z.string().nullish(),
-  Aliases: names,
-  DNSNames: names,
-  Links: names,
-  DriverOpts: texts,
-  IPAMConfig: z.object({ IPv4Address: z.string().optional() }).nullish(),
-  GwPriority: z.number().optional(),
-});
-const container = z.object({
-  Id: z.string(),
-  Created: z.string().optional(),
-  Name: z.string(),
-  Image: z.string().optional(),
-  State: z.object({
-    Error: z.string(),
-    Status: z.string().optional(),
-    Paused: z.boolean().optional(),
-    StartedAt: z.string().optional(),
-    Health: z.object({
-      Status: z.string(),
-      Log: z.array(z.object({ Start: z.string(), ExitCode: z.number() })).nullish(),
-    }).nullish(),
-  }),
-  Config: z.object({
-    Hostname: z.string().optional(),
-    Image: z.string().nullish(),
-    ExposedPorts: z.record(z.string(), z.unknown()).nullish(),
-    Labels: texts,
-    StopSignal: z.string().nullish(),
-    StopTimeout: z.number().nullish(),
-  }),
-  Mounts: z.array(z.object({
-    Type: z.string().optional(),
-    RW: z.boolean().optional(),
-    Source: z.string().optional(),
-    Destination: z.string().optional(),
-  })).nullish(),
-  HostConfig: z.object({
-    Dns: names,
-    Sysctls: texts,
-    NetworkMode: z.string().optional(),
-    RestartPolicy: z.object({ Name: z.string() }),
-  }),
-  NetworkSettings: z.object({
-    SandboxKey: z.string().nullish(),
-    Networks: z.record(z.string(), endpoint).nullish(),
-  }),
-});
-const listed = z.object({
-  Id: z.string(),
-  Names: names,
-  Labels: texts,
-  State: z.string(),
-  HostConfig: z.object({ NetworkMode: z.string().optional() }).nullish(),
-  NetworkSettings: z.object({ Networks: z.record(z.string(), endpoint).nullish() }).nullish(),
-});
-const event = z.object({
-  Action: z.string(),
-  Actor: z.object({ ID: z.string(), Attributes: texts }),
-});
 // A schema costs more to build than to use.
-const [networks, containers] = [z.array(network), z.array(listed)];
-const [networkOrNull, containerOrNull] = [network.nullable(), container.nullable()];
-
-/** Something that has happened to a container. */
-export type ContainerEvent = z.infer<typeof event>;
-/** A container as `docker inspect` shows it. */
-export type DockerContainer = z.infer<typeof container>;
-/** A container as the list shows it: without aliases. */
-export type ListedContainer = z.infer<typeof listed>;
-/** A container's settings for one network. */
-export type DockerEndpoint = z.infer<typeof endpoint>;
-/** A network as dockerd has it. */
-export type DockerNetwork = z.infer<typeof network>;
+const [networks, containers] = [z.array(dockerNetwork), z.array(listedContainer)];
+const [networkOrNull, containerOrNull] = [dockerNetwork.nullable(), dockerContainer.nullable()];
 
 const activation = new SocketActivation({ socket: SOCKET, pidFile: PID_FILE });
 
@@ -138,41 +37,27 @@ function socketPath(): string {
   return SOCKET;
 }
 
-/** Whether the container has a process, even a paused one. */
-export function isRunning({ State }: DockerContainer): boolean {
-  return State.Status === "running" || State.Status === "paused";
-}
-
-/** Whether dockerd starts the container again by itself. */
-export function hasRestartPolicy({ HostConfig }: DockerContainer): boolean {
-  return !["", "no"].includes(HostConfig.RestartPolicy.Name);
-}
-
-/** The id or the name of the container whose namespace a sidecar shares; undefined: it has its own. */
-export function ownerOf({ HostConfig }: Pick<ListedContainer, "HostConfig">): string | undefined {
-  return /^container:(.+)/.exec(HostConfig?.NetworkMode ?? "")?.[1];
-}
-
 /** Each function rejects with dockerd's own words. What does not exist is null, and no error. */
 export const engine = {
   networks: async () => networks.parse(await call("GET", "/networks")),
   network: async (id: string) => networkOrNull.parse(await call("GET", `/networks/${id}`)),
-  createNetwork: async (body: object) =>
-    z.object({ Id: z.string() }).parse(await call("POST", "/networks/create", body)),
+  createNetwork: async (Name: string, settings: object) =>
+    z.object({ Id: z.string() })
+      .parse(await call("POST", "/networks/create", { ...settings, Name, CheckDuplicate: true })),
   deleteNetwork: (id: string) => call("DELETE", `/networks/${id}`),
   connect: (id: string, Container: string, EndpointConfig: object) =>
-    call("POST", `/networks/${id}/connect`, { Container, EndpointConfig }),
+    call("POST", `/networks/${encodeURIComponent(id)}/connect`, { Container, EndpointConfig }),
   disconnect: (id: string, Container: string) =>
-    call("POST", `/networks/${id}/disconnect`, { Container, Force: true }),
+    call("POST", `/networks/${encodeURIComponent(id)}/disconnect`, { Container, Force: true }),
   /** @param signal replaces the timeout */
   container: async (id: string, signal?: AbortSignal) =>
     containerOrNull.parse(await call("GET", `/containers/${id}/json`, undefined, signal)),
-  running: async () => containers.parse(await call("GET", "/containers/json")),
   /** Resolves when dockerd has answered about the container. */
   probe: (id: string, signal: AbortSignal) =>
     call("GET", `/containers/${id}/json`, undefined, signal),
   /** Also the stopped ones, newest first. */
-  all: async () => containers.parse(await call("GET", "/containers/json?all=1")),
+  all: async (filters: object = {}) =>
+    containers.parse(await call("GET", `/containers/json?all=1&${query(filters)}`)),
   majorVersion,
   /** The cheapest question. */
   ping: () => call("HEAD", PING),
@@ -180,32 +65,23 @@ export const engine = {
   follow,
   /** dockerd runs one prune at a time, and tells of it only afterwards. So this asks for a second one, whose filter matches nothing. */
   isPruning: (): Promise<boolean> =>
-    call(
-      "POST",
-      `/networks/prune?filters=${
-        encodeURIComponent(JSON.stringify({ label: [`agent.none=${crypto.randomUUID()}`] }))
-      }`,
-    )
+    call("POST", `/networks/prune?${query({ label: [`agent.none=${crypto.randomUUID()}`] })}`)
       .then(() => false, (error) => /already running/.test(`${error}`)),
-  async containers(filter: { readonly network: [string] }) {
-    const filters = encodeURIComponent(JSON.stringify(filter));
-    return z.array(z.object({ Id: z.string() })).parse(
-      await call("GET", `/containers/json?all=1&filters=${filters}`),
-    );
-  },
 };
+
+function query(filters: object): string {
+  return `filters=${encodeURIComponent(JSON.stringify(filters))}`;
+}
 
 /** Resolves when dockerd sends these events of containers and networks. `onEnd` is called once after that. */
 async function follow(
   actions: readonly string[],
   signal: AbortSignal,
-  onEvent: (one: ContainerEvent) => void,
+  onEvent: (one: DockerEvent) => void,
   onEnd: () => void,
 ): Promise<void> {
-  const filters = encodeURIComponent(
-    JSON.stringify({ type: ["container", "network"], event: actions }),
-  );
-  const path = `${await versionPrefix(signal)}/events?filters=${filters}`;
+  const filters = query({ type: ["container", "network"], event: actions });
+  const path = `${await versionPrefix(signal)}/events?${filters}`;
   const input = await new Promise<IncomingMessage>((resolve, reject) => {
     request({ socketPath: socketPath(), agent: false, path, signal }, resolve).on("error", reject)
       .end();
@@ -213,7 +89,7 @@ async function follow(
   input.on("error", () => {}).on("close", onEnd);
   createInterface({ input }).on("error", () => {}).on("line", (line) => {
     try {
-      onEvent(event.parse(JSON.parse(line)));
+      onEvent(dockerEvent.parse(JSON.parse(line)));
     } catch {
       input.destroy();
     }

@@ -1,12 +1,10 @@
 /** Explains why the containers on Docker's gateway bridge have no egress. Docker and the administrator provide that, not the agent. */
-import { existsSync, readFileSync } from "node:fs";
 import type { Cancel } from "../../../base/mod.ts";
-import { DOCKER_GATEWAY } from "../../../protocol/mod.ts";
 import type { DockerKernel } from "../../mod.ts";
-import { dockerdRuns, PID_FILE } from "../engine/engine.ts";
+import { readDaemonConfig } from "../engine/daemon_config.ts";
+import { dockerdRuns } from "../engine/engine.ts";
+import type { PlanFault } from "../plan/faults.ts";
 import type { GatewayBridge } from "./gateway_bridge.ts";
-
-const CONFIG_FILE = "/etc/docker/daemon.json";
 
 const ENABLE_FORWARDING =
   "Run `sysctl net.ipv4.ip_forward=1`, and add that setting to /etc/sysctl.d";
@@ -15,8 +13,14 @@ const ENABLE_FORWARDING =
 export class DockerEgress {
   readonly #kernel: DockerKernel;
   readonly #gateway: Pick<GatewayBridge, "name" | "network">;
+  readonly #readConfig: typeof readDaemonConfig;
 
-  constructor(kernel: DockerKernel, gateway: Pick<GatewayBridge, "name" | "network">) {
+  constructor(
+    kernel: DockerKernel,
+    gateway: Pick<GatewayBridge, "name" | "network">,
+    readConfig: typeof readDaemonConfig = readDaemonConfig,
+  ) {
+    this.#readConfig = readConfig;
     this.#kernel = kernel;
     this.#gateway = gateway;
   }
@@ -29,7 +33,7 @@ export class DockerEgress {
       !/^(false|f|0)$/i.test(Options?.["com.docker.network.bridge.enable_ip_masquerade"] ?? "") &&
       Options?.["com.docker.network.bridge.gateway_mode_ipv4"] !== "routed";
     return isWanted &&
-      attempt(() => !this.#kernel.hasMasquerade(name) && managesFirewall()) === true;
+      attempt(() => !this.#kernel.hasMasquerade(name) && this.#readConfig().iptables) === true;
   }
 
   /** The cause and its remedy, to follow the word "because". Undefined: none was found. */
@@ -47,35 +51,38 @@ export class DockerEgress {
     const table = `${chain.table.family} ${chain.table.name}`;
     const cause = `the chain ${chain.name} of table ${table} drops forwarded packets by default, ` +
       `and has no rule for ${bridge}.`;
-    return table === "ip filter" && chain.name === "FORWARD"
-      ? `${cause} Docker's nftables backend adds no rules there. Run \`iptables -I FORWARD -i ` +
-        `${bridge} -j ACCEPT\` and \`iptables -I FORWARD -o ${bridge} -j ACCEPT\`. If the policy ` +
-        "is left over from Docker's iptables backend, you can run `iptables -P FORWARD ACCEPT` instead"
-      : `${cause} Configure the chain to accept traffic to and from that bridge`;
-  }
-
-  /** Problems of Docker's own setup, which concern no single container. */
-  setupProblems(): readonly string[] {
-    if (!dockerdRuns()) {
-      const isBlocked = attempt(() =>
-        requiresForwarding() && this.#kernel.lacksForwarding(this.#gateway.name)
-      );
-      return isBlocked
-        ? [
-          `With the nftables backend, dockerd does not start while IP forwarding is disabled. ${ENABLE_FORWARDING}`,
-        ]
-        : [];
+    if (table !== "ip filter" || chain.name !== "FORWARD") {
+      return `${cause} Configure the chain to accept traffic to and from that bridge`;
     }
-    const { Driver = "bridge" } = this.#gateway.network ?? {};
-    return Driver === "bridge" ? [] : [
-      `Docker's network ${DOCKER_GATEWAY} uses the driver ${Driver}, so containers can bypass ` +
-      "the isolation and rules of their networks. Recreate it with the bridge driver",
-    ];
+    const why = this.#readConfig().iptables
+      ? "Docker's nftables backend adds no rules there"
+      : 'With "iptables": false, Docker adds no rules there, and no masquerading';
+    return `${cause} ${why}. Run \`iptables -I FORWARD -i ${bridge} -j ACCEPT\` and ` +
+      `\`iptables -I FORWARD -o ${bridge} -j ACCEPT\`. If the policy is left over from ` +
+      "Docker's iptables backend, you can run `iptables -P FORWARD ACCEPT` instead";
   }
 
-  /** Calls back when the result of {@linkcode findFault} may have changed. */
-  watch(onChange: () => void): Cancel {
-    return this.#kernel.watch(onChange);
+  /** Why dockerd does not start. The iptables backend enables forwarding, but the nftables backend only checks it. */
+  setupFaults(): readonly PlanFault[] {
+    if (dockerdRuns()) return [];
+    const config = this.#readConfig();
+    const isBlocked = config["firewall-backend"] === "nftables" && config["ip-forward"] &&
+      attempt(() => this.#kernel.lacksForwarding(this.#gateway.name));
+    const text =
+      "With the nftables backend, dockerd does not start while IP forwarding is disabled";
+    return isBlocked
+      ? [{ code: "dockerd-needs-forwarding", text: `${text}. ${ENABLE_FORWARDING}` }]
+      : [];
+  }
+
+  /** The bridge ports of the containers whose namespaces are at these paths. */
+  readPorts(paths: readonly string[]): ReturnType<DockerKernel["readPorts"]> {
+    return (paths.length > 0 && attempt(() => this.#kernel.readPorts(paths))) || new Map();
+  }
+
+  /** Calls back when a fault or a port may have changed. Null: the kernel cannot be watched now. */
+  watch(onChange: () => void): Cancel | null {
+    return attempt(() => this.#kernel.watch(onChange)) ?? null;
   }
 }
 
@@ -85,19 +92,4 @@ function attempt<Result>(read: () => Result): Result | undefined {
   } catch {
     return undefined;
   }
-}
-
-/** False if dockerd leaves the firewall to the administrator. */
-function managesFirewall(): boolean {
-  const flags = readFileSync(`/proc/${readFileSync(PID_FILE, "utf8").trim()}/cmdline`, "utf8");
-  if (/--iptables=(false|f|0)\0/i.test(flags)) return false;
-  const [, path = CONFIG_FILE] = /--config-file[=\0]([^\0]+)/.exec(flags) ?? [];
-  return !existsSync(path) || !/"iptables"\s*:\s*false/.test(readFileSync(path, "utf8"));
-}
-
-/** The iptables backend enables forwarding. The nftables backend only checks it. */
-function requiresForwarding(): boolean {
-  const config = readFileSync(CONFIG_FILE, "utf8");
-  return /"firewall-backend"\s*:\s*"nftables"/.test(config) &&
-    !/"ip-forward"\s*:\s*false/.test(config);
 }

@@ -6,14 +6,19 @@
  *
  * 1. The driver asks dockerd, and waits until the kernel's filters have the answer.
  * 2. dockerd answers nothing while it starts. Its bridges exist by then, so its last answer holds if they agree with it.
- * 3. Otherwise the network may have been replaced. The driver refuses the container, and `stranded.ts` starts it later.
+ * 3. Otherwise the network may have been replaced. The driver refuses the container, and the plan starts it later.
+ *
+ * The network itself is created when a container first needs it, and returns after a prune with its previous settings.
  */
 import * as z from "zod";
-import { type Clock, isSameJson, pause } from "../../../base/mod.ts";
+import { type Clock, isSameJson, messageOf, pause } from "../../../base/mod.ts";
 import { DOCKER_GATEWAY } from "../../../protocol/mod.ts";
 import { JsonFile, jsonLine } from "../../files/mod.ts";
 import type { DockerKernel, NodeFiles } from "../../mod.ts";
-import type { DockerNetwork } from "../engine/engine.ts";
+import { REFUSALS } from "../driver/refusals.ts";
+import { type DockerNetwork, dockerNetwork } from "../engine/objects.ts";
+import type { ContainerView } from "../view.ts";
+import { gatewaySettings, NAME_OPTION } from "./settings.ts";
 
 /** Name of the file in the state directory. */
 export const GATEWAY_FILE = "docker-gateway";
@@ -23,7 +28,6 @@ const SHORT_TIMEOUT_MS = 1_000;
 /** How long to wait for dockerd before a container is refused. */
 const LONG_TIMEOUT_MS = 5_000;
 
-const NAME_OPTION = "com.docker.network.bridge.name";
 /** The bridge of Docker's default network. */
 const DEFAULT_BRIDGE = "docker0";
 
@@ -32,6 +36,8 @@ const saved = z.object({
   bridge: z.string().nullable(),
   /** In that case, the bridges that the host had. None of them was the gateway's. */
   others: z.array(z.string()).readonly(),
+  /** The network as Docker last had it. 0.9.0 ignores and drops this field. */
+  previous: dockerNetwork.optional(),
 });
 type Answer = z.infer<typeof saved>;
 
@@ -41,8 +47,10 @@ export interface GatewayBridgeOptions {
   readonly files: NodeFiles;
   readonly clock: Pick<Clock, "schedule">;
   readonly kernel: Pick<DockerKernel, "listBridges">;
-  /** Asks dockerd for all its networks. */
-  readonly listNetworks: () => Promise<readonly DockerNetwork[]>;
+  readonly view: Pick<ContainerView, "isLive" | "listNetworks" | "watch">;
+  readonly createNetwork: (name: string, settings: object) => Promise<unknown>;
+  /** Whether the host has defaults for bridge networks. */
+  readonly hasDefaults: () => boolean;
   /** Gives the kernel's filters a name, and resolves when they have it. */
   readonly apply: (bridge: string) => Promise<void>;
 }
@@ -55,9 +63,8 @@ export class GatewayBridge {
   #network: DockerNetwork | undefined;
   #name = DOCKER_GATEWAY;
   #applied = Promise.resolve();
-  /** The numbers of the last question, and of the newest one that was answered. */
-  #asked = 0;
-  #answered = 0;
+  #isUnsaved = false;
+  #creating: Promise<void> | null = null;
   /** Whether a question is overdue. Otherwise each container would hold up the start of dockerd again. */
   #isSilent = false;
 
@@ -67,6 +74,9 @@ export class GatewayBridge {
     this.#file = new JsonFile<Answer>(options.files, GATEWAY_FILE, jsonLine);
     this.#answer = this.#file.tryRead((content) => saved.parse(content));
     this.#use(this.#answer?.bridge ?? DOCKER_GATEWAY);
+    options.view.watch({
+      onNetworks: (all) => this.#learn(all.find(({ Name }) => Name === DOCKER_GATEWAY)),
+    });
   }
 
   /** The bridge's name. Without the network, it is the name with which dockerd would create one. */
@@ -77,18 +87,6 @@ export class GatewayBridge {
   /** The network, as of dockerd's last answer to this process. */
   get network(): DockerNetwork | undefined {
     return this.#network;
-  }
-
-  /** Lists Docker's networks, and learns the bridge from the list. */
-  async listNetworks(): Promise<readonly DockerNetwork[]> {
-    const question = ++this.#asked;
-    const networks = await this.#options.listNetworks();
-    this.#isSilent = false;
-    if (question > this.#answered) {
-      this.#answered = question;
-      this.#learn(networks.find(({ Name }) => Name === DOCKER_GATEWAY));
-    }
-    return networks;
   }
 
   /** Resolves with true when the filters are on the bridge that dockerd will use, and with false if that bridge is unknown. */
@@ -107,19 +105,43 @@ export class GatewayBridge {
     return true;
   }
 
+  /** Makes sure that the network exists, after {@linkcode confirm}. @throws if dockerd would create it with the wrong settings */
+  async provide(): Promise<void> {
+    const { view, kernel, hasDefaults } = this.#options;
+    if (this.#isSilent ? kernel.listBridges().includes(this.#name) : this.#network) return;
+    if (view.isLive || !this.#isSilent) {
+      await (this.#creating ??= this.#create().finally(() => this.#creating = null));
+    } else if (this.#answer?.previous || hasDefaults()) {
+      throw new Error(`${REFUSALS.noGateway} while dockerd is starting`);
+    }
+  }
+
   /** Call it when the file is removed, so that the next answer is saved again. */
   forget(): void {
     this.#answer = null;
   }
 
+  async #create(): Promise<void> {
+    let failure: unknown = REFUSALS.unknownBridge;
+    for (const settings of gatewaySettings(this.#answer?.previous)) {
+      await this.#options.createNetwork(DOCKER_GATEWAY, settings).catch((error) => failure = error);
+      await this.#options.view.listNetworks().catch((error) => failure = error);
+      if (this.#network) return await this.#applied;
+    }
+    throw new Error(
+      `${REFUSALS.noGateway}. Fix the cause, or create it yourself: ${messageOf(failure)}`,
+    );
+  }
+
   /** Whether dockerd has answered in time. A later answer still counts. */
   async #ask(timeoutMs: number): Promise<boolean> {
     const done = new AbortController();
-    const [answeredBefore, question] = [this.#answered, this.#asked + 1];
-    void this.listNetworks().catch(() => {}).finally(() => done.abort());
+    let hasAnswered = false;
+    void this.#options.view.listNetworks().then(() => hasAnswered = true, () => {})
+      .finally(() => done.abort());
     await pause(this.#options.clock, timeoutMs, done.signal);
-    if (this.#answered === answeredBefore) this.#isSilent = true;
-    return this.#answered >= question;
+    this.#isSilent = !hasAnswered;
+    return hasAnswered;
   }
 
   /** The name that follows from the last answer and the kernel's bridges. Null: a new bridge may be the gateway's. */
@@ -134,10 +156,15 @@ export class GatewayBridge {
   #learn(network: DockerNetwork | undefined): void {
     const bridge = network?.Driver === "bridge" ? bridgeOf(network) : null;
     this.#network = network;
+    this.#isSilent = false;
     this.#use(bridge ?? DOCKER_GATEWAY);
-    const answer = { bridge, others: bridge === null ? this.#options.kernel.listBridges() : [] };
-    // A file that is out of date can only delay a container, so a failed write is ignored.
-    if (!isSameJson(answer, this.#answer)) this.#file.tryWrite(answer);
+    const previous = bridge === null ? this.#answer?.previous : network;
+    const others = bridge === null ? this.#options.kernel.listBridges() : [];
+    const answer = { bridge, others, ...previous && { previous } };
+    // While the disk is full, each list tries again.
+    if (this.#isUnsaved || !isSameJson(answer, this.#answer)) {
+      this.#isUnsaved = !this.#file.tryWrite(answer);
+    }
     this.#answer = answer;
   }
 

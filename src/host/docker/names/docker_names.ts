@@ -1,18 +1,11 @@
-import { readFileSync } from "node:fs";
-import * as z from "zod";
-import type { Clock } from "../../../base/mod.ts";
-import { inTime } from "../../dataplane/mod.ts";
+import { type Clock, pause } from "../../../base/mod.ts";
 import type { RuntimeContainer, RuntimeNames } from "../../names/mod.ts";
-import type { ContainerView } from "../container_view.ts";
-import { type DockerContainer, dockerdRuns } from "../engine/engine.ts";
-import { nameOf } from "../workarounds/starting.ts";
+import { readDaemonConfig } from "../engine/daemon_config.ts";
+import { type DockerContainer, endpointsOf, isRunning } from "../engine/objects.ts";
+import type { ContainerView } from "../view.ts";
 
-/** How long a look at dockerd is good for further questions. */
-const FRESH_MS = 100;
-/** The same without a question. */
-const SELDOM_MS = 2_000;
-const DAEMON_FILE = "/etc/docker/daemon.json";
-const daemonFile = z.object({ dns: z.array(z.union([z.ipv4(), z.ipv6()])) });
+/** How long a DNS query waits for the inspection of a container that is just starting. */
+const STARTING_MS = 250;
 /** dockerd answers no names on these networks. */
 const NAMELESS = ["bridge", "host", "none"];
 
@@ -31,14 +24,15 @@ interface Container {
 export class DockerNames {
   readonly #clock: Clock;
   readonly #view: ContainerView;
-  #containers: readonly Container[] = [];
-  #daemonServers: readonly string[] = [];
-  #looking: Promise<unknown> | null = null;
-  #lookedAtMs = -Infinity;
+  /** Null: the view has changed since they were derived. */
+  #known:
+    | { readonly containers: readonly Container[]; readonly servers: readonly string[] }
+    | null = null;
 
   constructor(clock: Clock, view: ContainerView) {
     this.#view = view;
     this.#clock = clock;
+    view.watch({ onChange: () => this.#known = null });
   }
 
   /** What dockerd knows for the container with this namespace. */
@@ -46,44 +40,25 @@ export class DockerNames {
     return {
       neighbours: () => this.#neighbours(path),
       chosenServers: () => this.#serversOf(path),
-      refresh: () => this.#refresh(FRESH_MS),
+      refresh: () => this.#refresh(),
     };
   }
 
-  /** Follows dockerd while no question needs that. */
-  refreshSeldom(): Promise<void> {
-    return this.#refresh(SELDOM_MS);
+  async #refresh(): Promise<void> {
+    const done = new AbortController();
+    void this.#view.idle().then(() => done.abort());
+    await pause(this.#clock, STARTING_MS, done.signal);
   }
 
-  /** Asks dockerd. If it fails or is slow, the last names stay: the plugin reports that trouble. */
-  async #refresh(freshMs: number): Promise<void> {
-    if (this.#clock.monotonicMs() - this.#lookedAtMs < freshMs || !dockerdRuns()) return;
-    await (this.#looking ??= this.#lookInTime());
-  }
-
-  #lookInTime(): Promise<unknown> {
-    const look = this.#look().catch(() => {}).finally(() => {
-      this.#looking = null;
-      this.#lookedAtMs = this.#clock.monotonicMs();
-    });
-    return inTime(look, this.#clock);
-  }
-
-  async #look(): Promise<void> {
-    const containers: Container[] = [];
-    for (const listed of await this.#view.running()) {
-      const networks = Object.entries(listed.NetworkSettings?.Networks ?? {});
-      if (networks.every(([name]) => NAMELESS.includes(name))) continue;
-      const endpointIds = networks.map(([, { EndpointID }]) => EndpointID);
-      const container = await this.#view.having(listed.Id, nameOf(listed), endpointIds);
-      if (container !== null) containers.push(placed(container, endpointIds));
-    }
-    this.#containers = containers;
-    this.#daemonServers = readDaemonServers();
+  #derive(): { readonly containers: readonly Container[]; readonly servers: readonly string[] } {
+    return this.#known ??= {
+      containers: this.#view.known().filter(isRunning).map(placed).toArray(),
+      servers: readDaemonConfig().dns,
+    };
   }
 
   #neighbours(path: string): readonly RuntimeContainer[] {
-    const all = this.#containers;
+    const all = this.#derive().containers;
     const { places: ownPlaces = [], links = [] } = all.find((one) => one.path === path) ?? {};
     const own = ownPlaces.map(({ network }) => network);
     const near = all.flatMap(({ places }) => places.filter(({ network }) => own.includes(network)));
@@ -100,17 +75,16 @@ export class DockerNames {
 
   /** A loopback address would be the container's own. */
   #serversOf(path: string): readonly string[] {
-    const own = this.#containers.find((one) => one.path === path)?.servers ?? [];
-    return (own.length > 0 ? own : this.#daemonServers).filter((ip) => !/^(127\.|::1$)/.test(ip));
+    const { containers, servers } = this.#derive();
+    const own = containers.find((one) => one.path === path)?.servers ?? [];
+    return (own.length > 0 ? own : servers).filter((ip) => !/^(127\.|::1$)/.test(ip));
   }
 }
 
-/** @param endpointIds those that it still has */
-function placed(container: DockerContainer, endpointIds: readonly string[]): Container {
+function placed(container: DockerContainer): Container {
   const { SandboxKey, Networks } = container.NetworkSettings;
-  const places = Object.entries(Networks ?? {}).filter(([network, { EndpointID }]) =>
-    !NAMELESS.includes(network) && endpointIds.includes(EndpointID)
-  )
+  const places = endpointsOf(container)
+    .filter(([network, { EndpointID }]) => !NAMELESS.includes(network) && EndpointID !== "")
     .map(([network, { IPAddress, Aliases, DNSNames }]): RuntimeContainer => {
       const names = [container.Name.replace(/^\//, ""), ...Aliases ?? [], ...DNSNames ?? []];
       const lower = names.map((name) => name.toLowerCase());
@@ -123,13 +97,4 @@ function placed(container: DockerContainer, endpointIds: readonly string[]): Con
     return { name, alias };
   });
   return { path: SandboxKey ?? "", places, links, servers: container.HostConfig.Dns ?? [] };
-}
-
-/** The API does not tell them. */
-function readDaemonServers(): readonly string[] {
-  try {
-    return daemonFile.parse(JSON.parse(readFileSync(DAEMON_FILE, "utf8"))).dns;
-  } catch {
-    return [];
-  }
 }

@@ -13,7 +13,7 @@ import {
   INTERCEPTION_PORT,
   type NameServer,
 } from "../../names/mod.ts";
-import type { ContainerView } from "../container_view.ts";
+import type { ContainerView } from "../view.ts";
 import { DockerNames } from "./docker_names.ts";
 import type { ContainerResolvers } from "../host.ts";
 
@@ -66,8 +66,6 @@ export class DockerResolvers implements ContainerResolvers {
       this.#containers.set(path, { sinceMs: systemClock.monotonicMs(), open: null, problem: null });
     }
     void this.#opening.want();
-    // For the notice of names that clash.
-    if (paths.size > 0) void this.#names.refreshSeldom();
   }
 
   /** Stops answering. The containers' DNS queries wait some seconds for the next agent. */

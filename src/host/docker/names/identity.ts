@@ -2,7 +2,7 @@
 import { containerNames, isContainerId } from "../../../base/mod.ts";
 import type { EndpointNames, WorkloadIdentity } from "../../../model/mod.ts";
 import { ipv4OnlyAliasOf, oneOffAliasOf } from "../../../protocol/mod.ts";
-import type { DockerContainer, DockerEndpoint } from "../engine/engine.ts";
+import type { DockerContainer, DockerEndpoint } from "../engine/objects.ts";
 
 /** Compose gives it to each container of a service. */
 export const COMPOSE_LABEL = "com.docker.compose.service";
@@ -79,6 +79,23 @@ export function endpointNames(
   const aliases = names.aliases.toSorted((one, other) => rank(one) - rank(other));
   const chosen = aliases.find((alias) => alias === hostname && alias !== Id.slice(0, 12));
   return { ...names, aliases, workloadId: Id, hostname: chosen };
+}
+
+/** Whether an endpoint has these names and this identity already. */
+export function hasNames(
+  present: EndpointNames & WorkloadIdentity,
+  { name, aliases, workloadId }: EndpointNames & WorkloadIdentity,
+): boolean {
+  return workloadId === present.workloadId && name === present.name &&
+    aliases.join() === present.aliases.join();
+}
+
+/** Whether a container has more aliases than those that dockerd adds. Compose drops the others when it reconnects a container. */
+export function hasOwnAliases(container: DockerContainer, aliases: readonly string[]): boolean {
+  const service = composeServiceOf(container.Config.Labels);
+  return aliases.some((one) =>
+    one === service || !(container.Id.startsWith(one) || container.Name === `/${one}`)
+  );
 }
 
 /**

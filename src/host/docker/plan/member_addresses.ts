@@ -5,8 +5,8 @@
 import { type Grouping, grouping, type Id, itemOf } from "../../../base/mod.ts";
 import type { EndpointNames, KnownFault, ProjectedNetwork } from "../../../model/mod.ts";
 import { memberStemOf, namesOf } from "../../../protocol/mod.ts";
-import type { DockerContainer, DockerEndpoint } from "../engine/engine.ts";
-import type { RestartingContainer } from "../restarting.ts";
+import type { DockerContainer, DockerEndpoint } from "../engine/objects.ts";
+import type { BootContainer } from "../record/boot.ts";
 
 /** `true` says that a container's address may change. */
 const DYNAMIC_ADDRESS_LABEL = "agent.dynamic-address";
@@ -66,7 +66,7 @@ export function findClusterMembers(
 /** One fault for each network. @param unnamed the containers that the driver cannot tell apart at a boot */
 export function memberAddressFaults(
   members: readonly StoringContainer[],
-  unnamed: readonly Pick<RestartingContainer, "networkId" | "name">[],
+  unnamed: readonly Pick<BootContainer, "networkId" | "name">[],
 ): readonly KnownFault[] {
   const keys = new Set(unnamed.map(({ networkId, name }) => `${networkId} ${name}`));
   const affected = members.filter(({ network, name }) => keys.has(`${network.id} ${name}`));

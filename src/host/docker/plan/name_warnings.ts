@@ -2,7 +2,7 @@
 import { BY_NAME } from "../../../protocol/mod.ts";
 import { isAlias, isContainerId, itemOf, MAX_ALIASES } from "../../../base/mod.ts";
 import type { EndpointNames, ProjectedNetwork } from "../../../model/mod.ts";
-import type { DockerContainer, DockerEndpoint } from "../engine/engine.ts";
+import type { DockerContainer, DockerEndpoint } from "../engine/objects.ts";
 import { isHook } from "../names/identity.ts";
 
 /** `true` says that a container is meant to share its names, although it has volumes. */

@@ -1,158 +1,198 @@
-/** Keeps a Docker network for each chosen network of the cluster. */
-import { messageOf } from "../../../base/mod.ts";
-import type { DockerStatus, JoinableNetwork } from "../../../model/mod.ts";
-import { clusterNameOf } from "../../../protocol/mod.ts";
-import { type DockerNetwork, engine } from "../engine/engine.ts";
-import { DRIVER } from "../host.ts";
-import { isSamePrefix } from "../driver/pools.ts";
+/** Keeps a Docker network for each chosen network of the cluster, and lets go of those whose cluster network is gone. */
+import { Cidr, type Id } from "../../../base/mod.ts";
+import type { JoinableNetwork } from "../../../model/mod.ts";
+import { clusterNameOf, DOCKER_GATEWAY, subnetsOf } from "../../../protocol/mod.ts";
+import { type DockerNetwork, endpointsOf, findNetwork, isRunning } from "../engine/objects.ts";
+import {
+  clusterIdOf,
+  copiedSettings,
+  describeMismatch,
+  isMismatch,
+  isOfCompose,
+  leadsTo,
+  ownIdOf,
+  ownSettings,
+  PLACEHOLDER_LABEL,
+} from "./docker_networks.ts";
+import type { PlanFault } from "./faults.ts";
+import { stateOf } from "./network_state.ts";
+import type { DockerAction, DockerScene } from "./scene.ts";
 
-/** Marks the Docker networks that the agent has made. Its value is the id of the cluster's network. */
-const LABEL = "agent.network";
+/** What to change among Docker's networks. */
+export interface NetworksPlan {
+  readonly actions: readonly DockerAction[];
+  readonly faults: readonly PlanFault[];
+  /** Names of the cluster networks that containers can use, ordered. */
+  readonly networks: readonly string[];
+  /** The cluster networks whose first container would cut off those of a bridge, each with the message. */
+  readonly harmful: ReadonlyMap<Id, string>;
+}
 
-/** Compose gives it to each network that it makes. */
-const COMPOSE_LABEL = "com.docker.compose.network";
+/** @param leaving Docker's names of the networks from which a container must be disconnected before they are replaced */
+export function planNetworks(scene: DockerScene, leaving: ReadonlySet<string>): NetworksPlan {
+  const { chosen, cluster, networks: found, record } = scene;
+  const wanted = cluster.networks.filter(({ name }) => !chosen.length || chosen.includes(name));
+  const actions: DockerAction[] = [];
+  const faults: PlanFault[] = chosen
+    .filter((name) => cluster.link === "leader" && !wanted.some((one) => one.name === name))
+    .map((name) => ({
+      code: "network-not-found",
+      text: `There is no network ${name} that this host may join. Create it, or run ` +
+        "`agent docker enable` without it",
+    }));
+  const outgoing = found.filter((one) =>
+    cluster.link === "leader" && isOutgoing(one, wanted, scene)
+  );
+  for (const network of scene.isComplete ? outgoing : []) {
+    const { Id: dockerId, Name } = network;
+    const { isGone, kind } = stateOf(clusterIdOf(network, record), scene);
+    if (!hasContainers(network, scene, isGone ? "running" : "all")) {
+      actions.push({ kind: "delete-network", network: Name, dockerId });
+    } else if (!isGone && kind !== "unconfirmed") {
+      const text = `Docker's network ${Name} stays until its containers are removed. See ` +
+        `\`docker ps -a -f network=${Name}\``;
+      faults.push({ code: "network-in-use", text });
+    }
+  }
+  const creations = planReturns(scene);
+  const usable = found.filter((one) => cluster.link !== "leader" && ownIdOf(one) !== undefined)
+    .map(({ Name }) => Name);
+  for (const network of wanted) {
+    const { id, name, compose } = network;
+    const holder = found.find((one) => (compose ? clusterNameOf(one.Name) : one.Name) === name);
+    if (holder === undefined) {
+      if (compose || scene.making.includes(id) || creations.has(name)) continue;
+      creations.set(name, { settings: ownSettings(network) });
+    } else if (holder.Labels?.[PLACEHOLDER_LABEL] !== undefined) {
+      actions.push({ kind: "delete-network", network: holder.Name, dockerId: holder.Id });
+    } else if (clusterIdOf(holder, record) === id) usable.push(name);
+    else if (cluster.link === "leader" && !outgoing.includes(holder)) {
+      faults.push(conflictOf(holder, network));
+    }
+  }
+  for (const [network, creation] of cluster.link === "unknown" ? [] : creations) {
+    if (!leaving.has(network)) actions.push({ kind: "create-network", network, ...creation });
+  }
+  const overlaps = findOverlaps(scene);
+  return {
+    actions: [...actions, ...planPlaceholders(scene)],
+    faults: [...faults, ...findMismatches(wanted, scene), ...overlaps.map(({ fault }) => fault)],
+    networks: [...new Set(usable)].sort(),
+    harmful: new Map(overlaps.flatMap((one) => one.isInUse ? [[one.id, one.fault.text]] : [])),
+  };
+}
 
-/** What to change in Docker. Deletions come first, because they may free a name. */
-export interface NetworksPlan extends DockerStatus {
-  readonly deletions: readonly DockerNetwork[];
-  readonly creations: readonly JoinableNetwork[];
+/** Compose would use any network that it finds, whatever its file says. A person's network is only ever replaced. */
+function isOutgoing(
+  network: DockerNetwork,
+  wanted: readonly JoinableNetwork[],
+  scene: DockerScene,
+): boolean {
+  const ownId = ownIdOf(network);
+  if (ownId !== undefined) return !wanted.some(({ id, compose }) => id === ownId && !compose);
+  const { isGone, target } = stateOf(clusterIdOf(network, scene.record), scene);
+  return isGone && (target !== undefined || isOfCompose(network));
+}
+
+/** dockerd refuses to delete the network of running containers. Stopped ones would not start again, until they are reconnected. */
+function hasContainers(
+  { Id }: DockerNetwork,
+  { containers, networks }: DockerScene,
+  which: "running" | "all",
+): boolean {
+  return containers.some((container) =>
+    endpointsOf(container).some(([key, { NetworkID, EndpointID }]) =>
+      (NetworkID || findNetwork(networks, key)?.Id) === Id &&
+      (which === "all" || (isRunning(container) && EndpointID !== ""))
+    )
+  );
+}
+
+/** The networks of Compose or of a person that a prune or the agent has deleted, by name. The record keeps only those that are needed. */
+function planReturns(scene: DockerScene): Map<string, { settings: object; accepts?: Id }> {
+  return new Map(
+    scene.record.dockerNetworks.values().flatMap(({ networkId, copy, isWanted }) => {
+      const { target } = stateOf(networkId, scene);
+      if (!isWanted || !target || scene.networks.some(({ Name }) => Name === copy.Name)) return [];
+      return [[copy.Name, { settings: copiedSettings(copy, target), accepts: target.id }]];
+    }),
+  );
 }
 
 /**
- * Compares Docker's networks with the cluster's. Networks that a person has made are never deleted. Those of Compose are left to it:
- * it would use a network that it finds, whatever its file says. Pure.
- *
- * @param chosen names of networks; none: all
- * @param isRefused whether the driver refuses containers on the Docker network with this id
+ * dockerd starts no container unless the network with which it was created exists, even after a disconnect (`normalizeNetMode`).
+ * A configuration-only network holds that name. No container can join it, and a prune spares it.
  */
-export function planNetworks(
-  chosen: readonly string[],
-  joinable: readonly JoinableNetwork[],
-  found: readonly DockerNetwork[],
-  isRefused: (dockerId: string) => boolean,
-): NetworksPlan {
-  const wanted = joinable.filter(({ name }) => chosen.length === 0 || chosen.includes(name));
-  const deletions = found.filter(({ Driver, Labels }) =>
-    Driver === DRIVER && Labels?.[LABEL] !== undefined &&
-    !wanted.some(({ id, compose }) => id === Labels[LABEL] && compose !== true)
+function planPlaceholders(
+  { cluster, containers, isComplete, networks, record }: DockerScene,
+): DockerAction[] {
+  const modes = new Set(
+    containers.filter(({ Id }) => record.containers.get(Id)?.hasLostMode)
+      .flatMap(({ HostConfig }) => HostConfig.NetworkMode ?? []),
   );
-  const problems = chosen.filter((name) => !wanted.some((network) => network.name === name))
-    .map((name) =>
-      `There is no network ${name} that this host may join. Create it, or run ` +
-      "`agent docker enable` without it"
-    );
-  const creations: JoinableNetwork[] = [];
-  const networks: string[] = [];
-  for (const network of wanted) {
-    const { name, compose } = network;
-    const holder = found.find((one) =>
-      (compose ? clusterNameOf(one.Name) : one.Name) === name && !deletions.includes(one)
-    );
-    if (holder === undefined) creations.push(...compose ? [] : [network]);
-    else if (leadsTo(holder, network)) networks.push(name);
-    else {
-      const remedy = compose
-        ? "make the edits that `agent apply` prints, then run `docker compose down` and `up`"
-        : "remove one of the two";
-      problems.push(
-        `Docker's network ${holder.Name} conflicts with the cluster network of the same ` +
-          `name: ${remedy}`,
-      );
-    }
-    for (const one of compose ? found : []) {
-      if (!leadsTo(one, network) || !isMismatch(one, network)) continue;
-      problems.push(describeMismatch(one.Name, network, { isRefused: isRefused(one.Id) }));
-    }
-  }
-  return { deletions, creations, networks, problems };
+  const unused = networks.filter(({ Name, Labels }) =>
+    isComplete && Labels?.[PLACEHOLDER_LABEL] !== undefined && !modes.has(Name)
+  );
+  const missing = [...modes].filter((mode) =>
+    cluster.link === "leader" && findNetwork(networks, mode) === undefined &&
+    !cluster.networks.some(({ name }) => name === clusterNameOf(mode))
+  );
+  const settings = { ConfigOnly: true, Labels: { [PLACEHOLDER_LABEL]: "" } };
+  return [
+    ...unused.map(({ Id, Name }): DockerAction => ({
+      kind: "delete-network",
+      network: Name,
+      dockerId: Id,
+    })),
+    ...missing.map((network): DockerAction => ({ kind: "create-network", network, settings })),
+  ];
 }
 
-/** Whether Compose has made this network with the agent's driver. */
-export function isOfCompose({ Driver, Labels }: DockerNetwork): boolean {
-  return Driver === DRIVER && Labels?.[COMPOSE_LABEL] !== undefined;
+function conflictOf({ Name }: DockerNetwork, { compose }: JoinableNetwork): PlanFault {
+  const remedy = compose
+    ? "make the edits that `agent apply` prints, then run `docker compose down` and `up`"
+    : "remove one of the two";
+  const text = `Docker's network ${Name} conflicts with the cluster network of the same name`;
+  return { code: "network-conflict", text: `${text}: ${remedy}` };
 }
 
-/** A network of the cluster. A Docker network that was made by hand may have its name, and one of Compose only its subnet. */
-export type ClusterNetwork = Pick<JoinableNetwork, "id" | "name"> & {
-  readonly subnet?: string | undefined;
-};
-
-/** Whether the containers of a Docker network are on this network of the cluster. */
-export function leadsTo(
-  { Driver, IPAM }: DockerNetwork,
-  { id, name, subnet }: ClusterNetwork,
-): boolean {
-  if (Driver !== DRIVER) return false;
-  const named = IPAM.Options?.network;
-  if (named !== undefined) return [id, name].includes(clusterNameOf(named));
-  return (IPAM.Config ?? []).some(({ Subnet = "" }) => isSamePrefix(Subnet, subnet));
+function findMismatches(wanted: readonly JoinableNetwork[], scene: DockerScene): PlanFault[] {
+  return scene.networks.filter(isOfCompose).flatMap((one) => {
+    const network = wanted.find(({ id }) => id === clusterIdOf(one, scene.record));
+    if (!network?.compose || !leadsTo(one, network) || !isMismatch(one, network)) return [];
+    const text = describeMismatch(one.Name, network, { isRefused: scene.isRefused(one.Id) });
+    return [{ code: "network-mismatch", text }];
+  });
 }
 
-/** Whether Compose meant another network than the one to which the subnet leads. */
-export function isMismatch(found: DockerNetwork, { name }: ClusterNetwork): boolean {
-  return isOfCompose(found) && !found.IPAM.Options?.network && clusterNameOf(found.Name) !== name;
+/** A host with a container on a cluster network forwards no other packet with its addresses, which cuts such a bridge off. */
+function findOverlaps(scene: DockerScene): { id: Id; isInUse: boolean; fault: PlanFault }[] {
+  const subnets = scene.cluster.networks.flatMap((one) =>
+    subnetsOf(one).map((subnet) => ({ ...one, subnet: Cidr.parse(subnet) }))
+  );
+  return scene.networks.filter(({ Driver }) => Driver === "bridge").flatMap((bridge) =>
+    (bridge.IPAM.Config ?? []).flatMap(({ Subnet = "" }) => prefixOf(Subnet)).flatMap((prefix) =>
+      subnets.filter(({ subnet }) => subnet.overlaps(prefix)).map(({ id, name, subnet }) => ({
+        id,
+        // An inspection of a container omits the gateway network.
+        isInUse: bridge.Name === DOCKER_GATEWAY
+          ? scene.attached.size > 0
+          : hasContainers(bridge, scene, "running"),
+        fault: {
+          code: "network-overlap",
+          text: `Docker's network ${bridge.Name} has ${prefix}, which overlaps ${subnet} of the ` +
+            `cluster's network ${name}. Its containers lose connectivity while this host runs ` +
+            `a container on ${name}. Recreate one of the two networks with a different subnet`,
+        },
+      }))
+    )
+  );
 }
 
-/** For Docker's user and for `agent doctor`, with the fix. */
-export function describeMismatch(
-  dockerName: string,
-  { name, subnet }: Pick<JoinableNetwork, "name" | "subnet">,
-  { isRefused }: { readonly isRefused: boolean },
-): string {
-  return `Docker's network ${dockerName} has the subnet ${subnet}, which belongs to the cluster ` +
-    `network ${name}, so its containers ${isRefused ? "cannot start" : `join ${name}`}. ` +
-    "To give the project its own network, remove that subnet from the Compose file and run " +
-    "`agent apply FILE --write-override` on a manager. " +
-    `To share ${name}, set "name: ${name}" on the file's network. ` +
-    "Then run `docker compose down` and `up`";
-}
-
-/** Does as much of a plan as dockerd allows. */
-export async function applyNetworks(plan: NetworksPlan): Promise<DockerStatus> {
-  const networks = [...plan.networks];
-  const problems = [...plan.problems];
-  for (const { Id, Name } of plan.deletions) {
-    // dockerd would delete a network of stopped containers. They would not start again, not even on a new one.
-    if ((await engine.containers({ network: [Name] })).length > 0) {
-      problems.push(
-        `Docker's network ${Name} stays until its containers are removed. See ` +
-          `\`docker ps -a -f network=${Name}\``,
-      );
-      continue;
-    }
-    await engine.deleteNetwork(Id)
-      .catch((error) =>
-        problems.push(`Docker failed to delete its network ${Name}: ${messageOf(error)}`)
-      );
-  }
-  for (const { id, name, subnet, subnet6, internal } of plan.creations) {
-    await engine.createNetwork({
-      Name: name,
-      CheckDuplicate: true,
-      Driver: DRIVER,
-      Internal: internal,
-      EnableIPv6: subnet6 !== undefined,
-      Labels: { [LABEL]: id },
-      // Docker allows `--ip` and `--ip6` only if the subnets were named here.
-      IPAM: {
-        Driver: DRIVER,
-        Config: [subnet, subnet6 ?? []].flat().map((Subnet) => ({ Subnet })),
-        Options: { network: id },
-      },
-    }).then(
-      () => networks.push(name),
-      (error) => problems.push(`Docker failed to create the network ${name}: ${messageOf(error)}`),
-    );
-  }
-  return { networks: networks.sort(), problems };
-}
-
-/** Deletes all networks of the driver, and disconnects their containers first. */
-export async function deleteAllNetworks(): Promise<void> {
-  for (const { Id, Driver } of await engine.networks()) {
-    if (Driver !== DRIVER) continue;
-    const containers = (await engine.network(Id))?.Containers ?? {};
-    for (const { Name } of Object.values(containers)) await engine.disconnect(Id, Name);
-    await engine.deleteNetwork(Id);
+function prefixOf(text: string): Cidr[] {
+  try {
+    return [Cidr.parse(text)];
+  } catch {
+    return [];
   }
 }

@@ -9,11 +9,13 @@
  * to which clients still connect. So they get new addresses, all but the last.
  */
 import { type Clock, type Id, type Logger, pause } from "../../../base/mod.ts";
-import { type DockerNetwork, type engine, type ListedContainer } from "../engine/engine.ts";
+import { type engine } from "../engine/engine.ts";
+import { endpointsOf, findNetwork, type ListedContainer, nameOf } from "../engine/objects.ts";
 import { COMPOSE_LABEL, type KnownContainer, serviceAliasOf } from "../names/identity.ts";
-import type { LostNetworks } from "../lost_networks.ts";
-import { type ClusterNetwork, leadsTo } from "../plan/networks.ts";
-import type { RestartingContainers } from "../restarting.ts";
+import { type ClusterNetwork, leadsTo } from "../plan/docker_networks.ts";
+
+/** The first version of Docker that says which container asks for an address. */
+export const NAMING_VERSION = 29;
 
 /** How long dockerd may take for an answer that needs no lock. While it starts, it answers nothing. */
 const ANSWER_MS = 2_000;
@@ -42,11 +44,12 @@ export type StartingEngine =
 
 /** What {@linkcode StartingContainers} works with. */
 export interface StartingOptions {
-  readonly restarting: Pick<RestartingContainers, "on">;
+  /** The containers of a network that dockerd starts before it answers any request. */
+  readonly atBoot: (networkId: Id) => readonly KnownContainer[];
   /** The Docker networks on which the driver refuses containers, by the cluster network to which they lead. */
   readonly matches: { refusedNames(networkId: Id): Promise<readonly string[]> };
   /** Is told of each start, which may cost the container a network. */
-  readonly lost: Pick<LostNetworks, "expect" | "watchStart">;
+  readonly onStart: (container: ListedContainer) => void;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly dockerd: StartingEngine;
@@ -77,8 +80,8 @@ export class StartingContainers {
     told: string | undefined,
     ip?: string,
   ): Promise<KnownContainer | null> {
-    const { restarting, logger } = this.#options;
-    const found = await this.#ask(network, told, ip).catch(() => restarting.on(network.id));
+    const { atBoot, logger } = this.#options;
+    const found = await this.#ask(network, told, ip).catch(() => atBoot(network.id));
     if (told !== undefined) {
       return found.find(({ name }) => name === told) ?? { name: told, isShared: false };
     }
@@ -117,9 +120,7 @@ export class StartingContainers {
     told: string | undefined,
     ip?: string,
   ): Promise<readonly KnownContainer[]> {
-    const { lost, matches } = this.#options;
-    // A dockerd that is starting answers this later.
-    if (told !== undefined) void lost.watchStart(told);
+    const { onStart, matches } = this.#options;
     if (this.#isSilent || !this.#dockerd.runs()) {
       throw new Error("dockerd is not responding");
     }
@@ -127,10 +128,7 @@ export class StartingContainers {
     const found = told === undefined
       ? await this.#findLocked(await this.#candidates(all, network))
       : all.filter((one) => nameOf(one) === told);
-    for (const one of found) {
-      lost.expect(one);
-      if (told === undefined) void lost.watchStart(one.Id);
-    }
+    for (const one of found) onStart(one);
     const refused = await matches.refusedNames(network.id);
     const withIp = ip === undefined ? [] : found.filter((one) => hasFixedAddress(one, ip));
     return (withIp.length > 0 ? withIp : found).map((one) => ({
@@ -156,7 +154,9 @@ export class StartingContainers {
     const waiting = all.filter((one) => !served.has(nameOf(one)));
     const runs = ({ State }: ListedContainer) => State === "running" || State === "paused";
     return [
-      ...waiting.filter((one) => !runs(one) && networks.some((local) => isOn(one, local))),
+      ...waiting.filter((one) =>
+        !runs(one) && endpointsOf(one).some(([key]) => findNetwork(networks, key))
+      ),
       ...waiting.filter(runs),
     ];
   }
@@ -214,24 +214,6 @@ export class StartingContainers {
   }
 }
 
-/** The list also has the names under which old-style links lead to the container, such as `/web/db`. */
-export function nameOf({ Names }: ListedContainer): string {
-  return Names?.find((name) => name.lastIndexOf("/") === 0)?.slice(1) ?? "";
-}
-
-/** Whether a kept place is that of a container. One from 0.3.0 has the name in lower case. */
-export function isCalled(container: ListedContainer, name: string): boolean {
-  return [nameOf(container), nameOf(container).toLowerCase()].includes(name);
-}
-
-function hasFixedAddress({ NetworkSettings }: ListedContainer, ip: string): boolean {
-  return Object.values(NetworkSettings?.Networks ?? {})
-    .some(({ IPAMConfig }) => IPAMConfig?.IPv4Address === ip);
-}
-
-/** Before its first start, a container has its networks as the user has named them. */
-function isOn({ NetworkSettings }: ListedContainer, { Id, Name }: DockerNetwork): boolean {
-  return Object.keys(NetworkSettings?.Networks ?? {}).some((key) =>
-    key === Name || Id.startsWith(key)
-  );
+function hasFixedAddress(container: ListedContainer, ip: string): boolean {
+  return endpointsOf(container).some(([, { IPAMConfig }]) => IPAMConfig?.IPv4Address === ip);
 }

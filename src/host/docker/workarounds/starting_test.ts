@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { Clock } from "../../../base/mod.ts";
 import { keepingLogger, type LogLine } from "../../../base/testing/logger.ts";
 import { systemClock } from "../../../lib/sys/mod.ts";
-import type { DockerNetwork, ListedContainer } from "../engine/engine.ts";
+import type { DockerNetwork, ListedContainer } from "../engine/objects.ts";
 import { firstNames } from "../names/identity.ts";
 import { StartingContainers, type StartingEngine } from "./starting.ts";
 
@@ -51,12 +51,11 @@ function searchIn(
   refused: string[] = [],
 ): StartingContainers {
   const matches = { refusedNames: () => Promise.resolve(refused) };
-  const restarting = { on: () => [{ name: "saved", isShared: false }] };
   return new StartingContainers({
     dockerd,
-    restarting,
+    atBoot: () => [{ name: "saved", isShared: false }],
     matches,
-    lost: { expect() {}, watchStart: () => Promise.resolve() },
+    onStart() {},
     clock,
     logger: keepingLogger(lines),
   });
