@@ -144,6 +144,16 @@ export interface RemovalReply {
   readonly isUnlisted?: true | undefined;
 }
 
+/** A host that still runs, but that a restored or recovered cluster has never listed. */
+export interface UnlistedHost {
+  /** The ID of its former node. */
+  readonly nodeId: Id;
+  /** The name that it claims. A host before 0.10.0 sends none. */
+  readonly hostname?: string;
+  /** The IP address from which it has last called. */
+  readonly address: string;
+}
+
 /** Body of `POST /v1/removals/{nodeId}/check-rejoin`: the parts of a {@linkcode JoinRequest} that need no probe. */
 export type RejoinCheck = Pick<
   JoinRequest,

@@ -45,13 +45,3 @@ export interface RecoveryReport {
   /** Number of kept log entries that may never have been acknowledged to a client. */
   readonly uncommitted: number;
 }
-
-/** A host that still runs, but that a restored or recovered cluster has never listed. */
-export interface UnlistedHost {
-  /** The ID of its former node. */
-  readonly nodeId: Id;
-  /** The name that it claims. A host before 0.10.0 sends none. */
-  readonly hostname?: string;
-  /** The IP address from which it has last called. */
-  readonly address: string;
-}
