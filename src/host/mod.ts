@@ -101,3 +101,4 @@ export {
 export type { ContainerOrigin } from "./workloads/attachments_options.ts";
 export { type HardwareMarks, JoinKey } from "./identity/join_approval.ts";
 export type { DockerKernel } from "./ports.ts";
+export { unlessAborted } from "./abort.ts";

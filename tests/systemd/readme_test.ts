@@ -30,14 +30,33 @@ Deno.test("the README's first commands work under systemd", (t) =>
     for (const host of hosts) assert(await host.isAgentFiltered());
     await one.sh("docker update --restart always web");
 
-    await t.step("a stopped Docker stays stopped, until a client connects", async () => {
+    await t.step("a stopped Docker stays stopped", async () => {
       await one.sh("systemctl stop docker");
       await waitFor("the agent to notice", () =>
         one.sh("agent status 2>&1 | grep 'dockerd is not running'"));
       await one.output("agent doctor; agent network create later");
       assert.equal(await one.property("docker", "ActiveState"), "inactive");
       assert.equal(await one.property("docker.socket", "SubState"), "listening");
-      await one.sh("docker ps");
+    });
+
+    await t.step("so does one that is stopped while it starts", async () => {
+      // dockerd starts only once containerd answers. The agent's command makes it look at Docker meanwhile.
+      await one.sh(
+        `systemctl kill --kill-whom main --signal STOP containerd; systemctl start --no-block docker`,
+      );
+      await waitFor("dockerd's PID file", () =>
+        one.sh("test -s /run/docker.pid"));
+      await one.output("timeout 2 agent docker enable");
+      assert.equal(await one.property("docker", "SubState"), "start");
+      await one.sh(
+        `systemctl stop --no-block docker; systemctl kill --kill-whom main --signal CONT containerd
+        systemctl stop docker`,
+      );
+      assert.equal(await one.property("docker", "ActiveState"), "inactive");
+    });
+
+    await t.step("a client starts it again, with its container", async () => {
+      await one.sh("systemctl reset-failed; docker ps");
       await replies();
     });
 

@@ -1,7 +1,7 @@
 // uses: systemd-analyze
 /**
  * Compares the unit's filters with what the source asks of the kernel. Only `src/lib/sys` can call the C library. What the
- * runtime and other programs call is not visible here: `tests/service` runs them under the real filters.
+ * runtime and other programs call is not visible here: `tests/systemd` runs them under the real filters.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

@@ -3,7 +3,8 @@ import { existsSync, statSync } from "node:fs";
 import { type IncomingMessage, request } from "node:http";
 import { createInterface } from "node:readline";
 import * as z from "zod";
-import { type EngineRequest, sendRequest } from "./engine_socket.ts";
+import { systemClock } from "../../../lib/sys/mod.ts";
+import { type EngineRequest, type EngineResponse, sendRequest } from "./engine_socket.ts";
 import {
   dockerContainer,
   type DockerEvent,
@@ -11,7 +12,7 @@ import {
   dockerNetwork,
   listedContainer,
 } from "./objects.ts";
-import { SocketActivation } from "./socket_activation.ts";
+import { SocketActivation, subStateOf } from "./socket_activation.ts";
 
 const SOCKET = "/run/docker.sock";
 const PING = "/_ping";
@@ -24,17 +25,21 @@ const ANSWER_MS = 30_000;
 const [networks, containers] = [z.array(dockerNetwork), z.array(listedContainer)];
 const [networkOrNull, containerOrNull] = [dockerNetwork.nullable(), dockerContainer.nullable()];
 
-const activation = new SocketActivation({ socket: SOCKET, pidFile: PID_FILE });
+const activation = new SocketActivation({
+  socket: SOCKET,
+  pidFile: PID_FILE,
+  subState: () => subStateOf("docker.service"),
+  clock: systemClock,
+});
 
 /** Whether dockerd seems to run, and has not begun to shut down. */
 export function dockerdRuns(): boolean {
   return existsSync(PID_FILE) && !activation.isArmed();
 }
 
-/** The path to connect to. @throws if a connection would have systemd start a dockerd that was stopped */
-function socketPath(): string {
-  if (activation.isArmed()) throw new Error("dockerd is not running");
-  return SOCKET;
+async function send(request: EngineRequest): Promise<EngineResponse> {
+  await activation.untilSafe(request.signal);
+  return await sendRequest(SOCKET, request);
 }
 
 /** Each function rejects with dockerd's own words. What does not exist is null, and no error. */
@@ -82,8 +87,9 @@ async function follow(
 ): Promise<void> {
   const filters = query({ type: ["container", "network"], event: actions });
   const path = `${await versionPrefix(signal)}/events?${filters}`;
+  await activation.untilSafe(signal);
   const input = await new Promise<IncomingMessage>((resolve, reject) => {
-    request({ socketPath: socketPath(), agent: false, path, signal }, resolve).on("error", reject)
+    request({ socketPath: SOCKET, agent: false, path, signal }, resolve).on("error", reject)
       .end();
   });
   input.on("error", () => {}).on("close", onEnd);
@@ -115,7 +121,7 @@ async function majorVersion(): Promise<number> {
 async function versionPrefix(signal: AbortSignal): Promise<string> {
   const daemon = statSync(PID_FILE, { throwIfNoEntry: false })?.mtimeMs;
   if (version !== null && version.daemon === daemon) return version.prefix;
-  const named = (await sendRequest(socketPath(), { method: "HEAD", path: PING, signal })).header(
+  const named = (await send({ method: "HEAD", path: PING, signal })).header(
     "api-version",
   );
   if (named === undefined || !/^\d+\.\d+$/.test(named)) return "";
@@ -130,7 +136,7 @@ async function call(
   signal: AbortSignal = AbortSignal.timeout(ANSWER_MS),
 ): Promise<unknown> {
   const prefix = path === PING ? "" : await versionPrefix(signal);
-  const response = await sendRequest(socketPath(), { method, path: prefix + path, body, signal });
+  const response = await send({ method, path: prefix + path, body, signal });
   const answer: unknown = JSON.parse(response.body || "null");
   if (response.status < 400) return answer;
   if (response.status === 404 && method !== "POST") return null;

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { systemClock } from "../../../lib/sys/mod.ts";
 import { SocketActivation } from "./socket_activation.ts";
 
 /** As Linux prints it: a listener of systemd, a connection to it, and two other listeners. */
@@ -10,10 +11,10 @@ const TABLE = `Num       RefCount Protocol Flags    Type St Inode Path
 `;
 
 /** @param open the inodes of the sockets that each process has */
-function machine(open, pid = 42) {
+function machine(open, pid = 42, { states = [], table = TABLE } = {}) {
   const proc = Deno.makeTempDirSync();
   Deno.mkdirSync(`${proc}/net`);
-  Deno.writeTextFileSync(`${proc}/net/unix`, TABLE);
+  Deno.writeTextFileSync(`${proc}/net/unix`, table);
   if (pid !== null) Deno.writeTextFileSync(`${proc}/docker.pid`, `${pid}`);
   for (const [one, inodes] of Object.entries(open)) {
     Deno.mkdirSync(`${proc}/${one}/fd`, { recursive: true });
@@ -22,7 +23,11 @@ function machine(open, pid = 42) {
   const paths = { proc, socket: "/run/docker.sock", pidFile: `${proc}/docker.pid` };
   return {
     proc,
-    activation: new SocketActivation(paths),
+    activation: new SocketActivation({
+      ...paths,
+      clock: systemClock,
+      subState: () => Promise.resolve(states.shift() ?? assert.fail("systemd is asked")),
+    }),
     [Symbol.dispose]: () => Deno.removeSync(proc, { recursive: true }),
   };
 }
@@ -49,4 +54,25 @@ Deno.test("a dockerd that closes its listener is noticed at once", () => {
   Deno.removeSync(`${one.proc}/42/fd/0`);
   Deno.symlinkSync("socket:[8000]", `${one.proc}/42/fd/0`);
   assert.equal(one.activation.isArmed(), true);
+});
+
+Deno.test("no connection is the first to wait for a dockerd that is starting", async () => {
+  const { signal } = new AbortController();
+  const shared = { 1: [7001], 42: [7001] };
+  const states = ["start", "start", "running"];
+  using starting = machine(shared, 42, { states });
+  await assert.rejects(starting.activation.untilSafe(AbortSignal.abort()), { name: "AbortError" });
+  await Promise.all([1, 2].map(() => starting.activation.untilSafe(signal)));
+  assert.deepEqual(states, []);
+  await starting.activation.untilSafe(signal);
+
+  using stopped = machine(shared, 42, { states: ["start", "stop-sigterm"] });
+  await assert.rejects(stopped.activation.untilSafe(signal), /dockerd is not running/);
+
+  const queued = "00000000a1b2c3d8: 00000003 00000000 00000000 0001 02     0 /run/docker.sock\n";
+  using activated = machine(shared, 42, { table: TABLE + queued });
+  await activated.activation.untilSafe(signal);
+
+  using withoutSystemd = machine({ 1: [], 42: [7004] });
+  await withoutSystemd.activation.untilSafe(signal);
 });
