@@ -119,7 +119,7 @@ Deno.test("three applications on three networks answer through one proxy", (t) =
       await manager.killAgent("TERM");
       await waitFor(
         "the outage",
-        () => edge.sh("agent doctor | grep -q 'has been offline'"),
+        async () => /has been offline/.test((await edge.agent("doctor")).stdout),
         60_000,
       );
       for (let round = 0; round < 2; round++) await compose(edge, "restart");
