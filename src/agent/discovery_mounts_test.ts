@@ -5,7 +5,7 @@ import { DiscoveryScene, turn } from "./testing/discovery_scene.ts";
 
 const WEB = { "traefik.enable": "true" };
 const faultsOf = (scene) =>
-  scene.discovery.faults().map(({ code, subject, arguments: { containers } }) =>
+  scene.faults().map(({ code, subject, arguments: { containers } }) =>
     [code, subject, containers].filter(Boolean).join(" ")
   );
 const mounting = (...paths) => ({ Mounts: paths.map((Source) => ({ Source })) });
@@ -124,7 +124,11 @@ Deno.test("labels that reach no proxy are reported", async () => {
     scene.podman.set(digit.repeat(64), labels);
   }
   await scene.settle();
-  scene.discovery.faults();
+  assert.deepEqual(
+    scene.discovery.faults(),
+    [],
+    "a container that stops looks the same for a moment",
+  );
   await turn();
   assert.deepEqual(
     faultsOf(scene),

@@ -71,6 +71,17 @@ Deno.test("a starting container stays out of the default list when its host dies
   assert.deepEqual(await scene.listed({ status: ["running"] }), []);
 });
 
+Deno.test("a container that cannot serve gets no requests when it is told to stop", async () => {
+  await using scene = await DiscoveryScene.open();
+  const id = await scene.runOn("host3", "web", router("web"), CHECKED);
+  for (const reason of ["starting", "unhealthy", "paused"]) {
+    scene.absent = [{ id, reason }];
+    const before = await stateOf(scene, "web");
+    scene.absent = [{ id, reason: "stopping" }];
+    assert.equal(await stateOf(scene, "web"), before);
+  }
+});
+
 Deno.test("health, ports and images can be filtered and inspected as in Docker", async () => {
   await using scene = await DiscoveryScene.open();
   await scene.runOn("host3", "checked", {}, { ...CHECKED, ports: ["53/udp"] });
@@ -189,11 +200,13 @@ Deno.test("a sidecar is listed with its owner's address, and with its own health
     scene.control.state.endpoints.get(id).ip,
   );
   assert.doesNotMatch(scene.sent.join(), /secret/);
+  const stream = await scene.events();
   const become = (State) => scene.inspected.set("web", { ...scene.inspected.get("web"), State });
   become({ Status: "running", Health: { Status: "starting" } });
   assert.equal(await stateOf(scene, "web"), "all running starting");
   become({ Status: "exited" });
   assert.deepEqual([await stateOf(scene, "web"), codesOf(scene)], ["all exited", []]);
+  assert.doesNotMatch(stream.lines.join(), /vpn/);
 });
 
 Deno.test("a sidecar that is too large is reported, and its owner stays listed", async () => {

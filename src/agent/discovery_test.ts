@@ -11,7 +11,7 @@ const TRAEFIK = { "user-agent": "Traefik 3.7.1" };
 const compose = (project) => (
   { "com.docker.compose.project": project, "com.docker.compose.service": "web" }
 );
-const faultsOf = (scene) => scene.discovery.faults().map((one) => `${one.code} ${one.subject}`);
+const faultsOf = (scene) => scene.faults().map((one) => `${one.code} ${one.subject}`);
 /** The events of a stream, once the socket has closed. */
 async function eventsOf({ lines, ended }) {
   await ended;

@@ -112,7 +112,7 @@ Deno.test("three applications on three networks answer through one proxy", (t) =
       for (const host of hosts) await compose(host, "restart");
       for (const host of hosts) await compose(host, "up -d", "VERSION=2");
       await allAnswer("host1 2", "host2 2");
-      assert.doesNotMatch((await manager.agent("doctor")).stdout, /labels|does not see/);
+      assert.doesNotMatch((await manager.agent("doctor")).stdout, /^! workloads/m);
     });
 
     await step("restarts and updates during an outage of the managers", async () => {

@@ -126,6 +126,13 @@ export class DiscoveryScene extends Scene {
     return EndpointID;
   }
 
+  /** The faults that last. */
+  faults() {
+    this.discovery.faults();
+    this.clock.pass(2_000);
+    return this.discovery.faults();
+  }
+
   /** Gives the host the list of all networks. */
   announceNetworks(): void {
     this.discovery.noteNetworks([...this.control.state.networks.values()]);

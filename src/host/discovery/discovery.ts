@@ -15,6 +15,8 @@ import { unsharedLabelFaults } from "./unshared_labels.ts";
 
 /** How long to wait after a socket could not be opened. */
 const RETRY_MS = 2_000;
+/** How long a fault of a mount or a label must last before it is reported. */
+const SETTLING_MS = 2_000;
 
 /** What {@linkcode Discovery} works with. The constructor calls none of the functions. */
 export interface DiscoveryOptions extends PublisherOptions, SocketsOptions {
@@ -36,6 +38,8 @@ export class Discovery {
   /** As of the kernel's last round. Null: the host has no projection. */
   #listings: readonly Listing[] | null = null;
   #clients: readonly SocketClient[] = [];
+  /** When each fault of a mount or a label was first seen. */
+  #seenSinceMs = new Map<string, number>();
 
   /** Nothing happens before the first call. */
   constructor(options: DiscoveryOptions) {
@@ -84,11 +88,15 @@ export class Discovery {
     const [projection, listings] = [this.#options.agent().projection(), this.#listings];
     const own = [...this.#publisher.faults(), ...this.#sockets.faults()];
     if (projection === null || listings === null) return own;
-    return [
-      ...own,
-      ...mountFaults(this.#clients, { projection, listings, roots: this.#sockets.roots }),
-      ...this.#labelFaults(projection),
-    ];
+    const mounts = mountFaults(this.#clients, { projection, listings, roots: this.#sockets.roots });
+    return [...own, ...this.#lasting([...mounts, ...this.#labelFaults(projection)])];
+  }
+
+  /** Whether the workload with this name reads a merged socket. It then finds the containers of its networks by their addresses. */
+  isProxy(name: string): boolean {
+    return this.#clients.some((one) =>
+      one.name.toLowerCase() === name && one.directories.some(({ kind }) => kind === "proxy")
+    );
   }
 
   /** Closes the sockets. The directories stay for the next agent. */
@@ -113,6 +121,17 @@ export class Discovery {
     ];
     this.#sockets.update(this.#listings, this.#clients);
     if (this.#sockets.hasFailed) this.#serving.later(RETRY_MS);
+  }
+
+  /** While a container starts or stops, the runtime and the agent disagree about its networks for a moment. */
+  #lasting(faults: readonly KnownFault[]): readonly KnownFault[] {
+    const [before, nowMs] = [this.#seenSinceMs, this.#options.clock.monotonicMs()];
+    this.#seenSinceMs = new Map();
+    return faults.filter(({ code, subject }) => {
+      const sinceMs = before.get(`${code} ${subject}`) ?? nowMs;
+      this.#seenSinceMs.set(`${code} ${subject}`, sinceMs);
+      return nowMs - sinceMs >= SETTLING_MS;
+    });
   }
 
   #labelFaults(projection: Projection): readonly KnownFault[] {

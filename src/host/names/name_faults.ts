@@ -11,12 +11,15 @@ export function nameFaults(
   server: NameServer,
   podman: PodmanResolvers,
   projection: Projection | null,
+  isProxy: (name: string) => boolean,
 ): readonly KnownFault[] {
   return [
     ...podman.problems().map(({ container, reason }): KnownFault => (
       { code: "bridge-names", subject: container, arguments: { reason } }
     )),
-    ...server.clashes().slice(0, MAX_CLASHES).map(({ workload, stranger, ...clash }): KnownFault =>
+    ...server.clashes(isProxy).slice(0, MAX_CLASHES).map((
+      { workload, stranger, ...clash },
+    ): KnownFault =>
       stranger === undefined
         ? { code: "name-clash", subject: workload, arguments: clash }
         : { code: "name-mixed", subject: workload, arguments: { ...clash, stranger } }

@@ -126,7 +126,7 @@ export class ContainerIndex {
       const group = this.#groups.get(key);
       if (group?.delete(entry) && group.size === 0) this.#groups.delete(key);
     }
-    entry.joined = joinPlacements([...entry.placements.values()]);
+    entry.joined = joinPlacements([...entry.placements.values()], entry.joined?.reason);
     const keys = groupKeysOf(entry);
     for (const key of keys) this.#groups.getOrInsertComputed(key, () => new Set()).add(entry);
     if (entry.joined?.reason === undefined) this.#unready.delete(entry);

@@ -44,6 +44,10 @@ const OWNERS_REASONS: readonly UnreadyReason[] = [
   "paused",
 ];
 
+/** The reasons that replace a container's verdict, and the verdicts that must outlast them. */
+const ENDINGS: readonly UnreadyReason[] = ["stopping", "unreachable", "lost"];
+const FAILURES: readonly UnreadyReason[] = ["starting", "unhealthy", "paused"];
+
 /** The container of an item, and its sidecars. */
 export function placementsOf(
   networkId: Id,
@@ -54,19 +58,33 @@ export function placementsOf(
   const inherited = OWNERS_REASONS.some((one) => one === reason) ? undefined : reason;
   const ofSidecar = (sidecar: SidecarMetadata): ContainerPlacement => {
     const { trouble } = sidecar;
-    const placement = { networkId, host, metadata: sidecar, isChecked: true };
+    const placement = { networkId, host, metadata: ownPartOf(sidecar), isChecked: true };
     if (endpoint === undefined || trouble === "stopped") return placement;
     return { ...placement, endpoint, reason: worstOf([inherited, trouble]) };
   };
   const hasCheck = isChecked || metadata.details?.hasHealthCheck !== false;
   return [
-    { networkId, host, metadata, ...(endpoint && { endpoint }), reason, isChecked: hasCheck },
+    {
+      networkId,
+      host,
+      metadata: ownPartOf(metadata),
+      ...(endpoint && { endpoint }),
+      reason,
+      isChecked: hasCheck,
+    },
     ...(metadata.sidecars ?? []).map(ofSidecar),
   ];
 }
 
-/** Joins the placements of one container. Null: there are none. */
-export function joinPlacements(placements: readonly ContainerPlacement[]): JoinedContainer | null {
+/**
+ * Joins the placements of one container. Null: there are none.
+ *
+ * @param formerReason why it was not ready so far
+ */
+export function joinPlacements(
+  placements: readonly ContainerPlacement[],
+  formerReason: UnreadyReason | undefined,
+): JoinedContainer | null {
   const ordered = placements.toSorted((one, other) =>
     troubleOf(one) - troubleOf(other) || one.networkId.localeCompare(other.networkId)
   );
@@ -75,6 +93,9 @@ export function joinPlacements(placements: readonly ContainerPlacement[]): Joine
   const networkIds = [...new Set(ordered.map(({ networkId }) => networkId))].sort();
   const places = ordered.filter((one) => troubleOf(one) === troubleOf(best))
     .flatMap(({ networkId, endpoint }) => endpoint ? [{ networkId, endpoint }] : []);
+  // A container that could not serve does not become a last resort because it is told to stop, or because its host dies.
+  const keepsReason = ENDINGS.some((one) => one === best.reason) &&
+    FAILURES.some((one) => one === formerReason);
   // Each network shares its own prefixes.
   const metadata = networkIds.length === 1 ? best.metadata : {
     ...best.metadata,
@@ -85,11 +106,17 @@ export function joinPlacements(placements: readonly ContainerPlacement[]): Joine
   return {
     host: best.host,
     metadata,
-    reason: best.reason,
+    reason: keepsReason ? formerReason : best.reason,
     isChecked: best.isChecked,
     networkIds,
     places,
   };
+}
+
+/** A change of a sidecar, or of its state, is no change of a container's metadata. */
+function ownPartOf(metadata: ContainerMetadata & SidecarMetadata): ContainerPlacement["metadata"] {
+  const { sidecars, trouble, ...own } = metadata;
+  return (sidecars ?? trouble) === undefined ? metadata : own;
 }
 
 /** Lower is better. */

@@ -300,6 +300,8 @@ Deno.test("two workloads of one name on one host are a clash, too", () => {
     return server.clashes().map(({ name }) => name);
   };
   assert.deepEqual([clashesWith("one", "other"), clashesWith("one", "one")], [["db"], []]);
+  clashesWith("one", "other");
+  assert.deepEqual(server.clashes((name) => name === "app"), [], "a proxy goes by addresses");
 });
 
 Deno.test("on a network with IPv6, a name has both addresses, and each leads back to it", async () => {
