@@ -1,6 +1,7 @@
 // needs: root vxlan nft
 /** What becomes of real containers when their network is deleted. */
 import assert from "node:assert/strict";
+import { waitFor } from "../lab/cluster/wait.ts";
 import { prints, serve, wget } from "./docker_scene.ts";
 import { startDocker, withRuntimeCluster } from "./runtimes.ts";
 
@@ -11,8 +12,12 @@ Deno.test("a network's end does no harm", (t) =>
   withRuntimeCluster(1, async ({ manager: host }) => {
     const step = async (name, work) =>
       assert(await t.step(name, work), "later steps build on this one");
-    const faults =
-      "agent status --json | grep -o '\"\\(container\\|network\\)-[a-z-]*\"' | sort -u";
+    const hasFaults = (...codes) =>
+      waitFor(`the faults [${codes}]`, async () => {
+        const { faults = [] } = JSON.parse((await host.agent("status", "--json")).stdout).docker;
+        assert.deepEqual(faults.map(({ code }) => code), codes);
+        return true;
+      });
     for (const name of ["shop", "pr"]) await host.createNetwork(name);
     await startDocker(host);
     await host.must("docker", "enable");
@@ -32,7 +37,7 @@ Deno.test("a network's end does no harm", (t) =>
     });
 
     await step("a container without another network is reported", async () => {
-      await prints(host, faults, '"container-network-deleted"');
+      await hasFaults("container-network-deleted");
       assert.match((await host.agent("doctor")).stdout, /preview: running without the network pr/);
     });
 
@@ -43,7 +48,7 @@ Deno.test("a network's end does no harm", (t) =>
       for (const name of ["proxy", "edge"]) await prints(host, networksOf(name), "shop");
       await prints(host, networksOf("preview"), "");
       await host.sh("docker rm -f preview");
-      await prints(host, faults, "");
+      await hasFaults();
     });
 
     await step(
@@ -51,9 +56,9 @@ Deno.test("a network's end does no harm", (t) =>
       async () => {
         await host.sh(`docker network disconnect -f docker_gwbridge \
         gateway_$(docker inspect -f '{{slice .NetworkSettings.SandboxID 0 12}}' proxy)`);
-        await prints(host, faults, '"container-no-gateway"');
+        await hasFaults("container-no-gateway");
         await host.sh("docker restart proxy");
-        await prints(host, faults, "");
+        await hasFaults();
       },
     );
   }));

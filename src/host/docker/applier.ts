@@ -172,7 +172,7 @@ export class Applier {
     const noted = { ...endpoint && { settings: settingsOf(endpoint) } };
     record.update(container.Id, (entry) => ({
       ...entry,
-      ...isMode && { hasLostMode: true },
+      ...isMode && { lostMode: container.HostConfig.NetworkMode },
       networks: entry.networks.map((one) =>
         one.name !== network ? one : {
           ...one,

@@ -138,9 +138,8 @@ function mayStart(
   const { link, lendsSpares, keptContainers } = scene.cluster;
   const hasPlace = link === "leader" || (link === "offline" &&
     (lendsSpares || keptContainers.some((name) => isCalled(container, name))));
-  const mode = container.HostConfig.NetworkMode ?? "";
-  const lacksMode = scene.record.containers.get(container.Id)?.hasLostMode &&
-    !findNetwork(scene.networks, mode);
+  const { lostMode } = scene.record.containers.get(container.Id) ?? {};
+  const lacksMode = lostMode !== undefined && !findNetwork(scene.networks, lostMode);
   return isStranded && hasRestartPolicy(container) && hasPlace && !lacksMode &&
     all.every(({ endpoint, state, isStale }) =>
       endpoint && !isStale && (state === null || state.kind === "offered")

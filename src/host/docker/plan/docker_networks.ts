@@ -29,6 +29,11 @@ export function clusterIdOf(network: DockerNetwork, record: RecordContent): Id |
   return ownIdOf(network) ?? record.dockerNetworks.get(network.Id)?.networkId;
 }
 
+/** Whether the agent has created this network only to hold its name. */
+export function isPlaceholder({ Labels }: DockerNetwork): boolean {
+  return Labels?.[PLACEHOLDER_LABEL] !== undefined;
+}
+
 /** Whether Compose has made this network with the agent's driver. */
 export function isOfCompose({ Driver, Labels }: DockerNetwork): boolean {
   return Driver === DRIVER && Labels?.[COMPOSE_LABEL] !== undefined;

@@ -9,6 +9,7 @@ import {
   describeMismatch,
   isMismatch,
   isOfCompose,
+  isPlaceholder,
   leadsTo,
   ownIdOf,
   ownSettings,
@@ -48,7 +49,10 @@ export function planNetworks(scene: DockerScene, leaving: ReadonlySet<string>): 
     const { isGone, kind } = stateOf(clusterIdOf(network, record), scene);
     if (!hasContainers(network, scene, isGone ? "running" : "all")) {
       actions.push({ kind: "delete-network", network: Name, dockerId });
-    } else if (!isGone && kind !== "unconfirmed") {
+    } else if (
+      kind === "offered" || (kind !== "unconfirmed" && !hasContainers(network, scene, "running"))
+    ) {
+      // Otherwise, its running containers have faults of their own.
       const text = `Docker's network ${Name} stays until its containers are removed. See ` +
         `\`docker ps -a -f network=${Name}\``;
       faults.push({ code: "network-in-use", text });
@@ -63,19 +67,21 @@ export function planNetworks(scene: DockerScene, leaving: ReadonlySet<string>): 
     if (holder === undefined) {
       if (compose || scene.making.includes(id) || creations.has(name)) continue;
       creations.set(name, { settings: ownSettings(network) });
-    } else if (holder.Labels?.[PLACEHOLDER_LABEL] !== undefined) {
-      actions.push({ kind: "delete-network", network: holder.Name, dockerId: holder.Id });
     } else if (clusterIdOf(holder, record) === id) usable.push(name);
-    else if (cluster.link === "leader" && !outgoing.includes(holder)) {
+    else if (cluster.link === "leader" && !outgoing.includes(holder) && !isPlaceholder(holder)) {
       faults.push(conflictOf(holder, network));
     }
   }
   for (const [network, creation] of cluster.link === "unknown" ? [] : creations) {
-    if (!leaving.has(network)) actions.push({ kind: "create-network", network, ...creation });
+    if (leaving.has(network) || found.some(({ Name }) => Name === network)) continue;
+    actions.push({ kind: "create-network", network, ...creation });
   }
   const overlaps = findOverlaps(scene);
   return {
-    actions: [...actions, ...planPlaceholders(scene)],
+    actions: [
+      ...actions,
+      ...planPlaceholders(scene, [...wanted.map(({ name }) => name), ...creations.keys()]),
+    ],
     faults: [...faults, ...findMismatches(wanted, scene), ...overlaps.map(({ fault }) => fault)],
     networks: [...new Set(usable)].sort(),
     harmful: new Map(overlaps.flatMap((one) => one.isInUse ? [[one.id, one.fault.text]] : [])),
@@ -113,7 +119,7 @@ function planReturns(scene: DockerScene): Map<string, { settings: object; accept
   return new Map(
     scene.record.dockerNetworks.values().flatMap(({ networkId, copy, isWanted }) => {
       const { target } = stateOf(networkId, scene);
-      if (!isWanted || !target || scene.networks.some(({ Name }) => Name === copy.Name)) return [];
+      if (!isWanted || !target) return [];
       return [[copy.Name, { settings: copiedSettings(copy, target), accepts: target.id }]];
     }),
   );
@@ -122,21 +128,18 @@ function planReturns(scene: DockerScene): Map<string, { settings: object; accept
 /**
  * dockerd starts no container unless the network with which it was created exists, even after a disconnect (`normalizeNetMode`).
  * A configuration-only network holds that name. No container can join it, and a prune spares it.
+ *
+ * @param needed the names that real networks need
  */
-function planPlaceholders(
-  { cluster, containers, isComplete, networks, record }: DockerScene,
-): DockerAction[] {
-  const modes = new Set(
-    containers.filter(({ Id }) => record.containers.get(Id)?.hasLostMode)
-      .flatMap(({ HostConfig }) => HostConfig.NetworkMode ?? []),
+function planPlaceholders(scene: DockerScene, needed: readonly string[]): DockerAction[] {
+  const { cluster, isComplete, networks, record } = scene;
+  if (cluster.link !== "leader" || !isComplete) return [];
+  const names = new Set(
+    record.containers.values().flatMap(({ lostMode }) => lostMode ? [lostMode] : [])
+      .filter((mode) => !needed.includes(mode) && !needed.includes(clusterNameOf(mode))),
   );
-  const unused = networks.filter(({ Name, Labels }) =>
-    isComplete && Labels?.[PLACEHOLDER_LABEL] !== undefined && !modes.has(Name)
-  );
-  const missing = [...modes].filter((mode) =>
-    cluster.link === "leader" && findNetwork(networks, mode) === undefined &&
-    !cluster.networks.some(({ name }) => name === clusterNameOf(mode))
-  );
+  const unused = networks.filter((one) => isPlaceholder(one) && !names.has(one.Name));
+  const missing = [...names].filter((name) => findNetwork(networks, name) === undefined);
   const settings = { ConfigOnly: true, Labels: { [PLACEHOLDER_LABEL]: "" } };
   return [
     ...unused.map(({ Id, Name }): DockerAction => ({

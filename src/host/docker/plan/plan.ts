@@ -43,7 +43,8 @@ function planOne(
     const fault = isRecorded(container) ? findContainerFault(container, all, scene) : null;
     return [planContainer(container, all, scene), fault];
   }
-  const owner = scene.containers.find((one) => one.Id.startsWith(named) || isCalled(one, named));
+  const owner = scene.containers.find((one) => isCalled(one, named)) ??
+    scene.containers.find(({ Id }) => Id.startsWith(named));
   const isOurs = owner
     ? isRecorded(owner)
     : scene.containers.some((one) =>

@@ -125,6 +125,17 @@ const CASES = {
     await host.settle();
     host.offer("pr");
   }],
+  "if Compose has made that network, it returns with its name": [
+    "delete site_default; create site_default",
+    async (host) => {
+      runProject(host);
+      host.connect("app", "shop");
+      await host.settle();
+      host.withdraw("site_default", "deleted");
+      await host.settle();
+      host.offer("site_default", { compose: true });
+    },
+  ],
   "the placeholder goes with its container": ["delete pr", async (host) => {
     host.run("proxy", ["pr", "shop"]);
     host.withdraw("pr", "deleted");
@@ -184,14 +195,14 @@ const CASES = {
     },
   ],
   "a forbidden network is only reported": [
-    "network-in-use; container-network-forbidden proxy",
+    "container-network-forbidden proxy",
     (host) => {
       host.run("proxy", ["shop", "pr"]);
       host.withdraw("pr", "present");
     },
   ],
   "so is one that a restore has lost": [
-    "network-in-use; container-network-unknown proxy",
+    "container-network-unknown proxy",
     (host) => {
       host.run("proxy", ["shop", "pr"]);
       host.withdraw("pr", "unknown");
@@ -250,7 +261,7 @@ const CASES = {
       host.run("db", ["pr"]);
       const network = host.withdraw("pr", "present");
       host.rejoin();
-      assert.match(await host.settle(), /^network-in-use; container-network-forbidden db$/);
+      assert.match(await host.settle(), /^container-network-forbidden db$/);
       host.cluster.networks.push(network);
       host.cluster.withdrawn.clear();
     },
@@ -289,7 +300,7 @@ const CASES = {
     },
   ],
   "but not while one network's rules are missing": [
-    "disconnect web shop; connect web shop; network-in-use; container-network-forbidden web",
+    "disconnect web shop; connect web shop; container-network-forbidden web",
     (host) => {
       host.run("web", ["shop", "pr"]);
       host.facts.ports.set("web", [{ bridge: "br-local", isCutOff: true }]);

@@ -32,8 +32,8 @@ const recordedContainer = z.object({
   isShared: z.boolean(),
   /** Whether dockerd will start it at its own next start. dockerd answers no request until it has done so. */
   startsAtBoot: z.boolean(),
-  /** The network with which it was created has been deleted. See `planPlaceholders`. */
-  hasLostMode: z.boolean().optional(),
+  /** Its `NetworkMode`, if the agent has taken that network off it. See `planPlaceholders`. */
+  lostMode: z.string().optional(),
   networks: z.array(wantedNetwork).readonly(),
 });
 

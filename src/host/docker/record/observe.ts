@@ -29,7 +29,13 @@ import {
   hasOwnAliases,
   isSameProject,
 } from "../names/identity.ts";
-import { clusterIdOf, isOfCompose, leadsTo, ownIdOf } from "../plan/docker_networks.ts";
+import {
+  clusterIdOf,
+  isOfCompose,
+  isPlaceholder,
+  leadsTo,
+  ownIdOf,
+} from "../plan/docker_networks.ts";
 import type { RecordContent, RecordedContainer, WantedNetwork } from "./entries.ts";
 
 /** What is there. */
@@ -66,9 +72,10 @@ export function observe(before: RecordContent, seen: DockerObservation): RecordC
   }
   const wanted = [...containers.values()].flatMap(({ networks }) => networks);
   for (const [id, { copy, isWanted }] of dockerNetworks) {
-    const holder = seen.networks.find(({ Name }) => Name === copy.Name);
+    const holder = seen.networks.find((one) => one.Name === copy.Name && !isPlaceholder(one));
     // dockerd stops listing a network before it tells the driver that it is pruning it.
     const mayReturn = wanted.some(({ name }) => name === copy.Name) ||
+      containers.values().some(({ lostMode }) => lostMode === copy.Name) ||
       (isWanted === true && !isOfCompose(copy));
     if (holder ? holder.Id !== id : !mayReturn) dockerNetworks.delete(id);
   }
@@ -121,7 +128,7 @@ function observeContainer(
   const networks = [...present, ...missing].sort((one, other) => one.name < other.name ? -1 : 1);
   const isOurs = ({ name, networkId }: WantedNetwork): boolean =>
     networkId !== undefined || findNetwork(seen.networks, name)?.Driver === DRIVER;
-  if (!networks.some(isOurs) && !before?.hasLostMode) return null;
+  if (!networks.some(isOurs) && !before?.lostMode) return null;
   const [name, { Config, HostConfig, State }] = [nameOf(container), container];
   return {
     ...before,

@@ -62,7 +62,7 @@ export class ContainerRecord {
 
   observe(seen: DockerObservation): void {
     this.#content = observe(this.#content, seen);
-    this.#saving.later(SAVE_MS);
+    if (JSON.stringify(this.#encode()) !== this.#saved) this.#saving.later(SAVE_MS);
   }
 
   /** Notes the networks of a container that is about to start. The agent may die during that start. */
