@@ -79,6 +79,17 @@ Deno.test("a pipeline beside production", (t) =>
       assert.equal(await burst(proxy), 20);
     });
 
+    await t.step("that also holds after a restart without a leader", async () => {
+      await manager.killAgent("TERM");
+      await runner.killAgent();
+      await runner.sh("ip netns exec agent_gateway nft delete table inet agent_limits");
+      runner.startAgent();
+      await isSlowed(job);
+      await isFree(proxy);
+      await manager.restartAgent();
+      await runner.ready();
+    });
+
     await t.step("the administrator's limit binds every workload", async () => {
       await manager.must("network", "update", "pr-1", "--max-connection-rate", "3");
       await ci.must("network", "update", "pr-1", "--max-connection-rate", "1");
@@ -95,6 +106,39 @@ Deno.test("a pipeline beside production", (t) =>
       await waitFor("production's network", () => proxy.reaches(peer.ip));
       await isFree(proxy);
     });
+
+    await t.step("a dead runner blocks no cleanup, and does not join the successor", async () => {
+      const { subnet } = await manager.socket.get("/v1/networks/pr-2");
+      const { ip } = job.attachment.interfaces[1];
+      const old = await manager.addWorkload("old", ["pr-2"]);
+      await waitFor("the job", () => old.reaches(ip));
+      await runner.killAgent();
+      await ci.must("network", "rm", "--force", "pr-2");
+      await manager.createNetwork("pr-2", { subnet });
+      const next = await manager.addWorkload("next", ["pr-2"], { ip: old.ip });
+      assert(!await job.reaches(next.ip));
+      await runner.restartAgent();
+      await waitFor(
+        "the interface to go",
+        async () => !(await job.sh("ip -br address")).includes(ip),
+      );
+    });
+
+    await t.step(
+      "a viewer's dry run of a change, a creation and a prune writes nothing",
+      async () => {
+        const vera = new User(runner, "vera");
+        await vera.logIn(manager, "viewer");
+        await manager.sh(`echo '{set: s, networks: [{name: a}, {name: b}]}' | ${AGENT} apply -`);
+        const state = async () => [await manager.must("export"), await manager.must("events")];
+        const before = await state();
+        const file =
+          "{set: s, networks: [{name: a, defaultAction: deny}, {name: c, encrypted: true}]}";
+        const said = await vera.sh(`echo '${file}' | agent apply - --dry-run --prune`);
+        assert.match(said, /allow → deny[^]*\+ .*c\b[^]*- .*b\b/);
+        assert.deepEqual(await state(), before);
+      },
+    );
 
     await t.step("root on a worker is told how to use its login", async () => {
       const added = JSON.parse(await manager.must("operator", "add", "job", "--json"));
