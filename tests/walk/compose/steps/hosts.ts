@@ -120,7 +120,7 @@ export const hostSteps: Record<string, Step> = {
 
   "the manager stops": { weight: 4, run: (walk) => beginOutage(walk, "stopped") },
   "the control port is closed": { weight: 2, run: (walk) => beginOutage(walk, "closed") },
-  "the host is cut off until it is removed": { weight: 1, run: (walk) => beginOutage(walk, "cut") },
+  "the host is cut off until it is removed": { weight: 2, run: (walk) => beginOutage(walk, "cut") },
 
   "the leader is back": {
     weight: 50,

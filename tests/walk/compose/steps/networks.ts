@@ -32,7 +32,7 @@ async function deleteNetwork(walk: ComposeWalk, name: string): Promise<void> {
 
 export const networkSteps: Record<string, Step> = {
   "a network is created": {
-    weight: 16,
+    weight: 24,
     async run(walk) {
       const { model } = walk;
       const name = walk.pick(PREVIEWS.filter((one) => !model.networks.has(one)));
@@ -54,7 +54,7 @@ export const networkSteps: Record<string, Step> = {
   },
 
   "a network is deleted": {
-    weight: 7,
+    weight: 12,
     async run(walk) {
       const { model } = walk;
       const { name } = walk.pick(previews(walk));
