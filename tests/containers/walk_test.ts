@@ -6,9 +6,9 @@ import { runComposeWalk } from "../walk/compose/run.ts";
 const STEPS = [
   "a network is created",
   "a container is connected",
-  "a start fails",
   "a network is deleted",
   "a network is created",
+  "a start fails",
   "everything stops, is pruned, and starts",
   "the project's network is replaced",
   "the manager stops",
@@ -19,4 +19,4 @@ const STEPS = [
 ];
 
 Deno.test("each container has what its user asked for, or the doctor names it", () =>
-  runComposeWalk({ seed: 1, steps: STEPS, command: "./scripts/test containers walk" }));
+  runComposeWalk({ seed: 9, steps: STEPS, command: "./scripts/test containers walk" }));

@@ -83,7 +83,9 @@ export async function observeDocker({ host }: ComposeWalk) {
       const container = await socket.get(`/containers/${Id}/json`);
       containers.set(container.Name.slice(1), container);
     }
-    return { containers, networks: await socket.get("/networks") };
+    // A configuration-only network just holds the name of a deleted one.
+    const networks = (await socket.get("/networks")).filter(({ ConfigOnly }) => !ConfigOnly);
+    return { containers, networks };
   } finally {
     socket.close();
   }

@@ -44,7 +44,6 @@ export const networkSteps: Record<string, Step> = {
         needsLabel: walk.variant("a node label", 0.4),
       });
       if (model.jobs.length > 2) return;
-      // That is the manual's sign that a network is ready.
       await walk.until(
         `Docker to have ${name}`,
         async () => (await observeDocker(walk)).networks.some(({ Name }) => Name === name),
