@@ -14,7 +14,7 @@ cat >/run/bin/docker <<END && chmod +x /run/bin/docker
 exec $docker "\\$@"
 END`;
 
-Deno.test("the example of a pipeline works as it stands, and leaves nothing behind", () =>
+Deno.test("the example of a pipeline works as it stands after a killed job, and leaves nothing behind", () =>
   withRuntimeCluster(2, async (cluster) => {
     const [manager, runner] = [cluster.host(1), cluster.host(2)];
     const [onManager, job] = blocksOf(PAGE);
@@ -29,6 +29,9 @@ Deno.test("the example of a pipeline works as it stands, and leaves nothing behi
     const begin = `${inExample}export HOME=/run/ci; unset XDG_CONFIG_HOME\n`;
     await runner.sh(WITHOUT_SECCOMP);
     await runner.sh(begin + login);
+    // What a killed job leaves on another runner.
+    await manager.createNetwork("pr-42");
+    await manager.addWorkload("old", ["pr-42"], { aliases: ["web"] });
 
     assert.equal(await runner.sh(begin + job), blocksOf(PAGE, "text")[0]);
     assert.deepEqual(await manager.list("networks"), []);
