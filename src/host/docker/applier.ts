@@ -168,11 +168,9 @@ export class Applier {
     const { dockerd, record } = this.#options;
     const { container, network } = action;
     const [, endpoint] = endpointsOf(container).find(([key]) => key === network) ?? [];
-    const isMode = action.kind === "forget" && action.isMode;
     const noted = { ...endpoint && { settings: settingsOf(endpoint) } };
     record.update(container.Id, (entry) => ({
       ...entry,
-      ...isMode && { lostMode: container.HostConfig.NetworkMode },
       networks: entry.networks.map((one) =>
         one.name !== network ? one : {
           ...one,

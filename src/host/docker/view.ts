@@ -6,10 +6,11 @@
  *   container's configuration, so the view also watches the directories of stopped containers.
  * - A slow audit compares dockerd's two lists with the copy, in case both have missed something.
  */
+import { dirname } from "node:path";
 import { type Cancel, type Clock, isSameJson, RepeatingTask } from "../../base/mod.ts";
 import type { DirectoryWatch, Watcher } from "../../lib/sys/mod.ts";
 import { DataRoot } from "./engine/data_root.ts";
-import { dockerdRuns, engine } from "./engine/engine.ts";
+import { dockerdRuns, engine, PID_FILE } from "./engine/engine.ts";
 import {
   type DockerContainer,
   type DockerEvent,
@@ -23,7 +24,9 @@ import {
 /** How often to run the audit, which takes two requests. */
 const AUDIT_MS = 120_000;
 /** How long to wait before the next attempt to reach dockerd. */
-const RECONNECT_MS = 1_000;
+const RECONNECT_MS = 2_000;
+/** How long dockerd gets to write its PID file, after a file has appeared in that directory. */
+const PID_FILE_MS = 50;
 /** How long an inspection waits if no event has asked for it. A start usually follows, and needs one anyway. */
 const DEFERRED_MS = 100;
 /** Maximum number of inspections at a time. dockerd does not answer about a container while that container starts. */
@@ -166,7 +169,11 @@ export class ContainerView {
 
   async #read(): Promise<void> {
     if (!this.#isOpen) return;
-    if (!this.#dockerd.runs()) return this.#fail(null);
+    if (!this.#dockerd.runs()) {
+      // If a client's request has started dockerd, that request may need a network which Docker does not have yet.
+      this.#watchOnce(dirname(PID_FILE), () => this.#tasks.read.later(PID_FILE_MS));
+      return this.#fail(null);
+    }
     const isFirst = this.#stream === null;
     if (isFirst) await this.#listen();
     const stream = this.#stream;
@@ -284,13 +291,15 @@ export class ContainerView {
     const isStopped = (known = this.#containers.get(id)): boolean =>
       known ? !isRunning(known) : this.#unread.has(id);
     if (this.#dataRoot === null || this.#stream === null || !isStopped()) return;
+    this.#watchOnce(`${this.#dataRoot}/containers/${id}`, () => isStopped() && this.#defer(id));
+  }
+
+  #watchOnce(directory: string, onChange: () => void): void {
     try {
       this.#directories ??= this.#watcher.watchDirectories(() => {});
-      this.#directories.addOnce(`${this.#dataRoot}/containers/${id}`, () => {
-        if (isStopped()) this.#defer(id);
-      });
+      this.#directories.addOnce(directory, onChange);
     } catch {
-      // The container is gone, or other programs have used up inotify. The audit remains.
+      // The directory is gone, or other programs have used up inotify. The timers remain.
     }
   }
 

@@ -116,5 +116,6 @@ Deno.test("a stopped dockerd gets no request, its last word holds, and all is re
   assert.deepEqual([await pass(10_000), view.isLive, states()], ["", false, "web running"]);
   put("web", "exited");
   docker.runs = true;
-  assert.deepEqual([await pass(1_100), states()], ["events networks list web", "web exited"]);
+  docker.watches.get("/run")();
+  assert.deepEqual([await pass(200), states()], ["events networks list web", "web exited"]);
 });

@@ -77,9 +77,7 @@ export function planContainer(
     const { name: network, endpoint, state } = one;
     if (!state?.isGone || (runs && one.isUp) || follows(one)) continue;
     if (state.kind === "deleted" && hasOthers) {
-      const mode = container.HostConfig.NetworkMode ?? "";
-      const isMode = mode === network || (mode !== "" && !!endpoint?.NetworkID.startsWith(mode));
-      return { kind: "forget", container, network, isMode };
+      return { kind: "forget", container, network };
     }
     if (endpoint) return { kind: "disconnect", container, network };
   }

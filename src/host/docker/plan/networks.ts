@@ -120,6 +120,9 @@ function planReturns(scene: DockerScene): Map<string, { settings: object; accept
     scene.record.dockerNetworks.values().flatMap(({ networkId, copy, isWanted }) => {
       const { target } = stateOf(networkId, scene);
       if (!isWanted || !target) return [];
+      // With a new subnet, the Compose file has changed. Compose would fail to replace a copy from which a container is disconnected.
+      const isOutdated = isOfCompose(copy) && !leadsTo(copy, target);
+      if (isOutdated && !lostModes(scene).includes(copy.Name)) return [];
       return [[copy.Name, { settings: copiedSettings(copy, target), accepts: target.id }]];
     }),
   );
@@ -132,14 +135,13 @@ function planReturns(scene: DockerScene): Map<string, { settings: object; accept
  * @param needed the names that real networks need
  */
 function planPlaceholders(scene: DockerScene, needed: readonly string[]): DockerAction[] {
-  const { cluster, isComplete, networks, record } = scene;
+  const { cluster, isComplete, networks } = scene;
   if (cluster.link !== "leader" || !isComplete) return [];
-  const names = new Set(
-    record.containers.values().flatMap(({ lostMode }) => lostMode ? [lostMode] : [])
-      .filter((mode) => !needed.includes(mode) && !needed.includes(clusterNameOf(mode))),
+  const names = lostModes(scene).filter((mode) =>
+    !needed.includes(mode) && !needed.includes(clusterNameOf(mode))
   );
-  const unused = networks.filter((one) => isPlaceholder(one) && !names.has(one.Name));
-  const missing = [...names].filter((name) => findNetwork(networks, name) === undefined);
+  const unused = networks.filter((one) => isPlaceholder(one) && !names.includes(one.Name));
+  const missing = names.filter((name) => findNetwork(networks, name) === undefined);
   const settings = { ConfigOnly: true, Labels: { [PLACEHOLDER_LABEL]: "" } };
   return [
     ...unused.map(({ Id, Name }): DockerAction => ({
@@ -149,6 +151,14 @@ function planPlaceholders(scene: DockerScene, needed: readonly string[]): Docker
     })),
     ...missing.map((network): DockerAction => ({ kind: "create-network", network, settings })),
   ];
+}
+
+/** The names that containers need in order to start, although they are not on those networks. */
+function lostModes({ record }: DockerScene): string[] {
+  const modes = record.containers.values().flatMap(({ lostMode, networks }) =>
+    lostMode && !networks.some(({ name }) => name === lostMode) ? [lostMode] : []
+  );
+  return [...new Set(modes)];
 }
 
 function conflictOf({ Name }: DockerNetwork, { compose }: JoinableNetwork): PlanFault {

@@ -74,6 +74,13 @@ const CASES = {
       host.removeNetwork("pr");
     },
   ],
+  "a placeholder holds the ID by which it was given its network": [
+    `create pr; create ${"4".padEnd(12, "f")}; connect job pr`,
+    (host) => {
+      stopped(host, "job", ["pr"], "", { mode: host.networks[1].Id.slice(0, 12) });
+      host.removeNetwork("pr");
+    },
+  ],
   "a pruned Compose network returns": ["create site_default; connect app site_default", (host) => {
     runProject(host);
     host.stop("app");
@@ -161,6 +168,13 @@ const CASES = {
       host.offer("site_default", { compose: true });
     },
   ],
+  "but a network with a new subnet is left to Compose": ["", async (host) => {
+    runProject(host);
+    host.withdraw("site_default", "deleted");
+    host.stop("app");
+    await host.settle();
+    host.offer("site_default", { compose: true, subnet: "10.43.0.0/24" });
+  }],
   "a person's network is replaced only when its name returns": [
     "delete own; create own; create pr",
     async (host) => {

@@ -72,8 +72,8 @@ export type ContainerAction =
     | { readonly kind: "connect"; readonly network: string; readonly settings: EndpointSettings }
     /** The network stays wanted. */
     | { readonly kind: "disconnect"; readonly network: string }
-    /** The network is disconnected for good. `isMode`: the container was created with it. */
-    | { readonly kind: "forget"; readonly network: string; readonly isMode: boolean }
+    /** The network is disconnected for good. */
+    | { readonly kind: "forget"; readonly network: string }
     | { readonly kind: "start" | "restore-ports" }
   );
 

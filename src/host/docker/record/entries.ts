@@ -32,7 +32,7 @@ const recordedContainer = z.object({
   isShared: z.boolean(),
   /** Whether dockerd will start it at its own next start. dockerd answers no request until it has done so. */
   startsAtBoot: z.boolean(),
-  /** Its `NetworkMode`, if the agent has taken that network off it. See `planPlaceholders`. */
+  /** Its `NetworkMode`, if that is a withdrawn network, or the ID of a replaced one. See `planPlaceholders`. */
   lostMode: z.string().optional(),
   networks: z.array(wantedNetwork).readonly(),
 });

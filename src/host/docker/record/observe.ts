@@ -128,11 +128,20 @@ function observeContainer(
   const networks = [...present, ...missing].sort((one, other) => one.name < other.name ? -1 : 1);
   const isOurs = ({ name, networkId }: WantedNetwork): boolean =>
     networkId !== undefined || findNetwork(seen.networks, name)?.Driver === DRIVER;
-  if (!networks.some(isOurs) && !before?.lostMode) return null;
   const [name, { Config, HostConfig, State }] = [nameOf(container), container];
+  const mode = HostConfig.NetworkMode ?? "";
+  const isLosingMode = endpointsOf(container).some(([key, { NetworkID }]) => {
+    const { networkId } = networks.find((one) => one.name === key) ?? {};
+    if (networkId === undefined || mode === "") return false;
+    return mode === key
+      ? seen.withdrawn.has(networkId)
+      : NetworkID.startsWith(mode) && !findNetwork(seen.networks, mode);
+  });
+  const lostMode = isLosingMode ? mode : before?.lostMode;
+  if (!networks.some(isOurs) && lostMode === undefined) return null;
   return {
-    ...before,
     name,
+    lostMode,
     isShared: COMPOSE_LABEL in (Config.Labels ?? {}) ||
       endpointsOf(container).some(([, { Aliases }]) => Aliases?.includes(name)),
     startsAtBoot: State.Status === "exited"
