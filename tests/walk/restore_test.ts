@@ -1,8 +1,10 @@
 // needs: root vxlan nft rules esp
 import { check } from "./checks.ts";
+import { leave } from "./machines.ts";
 import { testWalks } from "./run.ts";
 import { backUp, restore } from "./steps/backups.ts";
 import { commands } from "./steps/commands.ts";
+import { expectUnlisted, join, rejoin, removeRunning, removeUnnoticed } from "./steps/members.ts";
 import { createNetwork, removeNetwork } from "./steps/networks.ts";
 import { encryptWithFault } from "./steps/switchover.ts";
 import { STREAM_PORT, Streams } from "./streams.ts";
@@ -22,6 +24,13 @@ const changes = {
   },
 };
 
+/** They take turns. Each names the host that is removed just before the restore: host2 is in every backup. */
+const REMOVALS = [
+  { host: "host2", run: removeRunning },
+  { host: "host2", run: removeUnnoticed },
+  { host: "host4", run: removeRunning },
+];
+
 async function round(walk) {
   const { model } = walk;
   for (const network of model.networks) await removeNetwork(walk, network);
@@ -37,9 +46,18 @@ async function round(walk) {
     for (let left = 2; left > 0; left--) await walk.take(changes);
   };
 
-  for (const host of model.hosts) await addResident(host);
+  const [early, late] = [model.hosts.slice(0, 2), model.hosts.slice(2)];
+  for (const host of early) await addResident(host);
   await change();
+  for (const host of late) {
+    await leave(walk, host);
+    model.forgetMember(host);
+  }
   await backUp(walk);
+  for (const host of late) {
+    await join(walk, host);
+    await addResident(host);
+  }
   await change();
   await connectResidents();
 
@@ -53,16 +71,28 @@ async function round(walk) {
   if (walk.chance(0.5)) await check(walk);
   await connectResidents();
 
-  await restore(walk);
+  const removal = REMOVALS[(walk.seed + walk.counts.rounds) % REMOVALS.length];
+  const removed = model.hosts.find(({ name }) => name === removal.host);
+  const aftermath = await removal.run(walk, removed);
+  await restore(walk, async () => {
+    const unlisted = [...walk.backup.laterHosts.keys()];
+    await expectUnlisted(walk, unlisted);
+    if (unlisted.length > 1) await streams.check(unlisted);
+    await aftermath();
+    for (const host of unlisted) await rejoin(walk, host);
+    const newNodes = removal.run === removeRunning ? [removed, ...unlisted] : unlisted;
+    for (const host of newNodes) await addResident(host);
+    return newNodes;
+  });
   await addResident(model.managers[0]);
   await check(walk);
   await connectResidents();
 }
 
-testWalks("a switchover survives a fault, and a restore does not undo it", {
+testWalks("a switchover survives a fault, and a restore neither undoes it nor stops later hosts", {
   file: "restore",
   story: { managers: () => 1, begin() {}, round, end() {} },
-  hosts: 3,
+  hosts: 4,
   runtimes: ["netns", "exec"],
   encrypts: true,
   seeds: "1-5",

@@ -43,9 +43,11 @@ export class Streams {
     await this.check();
   }
 
-  /** Asserts that all streams make progress. From now on, those of encrypted networks carry the secret. */
-  async check(): Promise<void> {
-    const streams = this.#alive;
+  /** Asserts that the streams among these hosts make progress. From now on, those of encrypted networks carry the secret. */
+  async check(hosts = this.#walk.model.hosts): Promise<void> {
+    const streams = this.#alive.filter(({ from, to }) =>
+      hosts.includes(from.host) && hosts.includes(to.party.host)
+    );
     assert(streams.length > 0, "no stream is open, so the check proves nothing");
     await Promise.all(streams.map(async (stream) => {
       configure(stream);

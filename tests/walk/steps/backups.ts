@@ -1,6 +1,6 @@
 /** Backs up and restores a cluster with one manager, as docs/operate/recovery.md describes. */
 import assert from "node:assert/strict";
-import { agentCommand } from "../../lab/cluster/cluster.ts";
+import { agentCommand, type ClusterHost } from "../../lab/cluster/cluster.ts";
 import { replaceMachine } from "../machines.ts";
 import { type Endpoint, type Model, type Network, type Route, without } from "../model.ts";
 import type { Walk } from "../walk.ts";
@@ -17,6 +17,8 @@ export interface Backup {
   readonly networks: ReadonlyMap<Network, Network>;
   readonly endpoints: readonly Endpoint[];
   readonly routes: readonly Route[];
+  /** The hosts that have joined since, and the command that each has used. */
+  readonly laterHosts: Map<ClusterHost, string>;
 }
 
 export async function backUp(walk: Walk): Promise<void> {
@@ -30,12 +32,20 @@ export async function backUp(walk: Walk): Promise<void> {
     ),
     endpoints: [...endpoints, ...stopped.flatMap((one) => one.endpoints)],
     routes: [...routes],
+    laterHosts: new Map(),
   };
   Deno.removeSync(manager.lab.path(FILE));
 }
 
-/** Wipes the manager, restores the latest backup there, and removes what was attached after that backup. */
-export async function restore(walk: Walk): Promise<void> {
+/**
+ * Wipes the manager, restores the latest backup there, and removes what was attached after that backup.
+ *
+ * @param mendHosts deals with the hosts that have joined or were removed since, and returns those that are new nodes now
+ */
+export async function restore(
+  walk: Walk,
+  mendHosts: () => Promise<readonly ClusterHost[]>,
+): Promise<void> {
   const { model, backup = assert.fail("there is no backup") } = walk;
   const [manager] = model.managers;
   await replaceMachine(walk, manager);
@@ -49,11 +59,14 @@ export async function restore(walk: Walk): Promise<void> {
   Deno.removeSync(manager.lab.path(FILE));
   rollBack(model, backup);
   model.forgetMember(manager);
+  const newNodes = [manager, ...await mendHosts()];
   for (const network of model.networks) {
     if (network.isEncrypted) await untilEncrypted(walk, network);
   }
-  await removeOrphans(walk, backup);
-  const lost = model.endpoints.filter((one) => !isIn(backup, one));
+  await removeOrphans(walk, backup, newNodes);
+  const lost = model.endpoints.filter((one) =>
+    !isIn(backup, one) && !newNodes.includes(one.party.host)
+  );
   for (const workload of model.workloads()) {
     if (lost.some(({ party }) => party === workload)) await remove(walk, workload);
   }
@@ -62,13 +75,19 @@ export async function restore(walk: Walk): Promise<void> {
 }
 
 /** A restore also undoes the deletion of an endpoint that its host does not keep. The operator deletes it again. */
-async function removeOrphans(walk: Walk, backup: Backup): Promise<void> {
-  const { endpoints, managers: [manager] } = walk.model;
+async function removeOrphans(
+  walk: Walk,
+  backup: Backup,
+  newNodes: readonly ClusterHost[],
+): Promise<void> {
+  const { endpoints } = walk.model;
   for (const endpoint of backup.endpoints) {
     const { party, ip } = endpoint;
     const isKept = party.request?.runtime === "netns" || Boolean(party.request?.name);
     const isInUse = endpoints.includes(endpoint);
-    if (!isKept && !isInUse && party.host !== manager) await walk.manage(`endpoint rm ${ip}`);
+    if (!isKept && !isInUse && !newNodes.includes(party.host)) {
+      await walk.manage(`endpoint rm ${ip}`);
+    }
   }
 }
 
