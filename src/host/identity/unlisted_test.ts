@@ -179,7 +179,7 @@ Deno.test("the check before a rejoin finds a predecessor, a wrong site and a wro
   await restore();
   const token = await cluster.token({ site: "office" });
   const refusals = [
-    [{ facts: factsOf("db") }, "refused", /agent node rm db/],
+    [{ facts: factsOf("db") }, "refused", /member db has.*agent node rm/],
     [{ facts: factsOf("api") }, "no-answer", /ephemeral node api has this host's name/],
     [{ site: "lab" }, "refused", /for the site office/],
     [{ clock: { ...realClock, nowMs: () => Date.now() + 600_000 } }, "refused", /clock/],

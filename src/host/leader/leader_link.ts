@@ -419,6 +419,7 @@ export class LeaderLink {
         );
         if (answer.headers.get("www-authenticate")?.includes("unknown-key")) {
           rejection = unknownKey(address);
+          this.#unlisted.end();
         }
         if (answer.headers.has(Header.incarnation)) rejection = otherIncarnation(address);
         const redirect = this.#leader === address ? null : this.#leader;

@@ -48,7 +48,7 @@ export class UnlistedPause {
     return this.#last !== null && this.#last.untilMs > endMs ? this.#last.failure : null;
   }
 
-  /** A leader has accepted this host, or an operator has named another manager. */
+  /** A manager has given a different verdict, or an operator has named another manager. */
   end(): void {
     if (this.#last === null) return;
     this.#last = null;

@@ -414,11 +414,12 @@ export class MemberAdmission {
   }
 }
 
+/** The advice has the ID, because a repeated removal by name would hit the unlisted host itself. */
 function conflictWith({ id, facts: { hostname } }: Node): RejectedError {
   return new RejectedError({
     code: "node-exists",
-    message: `The member ${hostname} (${id}) has this host's name or address. If that node is ` +
-      `gone, run \`agent node rm ${hostname}\` on a manager, and join again`,
+    message: `The member ${hostname} has this host's name or address. If that node is ` +
+      `gone, run \`agent node rm ${id}\` on a manager, and join again`,
     details: { node: id },
   });
 }
