@@ -15,6 +15,8 @@ import { unsharedLabelFaults } from "./unshared_labels.ts";
 
 /** How long to wait after a socket could not be opened. */
 const RETRY_MS = 2_000;
+/** How long to wait before another attempt to delete a directory that is still mounted. No event tells of an unmount. */
+const UNMOUNT_MS = 30_000;
 /** How long a fault of a mount or a label must last before it is reported. */
 const SETTLING_MS = 2_000;
 
@@ -121,6 +123,7 @@ export class Discovery {
     ];
     this.#sockets.update(this.#listings, this.#clients);
     if (this.#sockets.hasFailed) this.#serving.later(RETRY_MS);
+    if (roots.network.isWaiting) this.#serving.later(UNMOUNT_MS);
   }
 
   /** While a container starts or stops, the runtime and the agent disagree about its networks for a moment. */

@@ -26,6 +26,11 @@ export class NetworkDirectories extends SocketDirectories {
     return [...this.#provided].sort().map((name) => ({ id: this.#owners.get(name) ?? "", name }));
   }
 
+  /** Whether a directory waits only for a process to unmount it. */
+  get isWaiting(): boolean {
+    return this.#holders.size > 0;
+  }
+
   /** Takes over the directories of an earlier agent, and creates those of these that a boot has removed. */
   restore(networks: readonly DirectoryOwner[]): void {
     for (const entry of this.entries()) {
@@ -46,6 +51,7 @@ export class NetworkDirectories extends SocketDirectories {
   /** Creates the directory of a network, unless it has one. */
   provide(network: DirectoryOwner): void {
     this.assign(network);
+    this.#holders.delete(network.name);
     if (this.#provided.has(network.name)) return;
     this.create(network.name);
     const file = this.#ownerFile(network.name);
