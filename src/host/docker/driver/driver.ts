@@ -16,6 +16,7 @@
  *
  * dockerd answers no request while it waits for the driver. So the driver reads the record from memory, and never waits for the plan.
  */
+import { existsSync } from "node:fs";
 import * as z from "zod";
 import { Cidr, type Id, IpAddress, type JsonObject, parseMac, present } from "../../../base/mod.ts";
 import type { Attachment, AttachmentInterface, JoinableNetwork } from "../../../model/mod.ts";
@@ -23,6 +24,7 @@ import { IPV4_GROUPS, subnetsBeside, subnetsOf } from "../../../protocol/mod.ts"
 import { type AddressTurns } from "./address_turns.ts";
 import { CONTAINER_PREFIX, dockerAttachments, type DockerHost, hasCode } from "../host.ts";
 import type { HostsFiles } from "../workarounds/hosts_files.ts";
+import { redirectSandbox } from "../workarounds/sandbox_names.ts";
 import { firstNames, type KnownContainer } from "../names/identity.ts";
 import { networkCall, poolCall, type Pools, readPoolId } from "./pools.ts";
 import { IDLE_METHODS, type Methods } from "./protocol.ts";
@@ -93,7 +95,7 @@ export function driverMethods(
   listener: DriverListener,
   pools: Pools,
   turns: AddressTurns,
-  hostsFiles: Pick<HostsFiles, "correct" | "remove">,
+  hostsFiles: Pick<HostsFiles, "correct" | "listContainers" | "remove">,
 ): Methods {
   const read = <Call>(schema: z.ZodType<Call>, body: unknown, advice = "Try again"): Call => {
     if (body !== null) return schema.parse(body);
@@ -157,13 +159,22 @@ export function driverMethods(
       createEndpoint(host, listener, turns, read(creationCall, body))
     ),
     "NetworkDriver.Join": joining(async (body) => {
-      const answer = await join(host, read(joinCall, body, AFTER_FAILED_JOIN));
+      const call = read(joinCall, body, AFTER_FAILED_JOIN);
+      const answer = await join(host, call);
+      // A Docker that makes the namespace later may not call `EndpointOperInfo` in time.
+      if (!existsSync(call.SandboxKey)) {
+        await redirectSandbox(await hostsFiles.listContainers(), findClaimed(host, call));
+      }
       listener.onChange();
       return answer;
     }),
     "NetworkDriver.EndpointOperInfo": async (body) => {
       const ip = addressIn(body);
-      if (ip !== undefined) await hostsFiles.correct(ip);
+      if (ip === undefined) return { Value: {} };
+      await redirectSandbox(
+        await hostsFiles.correct(ip),
+        findClaimed(host, endpointCall.parse(body)),
+      );
       return { Value: {} };
     },
     "NetworkDriver.Leave": async (body) => {

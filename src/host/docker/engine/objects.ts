@@ -82,6 +82,7 @@ export const dockerContainer = z.object({
   })).nullish(),
   HostConfig: z.object({
     Dns: names,
+    Runtime: z.string().optional(),
     Sysctls: texts,
     NetworkMode: z.string().optional(),
     RestartPolicy: z.object({ Name: z.string() }),

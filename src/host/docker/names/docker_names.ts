@@ -3,6 +3,7 @@ import type { RuntimeContainer, RuntimeNames } from "../../names/mod.ts";
 import { readDaemonConfig } from "../engine/daemon_config.ts";
 import { type DockerContainer, endpointsOf, isRunning } from "../engine/objects.ts";
 import type { ContainerView } from "../view.ts";
+import { isGvisor } from "../workarounds/sandbox_names.ts";
 
 /** How long a DNS query waits for the inspection of a container that is just starting. */
 const STARTING_MS = 250;
@@ -18,6 +19,7 @@ interface Container {
   readonly links: readonly { readonly name: string; readonly alias: string }[];
   /** Those of `--dns`. */
   readonly servers: readonly string[];
+  readonly isSandbox: boolean;
 }
 
 /** The names that dockerd answers itself. A question to dockerd cannot find them out, because it asks outside for others. */
@@ -40,6 +42,7 @@ export class DockerNames {
     return {
       neighbours: () => this.#neighbours(path),
       chosenServers: () => this.#serversOf(path),
+      isSandbox: () => this.#derive().containers.some((one) => one.isSandbox && one.path === path),
       refresh: () => this.#refresh(),
     };
   }
@@ -96,5 +99,12 @@ function placed(container: DockerContainer): Container {
     );
     return { name, alias };
   });
-  return { path: SandboxKey ?? "", places, links, servers: container.HostConfig.Dns ?? [] };
+  const { Dns, Runtime } = container.HostConfig;
+  return {
+    path: SandboxKey ?? "",
+    places,
+    links,
+    servers: Dns ?? [],
+    isSandbox: isGvisor(Runtime),
+  };
 }

@@ -28,35 +28,42 @@ export class HostsFiles {
     this.#findDataRoot = findDataRoot;
   }
 
-  /** Gives the address of a container that has just joined its usual spelling. Never rejects. */
-  async correct(ip: string): Promise<void> {
+  /** Gives the address of a container that has just joined its usual spelling. Resolves with the directories whose new file has it; never rejects. */
+  async correct(ip: string): Promise<readonly string[]> {
     const mapped = `::ffff:${ip}\t`;
     const respell = (line: string): string =>
       line.startsWith(mapped) ? `${ip}\t${line.slice(mapped.length)}` : line;
     const corrected = [...this.#corrected.get(ip) ?? []];
     const sinceMs = this.#clock.nowMs() - JOINING_MS;
-    await Promise.all((await this.#listContainers()).map(async (directory) => {
-      if (await editHosts(directory, (lines) => lines.map(respell), sinceMs)) {
-        corrected.push(directory);
-      }
+    const having: string[] = [];
+    await Promise.all((await this.listContainers()).map(async (directory) => {
+      let found: readonly string[] = [];
+      const edit = (lines: readonly string[]) => found = lines.map(respell);
+      if (await editContainerFile(`${directory}/hosts`, edit, sinceMs)) corrected.push(directory);
+      if (found.some((line) => line.startsWith(`${ip}\t`))) having.push(directory);
     }));
     this.#corrected.set(ip, corrected);
+    return having;
   }
 
   /** Removes the line that gives this address to a container's own hostname. Entries from `--add-host` stay. Never rejects. */
   async remove(ip: string): Promise<void> {
     // An address that is not on record was corrected by an earlier process, if at all.
-    const directories = this.#corrected.get(ip) ?? await this.#listContainers();
+    const directories = this.#corrected.get(ip) ?? await this.listContainers();
     this.#corrected.delete(ip);
     for (const directory of directories) {
       const hostname = await Deno.readTextFile(`${directory}/hostname`).catch(() => "");
       const own = `${ip}\t${hostname.trim().split(".")[0]}`;
       const isOwn = (line: string): boolean => line === own || line.startsWith(`${own}.`);
-      await editHosts(directory, (lines) => lines.filter((line) => !isOwn(line)));
+      await editContainerFile(
+        `${directory}/hosts`,
+        (lines) => lines.filter((line) => !isOwn(line)),
+      );
     }
   }
 
-  async #listContainers(): Promise<readonly string[]> {
+  /** The directories of all containers. Never rejects. */
+  async listContainers(): Promise<readonly string[]> {
     try {
       const root = await this.#findDataRoot();
       if (root === null) return [];
@@ -69,12 +76,11 @@ export class HostsFiles {
 }
 
 /** Resolves with whether the file has changed. It skips a file that was last written before `sinceMs`. */
-async function editHosts(
-  directory: string,
+export async function editContainerFile(
+  path: string,
   edit: (lines: readonly string[]) => readonly string[],
   sinceMs: number = -Infinity,
 ): Promise<boolean> {
-  const path = `${directory}/hosts`;
   try {
     const { isFile, size, mtime } = await Deno.lstat(path);
     if (!isFile || size > MAX_BYTES || (mtime?.getTime() ?? Infinity) < sinceMs) return false;

@@ -20,6 +20,8 @@ export interface RuntimeNames {
   neighbours(): readonly RuntimeContainer[];
   /** The name servers that its user has chosen in place of the host's. */
   chosenServers?(): readonly string[];
+  /** Whether the container runs in a sandbox that cannot reach the runtime's resolver, and asks a network's name server instead. */
+  isSandbox?(): boolean;
   /** Looks at them again, if they can be outdated. It never rejects, and takes a few seconds at most. */
   refresh?(): Promise<void>;
 }
