@@ -126,7 +126,13 @@ export {
   underlayMtu,
   uplinkAddress,
 } from "./route.ts";
-export { hasIpv6, missingAddresses, openAddressCheck, POD_BRIDGE } from "./access/mod.ts";
+export {
+  hasGvisor,
+  hasIpv6,
+  missingAddresses,
+  openAddressCheck,
+  POD_BRIDGE,
+} from "./access/mod.ts";
 export { type NetworkTraffic, readTraffic } from "./networks/mod.ts";
 export {
   type BorderFile,

@@ -110,6 +110,8 @@ export interface FaultArguments {
   "source-unchecked": never;
   /** The workload that is the subject forwards packets between its networks. */
   "joins-networks": "networks" | "netns";
+  /** The container that is the subject has lost its address on `network`, probably to a sandbox, and the agent has restored it. */
+  "address-restored": "network";
   /** Port security has lately dropped packets of the workload that is the subject, for their source address. */
   "foreign-source": "network" | "ip" | "sandbox" | "port";
   /** The host that is the subject keeps sending frames on `network` with sources that are not its own. */

@@ -60,6 +60,11 @@ export interface AttachmentRequest {
    * reboot ends such an attachment. The runtime, not the agent, keeps other programs from its published ports.
    */
   readonly container?: string | undefined;
+  /**
+   * The workload may run in a sandbox with its own network stack, such as gVisor. `gw0` then has the workload's addresses too,
+   * and the agent does not restore addresses that the sandbox takes.
+   */
+  readonly sandboxed?: boolean | undefined;
   /** 1 … 16 networks, attached atomically. */
   readonly networks: readonly AttachmentNetworkRequest[];
   /** Name of the endpoint on each network. */
@@ -370,6 +375,8 @@ export interface LocalEndpoint {
   readonly interfaceName: string;
   /** Whether a container runtime has made the workload. */
   readonly isContainer?: boolean;
+  /** As {@linkcode AttachmentRequest.sandboxed}. */
+  readonly isSandboxed?: true;
   /** True if it is the endpoint behind which the network's laptops and phones are. */
   readonly servesDevices?: true;
 }

@@ -261,7 +261,12 @@ export interface PlaceSight {
   readonly counted: readonly KernelCount[];
   /** Those of the links on the way. Absent: they were not read. */
   readonly filters?: readonly TracedFilter[];
+  /** How a guest with its own network stack uses the workload's namespace. Only in the last answer. Absent: there is none. */
+  readonly guest?: GuestKind;
 }
+
+/** `gvisor` reads the frames from a socket, `redirected` gets them from a tc filter, and `routed` is behind a link of its own. */
+export type GuestKind = "gvisor" | "redirected" | "routed";
 
 /** Something that acts on the packets of a link outside netfilter. */
 export interface TracedFilter {

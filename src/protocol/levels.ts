@@ -169,6 +169,7 @@ export const Level = {
    * - The state remembers operators' removals, the hostname of each evicted node, and the generation of a token with approval.
    * - An operator can remove an evicted or unlisted host.
    * - The metadata of a container has details and sidecars, and stays when its endpoint is resumed. A joinable network names its label prefixes.
+   * - A host tells a trace of the guest in a workload's namespace.
    */
   workloads: 16,
 } as const;

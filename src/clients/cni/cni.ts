@@ -195,6 +195,7 @@ function parseWanted(call: CniCall): WantedInterface {
       config.object("args").all.cni,
       Object.fromEntries(args),
     ].flatMap(protectiveOptions),
+    isSandboxed: config.flag("sandboxed"),
     waitSeconds: waitSecondsOf(config),
   };
 }

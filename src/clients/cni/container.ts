@@ -55,6 +55,8 @@ export interface WantedInterface {
   readonly publish: readonly PublishRequest[];
   /** What the runtime's configuration asks of the network. */
   readonly protections: readonly ProtectiveOption[];
+  /** As {@linkcode AttachmentRequest.sandboxed}. */
+  readonly isSandboxed: boolean;
   readonly waitSeconds: number;
 }
 
@@ -133,6 +135,7 @@ function planRequest(
   const ports = new Map(wanted.publish.map((port) => [formatPort(port), port]));
   return {
     container: wanted.key,
+    ...(wanted.isSandboxed && { sandboxed: true }),
     networks: [{ network, interface: wanted.interface, ip, mac }],
     name: isFirst ? name ?? undefined : undefined,
     aliases,

@@ -46,6 +46,12 @@ export class Fields {
     return isValid ? Number(text) : this.#refuse(key, "a whole number up to 65535");
   }
 
+  /** False if absent. Also as a text: netavark's options are texts. */
+  flag(key: string): boolean {
+    const text = String(this.all[key] ?? false);
+    return ["true", "false"].includes(text) ? text === "true" : this.#refuse(key, "true or false");
+  }
+
   object(key: string): Fields {
     return this.#inner(key, this.all[key] ?? {});
   }

@@ -3,6 +3,7 @@ import { isReadOnly } from "../../lib/layout/mod.ts";
 import type { Directories } from "../../model/mod.ts";
 import { NEWEST_VERSION, VERSIONS } from "./cni.ts";
 import { DEFAULT_WAIT_SECONDS } from "./container.ts";
+import { ERROR_CODES } from "./errors.ts";
 
 /** The first is for all CNI runtimes, the second for netavark. No package owns these directories. */
 const PLUGIN_DIRECTORIES = ["/opt/cni/bin", "/usr/local/libexec/netavark"];
@@ -15,6 +16,9 @@ const KUBERNETES_PATHS = ["/etc/kubernetes", "/var/lib/kubelet"];
 const PLUGIN = "agent";
 const USE_DIRECTORY =
   "Choose a writable directory with --directory, and configure the runtime to use it";
+const ROOTLESS =
+  "Rootless Podman cannot use the agent driver, because only root may attach a container. " +
+  "Run Podman as root, or create the container with --network none and have root run agent attachment add";
 
 type Warn = (line: string) => void;
 
@@ -66,9 +70,13 @@ export class CniFiles {
   /** Writes the configuration of a network, unless Kubernetes would put its pods on that network. */
   addNetwork(
     name: string,
-    options: { readonly directory?: string | undefined; readonly waitSeconds?: number | undefined },
+    options: {
+      readonly directory?: string | undefined;
+      readonly waitSeconds?: number | undefined;
+      readonly sandboxed?: boolean;
+    },
   ): string[] {
-    const { directory = CONFIG_DIRECTORY, waitSeconds = DEFAULT_WAIT_SECONDS } = options;
+    const { directory = CONFIG_DIRECTORY, waitSeconds = DEFAULT_WAIT_SECONDS, sandboxed } = options;
     refusePodNetwork(absolute(directory), configName(name));
     const capabilities = { portMappings: true, aliases: true, ips: true, mac: true };
     // Runtimes that know `cniVersions` choose the newest. All others know 0.4.0.
@@ -78,7 +86,7 @@ export class CniFiles {
       name,
       // Several runtimes share the file. Each would list only its own containers, and CRI-O does so at each start.
       disableGC: true,
-      plugins: [{ type: PLUGIN, waitSeconds, capabilities }],
+      plugins: [{ type: PLUGIN, waitSeconds, ...(sandboxed && { sandboxed }), capabilities }],
     };
     const path = `${absolute(directory)}/${configName(name)}`;
     return this.#write([path], `${JSON.stringify(config, null, 2)}\n`, 0o644);
@@ -143,6 +151,13 @@ const configName = (network: string) => `agent-${network}.conflist`;
 /** The script answers `VERSION` itself, because Podman asks once for each network at most of its commands. */
 function pluginScript(command: readonly string[], { stateDir, runDir }: Directories): string {
   const words = [...command, "cni-plugin", "--state-dir", stateDir, "--run-dir", runDir, "--"];
+  // The program could not even start for such a user. netavark reads `error`, and CNI the other fields.
+  const refusal = {
+    cniVersion: NEWEST_VERSION,
+    code: ERROR_CODES.refused,
+    msg: ROOTLESS,
+    error: ROOTLESS,
+  };
   return String.raw`#!/bin/sh
 # The agent's plugin for CNI and netavark. "agent cni uninstall" removes it.
 if [ "$CNI_COMMAND" = VERSION ]; then
@@ -150,6 +165,12 @@ if [ "$CNI_COMMAND" = VERSION ]; then
   [ -n "$version" ] || version=${NEWEST_VERSION}
   printf '{"cniVersion":"%s","supportedVersions":${JSON.stringify(VERSIONS)}}\n' "$version"
   exit
+fi
+if [ "${"$"}{_CONTAINERS_ROOTLESS_UID:-0}" != 0 ] && [ ! -w ${
+    shellQuote(`${runDir}/agent.sock`)
+  } ]; then
+  echo ${shellQuote(JSON.stringify(refusal))}
+  exit 1
 fi
 exec ${words.map(shellQuote).join(" ")} "$@"
 `;

@@ -13,13 +13,14 @@ import {
   findNetwork,
   parsePort,
   requireProtections,
+  type WantedInterface,
 } from "./container.ts";
 import { PluginError } from "./errors.ts";
 import { Fields } from "./fields.ts";
 import type { PluginCall, PluginHost, PluginReply } from "./ports.ts";
 
 /** What `podman network create --opt` may name. */
-const OPTIONS = ["network", "wait_seconds"];
+const OPTIONS = ["network", "sandboxed", "wait_seconds"];
 
 /** Answers one call. */
 export async function answerNetavark(call: PluginCall, host: PluginHost): Promise<PluginReply> {
@@ -60,12 +61,17 @@ function keyOf(request: Fields): string {
   }/${name}`;
 }
 
-function parseOptions(config: Fields): { readonly network: string; readonly waitSeconds: number } {
+function parseOptions(
+  config: Fields,
+): Pick<WantedInterface, "network" | "isSandboxed" | "waitSeconds"> {
   const options = config.object("options");
   const unknown = Object.keys(options.all).find((key) => !OPTIONS.includes(key));
-  if (unknown !== undefined) refuse(`There is no option "${unknown}". Use ${OPTIONS.join(" or ")}`);
+  if (unknown !== undefined) {
+    refuse(`There is no option "${unknown}". The options are ${OPTIONS.join(", ")}`);
+  }
   return {
     network: options.optionalText("network") ?? config.text("name"),
+    isSandboxed: options.flag("sandboxed"),
     waitSeconds: options.number("wait_seconds", DEFAULT_WAIT_SECONDS),
   };
 }

@@ -29,6 +29,18 @@ export const WORKLOAD_FAULTS = {
         `${ssh}nsenter --net=${netns} sysctl net.ipv4.ip_forward=0 net.ipv6.conf.all.forwarding=0`,
     }),
   },
+  "address-restored": {
+    notice: ({ host, subject, network, ssh }) => ({
+      subject: "workloads",
+      tone: "warn",
+      title: `A sandbox may have taken the address of ${subject} on ${host}`,
+      text: `The address on ${network} was removed from the container's interface, and the agent ` +
+        "restored it. If the container runs in gVisor, it now has no TCP and no egress. Add " +
+        '`"sandboxed": true` to the CNI configuration, or create the Podman network with ' +
+        "`--opt sandboxed=true`. This notice ends when you restart the container.",
+      command: `${ssh}agent attachment ls`,
+    }),
+  },
   "foreign-source": {
     notice: ({ host, subject, network, ip, sandbox, port, ssh }) => ({
       subject: "workloads",

@@ -105,7 +105,7 @@ export class TraceSession {
   async sight(
     which: "interim" | "last",
     hostAddress: string | undefined,
-    { tellsOfClient }: { readonly tellsOfClient: boolean },
+    { tellsOfClient, tellsOfGuests }: Readonly<Record<"tellsOfClient" | "tellsOfGuests", boolean>>,
   ): Promise<Omit<TraceSight, "problem" | "openPorts" | "path">> {
     const isLast = which === "last";
     // Read before the lookup is awaited, so that both hosts tell of the same packets.
@@ -118,6 +118,7 @@ export class TraceSession {
       places: this.#places.map((place) => ({
         ...place.sight(which),
         ...(isDetailed && this.#filtersAt(place, link?.interfaceName)),
+        ...(isLast && tellsOfGuests && guestAt(place)),
       })),
       route: this.#route(),
       passedBytes: this.#passedBytes(),
@@ -294,4 +295,9 @@ export class TraceSession {
     }
     return readListeners(target.readNetFile, protocol, port);
   }
+}
+
+function guestAt(watched: WatchedPlace): Pick<PlaceSight, "guest"> {
+  const guest = ["source", "target"].includes(watched.place.place) ? watched.guest() : undefined;
+  return guest === undefined ? {} : { guest };
 }

@@ -136,7 +136,10 @@ export class Tracer {
       ...await session.sight(
         task.step === "end" ? "last" : "interim",
         session.watch.detail && agent.projection()?.node.vtepAddress,
-        { tellsOfClient: agent.level >= Level.spokes },
+        {
+          tellsOfClient: agent.level >= Level.spokes,
+          tellsOfGuests: agent.level >= Level.workloads,
+        },
       ),
       ...(lacksMasquerade && { lacksMasquerade }),
       openPorts: workload?.kind === "host" ? workload.openPorts : [],

@@ -1,5 +1,11 @@
 import { IpAddress, messageOf, pause, truncate } from "../../base/mod.ts";
-import { carriesPackets, type Host, type Namespace } from "../../kernel/mod.ts";
+import {
+  carriesPackets,
+  endpointOfAlias,
+  hasGvisor,
+  type Host,
+  type Namespace,
+} from "../../kernel/mod.ts";
 import {
   Connection,
   createNftTable,
@@ -10,6 +16,7 @@ import {
   dumpLinks,
   dumpNeighbours,
   dumpNftHandles,
+  dumpTcFilters,
   getLink,
   getRoute,
   IPPROTO,
@@ -24,6 +31,7 @@ import {
 import { type NetlinkSocket, openNetlinkSocket, systemClock } from "../../lib/sys/mod.ts";
 import type {
   DroppingRule,
+  GuestKind,
   PlaceSight,
   TracedFilter,
   TraceSighting,
@@ -42,6 +50,8 @@ import { isKept, marksOf, planTraceTable } from "./table.ts";
 const MAX_EVENTS = 40_000;
 /** Maximum number of links in one namespace whose filters are read. */
 const MAX_LINKS = 16;
+/** The alias that `examples/virtual-machine` gives the link to its guest, which need not be a tap. */
+const GUEST_ALIAS = "guest";
 
 /** A namespace in which the kernel traces a probe. */
 export class WatchedPlace {
@@ -157,6 +167,26 @@ export class WatchedPlace {
       );
     } catch (error) {
       if (error instanceof NetlinkError) return null;
+      throw error;
+    }
+  }
+
+  /** The guest that uses this workload's namespace; undefined: there is none. */
+  guest(): GuestKind | undefined {
+    if (hasGvisor(this.#host, this.namespace)) return "gvisor";
+    try {
+      const links = this.#routes().dump(dumpLinks());
+      const isRedirected = links.some(({ index, alias }) =>
+        endpointOfAlias(alias) !== null &&
+        this.#routes().dump(dumpTcFilters(index, "ingress")).some(({ isMirred }) => isMirred)
+      );
+      if (isRedirected) return "redirected";
+      const isToGuest = ({ alias, info, address }: Link) =>
+        alias === GUEST_ALIAS ||
+        (info?.kind === "other" && info.name === "tun" && address !== null);
+      return links.some(isToGuest) ? "routed" : undefined;
+    } catch (error) {
+      if (error instanceof NetlinkError) return undefined;
       throw error;
     }
   }

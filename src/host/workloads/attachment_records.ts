@@ -102,17 +102,22 @@ export class AttachmentRecords {
    */
   localEndpoints(): LocalEndpoint[] {
     const targets = new Map<NamespaceKey, WorkloadTarget>();
-    return this.all().filter(isPresent).flatMap(({ workload, endpoints, container }) => {
-      const target = targets.get(workload.namespace) ?? workload.target;
-      if (target.kind === "path" || target.kind === "pid") targets.set(workload.namespace, target);
-      return endpoints.map(({ endpointId, networkId, interfaceName }) => ({
-        endpointId,
-        networkId: present(networkId, "the network of an endpoint that was made"),
-        target,
-        interfaceName,
-        ...(container === undefined ? {} : { isContainer: true }),
-      }));
-    });
+    return this.all().filter(isPresent).flatMap(
+      ({ workload, endpoints, container, isSandboxed }) => {
+        const target = targets.get(workload.namespace) ?? workload.target;
+        if (target.kind === "path" || target.kind === "pid") {
+          targets.set(workload.namespace, target);
+        }
+        return endpoints.map(({ endpointId, networkId, interfaceName }) => ({
+          endpointId,
+          networkId: present(networkId, "the network of an endpoint that was made"),
+          target,
+          interfaceName,
+          ...(container === undefined ? {} : { isContainer: true }),
+          ...(isSandboxed && { isSandboxed }),
+        }));
+      },
+    );
   }
 
   /** Adds or replaces; durable when it returns. @throws {HostError} then nothing has changed */

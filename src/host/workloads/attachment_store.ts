@@ -76,6 +76,8 @@ export interface AttachmentRecord extends WorkloadIdentity {
   readonly workload: LocatedWorkload;
   /** What its runtime calls it; absent: the workload is not a container. */
   readonly container?: string | undefined;
+  /** True when a sandbox may take its addresses. */
+  readonly isSandboxed?: true;
   /** The name of a container of Docker, as soon as it is known. */
   readonly owner?: string | undefined;
   /** The name with which its endpoints were made. */

@@ -319,6 +319,7 @@ export class Attachments {
         bodyHash: origin.bodyHash,
         workload,
         container: request.container,
+        ...(request.sandboxed && { isSandboxed: true }),
         owner: origin.owner,
         name: request.name ?? null,
         aliases: request.aliases,

@@ -84,6 +84,7 @@ export {
   planSettings,
   withoutIpv6,
 } from "./compare.ts";
+export { hasGvisor } from "./gvisor.ts";
 export { isContainerPort, lanBridges, wiredBridges } from "./bridges.ts";
 export { HOOKS } from "./hooks.ts";
 export {

@@ -84,7 +84,7 @@ function withFarPrefix(subnets: DesiredSubnets): DesiredSubnets {
 function buildEndpoint(
   here: Id,
   { network, routes: allRoutes, desired: { nameServer } }: BuiltNetwork,
-  { endpointId, networkId, target, interfaceName, isContainer }: LocalEndpoint,
+  { endpointId, networkId, target, interfaceName, isContainer, isSandboxed }: LocalEndpoint,
 ): DesiredEndpoint | null {
   const endpoint = itemOf(network.endpoints, endpointId);
   if (endpoint?.nodeId !== here) return null;
@@ -122,6 +122,7 @@ function buildEndpoint(
     ...(declines && { declinesIpv6: true }),
     ...(mayDeclineIpv6 && { mayDeclineIpv6 }),
     ...(isContainer !== undefined && { isContainer }),
+    ...(isSandboxed && { isSandboxed }),
     ...(network.internal && { isInternal: true }),
     ...(multicast && { multicast }),
     ...(routes.length > 0 && { routes }),

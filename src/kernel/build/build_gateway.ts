@@ -294,5 +294,6 @@ function buildWorkload(
     hasWayOut,
     ports,
     ...(joined.some(({ endpoint }) => endpoint.isContainer) ? { holdsPorts: true } : {}),
+    ...(joined.some(({ endpoint }) => endpoint.isSandboxed) && { isSandboxed: true }),
   };
 }

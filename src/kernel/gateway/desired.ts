@@ -175,6 +175,8 @@ export interface GatewayWorkload {
   readonly ports: readonly WorkloadPort[];
   /** Its runtime holds these ports of the host. Podman does, and fails if the agent holds them too. */
   readonly holdsPorts?: boolean;
+  /** True when a sandbox with its own network stack may take its addresses. */
+  readonly isSandboxed?: true;
 }
 
 /** A published port with the endpoint that it leads to. */

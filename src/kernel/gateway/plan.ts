@@ -206,8 +206,26 @@ function planWorkload(
     ...(family.version === 6 ? planIpv6Link(workload, index, gateway, peer) : []),
     ...planNeighbours(workload, index, near === undefined ? NOTHING : gateway),
     ...planRoutes(GATEWAY, near === undefined ? NOTHING : gateway, routesTo(workload, index)),
+    ...(workload.isSandboxed ? planSandboxAddresses(workload, peer) : []),
     ...(source === undefined ? [] : planWorkloadRoutes(id, peer, source)),
   ];
+}
+
+/**
+ * gVisor copies one interface after the other, and deletes their addresses. It skips an interface that has none, and the routes of
+ * `gw0` would go with the address of `eth0`. So `gw0` gets the workload's addresses too, unless the sandbox has already taken them.
+ */
+function planSandboxAddresses(
+  { id, addresses }: GatewayWorkload,
+  peer: ObservedNamespace,
+): readonly GatewayStep[] {
+  return addresses.map((text) => IpAddress.parse(text))
+    .filter((address) => peer.addresses.some((one) => one.address.equals(address)))
+    .flatMap((address) => {
+      const { prefixLength } = alone(address);
+      const wanted = { index: LINK_INDEX, address, prefixLength };
+      return planAddress(inWorkload(id), peer, wanted, WORKLOAD_LINK);
+    });
 }
 
 /** Unlike ARP, neighbour discovery needs an address at each end of a link. */

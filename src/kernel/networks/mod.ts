@@ -23,7 +23,7 @@ export {
   planRouteChanges,
   routeRequests,
 } from "./endpoint_routes.ts";
-export { type EndpointKind, Endpoints } from "./endpoints.ts";
+export { type EndpointKind, type EndpointReport, Endpoints } from "./endpoints.ts";
 export { LiveSandbox } from "./live_sandbox.ts";
 export { linkNamed, type Sandbox } from "./model.ts";
 export { formatOperation, formatTarget } from "./operation.ts";

@@ -237,6 +237,8 @@ function planInterface(
     operations.push({ kind: "set-interface", target, device, changes: all });
   }
   if (!hasAddress(workload.addresses, inside, endpoint)) {
+    // With the address, the namespace's own stack would reset the sandbox's connections.
+    if (endpoint.isSandboxed) return operations;
     operations.push({ kind: "add-address", target, device, ip, prefixLength });
   }
   return [

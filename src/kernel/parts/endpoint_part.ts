@@ -1,5 +1,6 @@
-import { messageOf, type Slicer } from "../../base/mod.ts";
-import type { Host } from "../access/mod.ts";
+import { type Id, messageOf, type Slicer } from "../../base/mod.ts";
+import type { KnownFault } from "../../model/mod.ts";
+import { hasGvisor, type Host } from "../access/mod.ts";
 import type { HostTable } from "../filters/mod.ts";
 import {
   type AuditTurn,
@@ -15,6 +16,7 @@ import {
 import {
   deviceOf,
   type EndpointKind,
+  type EndpointReport,
   type Endpoints,
   formatOperation,
   linkNamed,
@@ -38,6 +40,8 @@ export interface EndpointPartOptions {
 /** The interfaces of this host's workloads. */
 export class EndpointPart implements KernelPart {
   readonly #options: EndpointPartOptions;
+  /** By endpoint, the containers whose address the agent has restored although a sandbox may have it. */
+  readonly #contested = new Map<Id, KnownFault>();
 
   constructor(options: EndpointPartOptions) {
     this.#options = options;
@@ -77,6 +81,13 @@ export class EndpointPart implements KernelPart {
       await slicer.pause();
     }
     if (isOverAll) endpoints.keepOnly(desired.endpoints);
+    for (const id of this.#contested.keys()) {
+      if (!desired.endpoints.some((one) => one.id === id)) this.#contested.delete(id);
+    }
+  }
+
+  faults(): readonly KnownFault[] {
+    return [...this.#contested.values()];
   }
 
   status(desired: Desired): Pick<ReconcileResult, "attached" | "waiting" | "gone"> {
@@ -113,6 +124,10 @@ export class EndpointPart implements KernelPart {
     try {
       const context = applier.context(network);
       const done = await endpoints.round(context, live, deviceOf(bridge), endpoint);
+      if (this.#isContested(endpoint, done)) {
+        const [subject, values] = [endpoint.name ?? ip, { network: network.name }];
+        this.#contested.set(id, { code: "address-restored", subject, arguments: values });
+      }
       const { operations } = done;
       round.note(name, operations.length, done.wasAttached ? operations.map(formatOperation) : []);
       failures = done.failures;
@@ -125,5 +140,21 @@ export class EndpointPart implements KernelPart {
       failures = [messageOf(error)];
     }
     problems.set(id, what, failures, { networkId, endpointId: id });
+  }
+
+  #isContested(
+    { isContainer, isSandboxed, target }: DesiredEndpoint,
+    { operations, wasAttached }: EndpointReport,
+  ): boolean {
+    if (!isContainer || isSandboxed || target.kind === "handover") return false;
+    if (operations.some(({ kind }) => kind === "add-address")) return true;
+    if (wasAttached || operations.some(({ kind }) => kind === "attach")) return false;
+    // An earlier process may have restored the address.
+    const namespace = this.#options.host.openTarget(target);
+    try {
+      return namespace !== null && hasGvisor(this.#options.host, namespace);
+    } finally {
+      namespace?.close();
+    }
   }
 }

@@ -229,6 +229,8 @@ export interface DesiredEndpoint extends Mtus {
   readonly interfaceName: string | null;
   /** Whether a container runtime has made the workload. */
   readonly isContainer?: boolean;
+  /** True when a sandbox with its own network stack may take its addresses. */
+  readonly isSandboxed?: true;
   /** True when its network gives it no egress. */
   readonly isInternal?: true;
   /** The network's routes that lead to other endpoints, and those for multicast. Absent: none. */

@@ -55,6 +55,7 @@ export const attachmentRequest: z.ZodType<AttachmentRequest> = named(
     pid: pid.optional(),
     handover: z.literal(true).optional(),
     container: container.optional(),
+    sandboxed: z.boolean().optional(),
     networks: z.array(modelShape("AttachmentNetworkRequest", {
       network: reference,
       ip: addressText.optional(),

@@ -161,6 +161,7 @@ const placeSight = modelShape("PlaceSight", {
     0,
     TRACE_LIMITS.filters,
   ).exactOptional(),
+  guest: z.enum(["gvisor", "redirected", "routed"]).exactOptional(),
 });
 
 export const traceReport: z.ZodType<TraceReport> = modelShape("TraceReport", {

@@ -19,6 +19,7 @@ import { judgeCount, passedIn } from "./count.ts";
 import { traceDevice } from "./devices/device_trace.ts";
 import { findEnds } from "./ends.ts";
 import { warn } from "./finding.ts";
+import { withSourceGuest, withTargetGuest } from "./guests.ts";
 import { isEchoed, judgeSize, judgeTrace, passedBytesOf } from "./judge.ts";
 import { TRACE_LIMITS } from "./limits.ts";
 import { crossesHosts, planTrace, type TracePlan } from "./plan.ts";
@@ -81,7 +82,8 @@ async function traceTarget(request: TraceRequest, ports: TracePorts): Promise<Tr
     if (traced.every((one) => one.trace.outcome !== "reached" && !isRefusal(one))) break;
   }
   const untried = plan.others.filter((other) => traced.every((one) => one.plan !== other));
-  return joinAddresses(present(traced[0], "The first trace"), traced.slice(1), untried);
+  const first = present(traced[0], "The first trace");
+  return withSourceGuest(joinAddresses(first, traced.slice(1), untried), first.plan, first.sights);
 }
 
 /** The address that a workload has for an outside name by its `/etc/hosts`, or as that of its attached host. */
@@ -163,7 +165,8 @@ async function traceAddress(
   const echo = isWell && plan.to.address.family === first.to.address.family
     ? await tryWayBack(plan, hosts.sights, ports)
     : undefined;
-  return { plan, sights: hosts.sights, trace: judgeTrace(plan, { ...observed, echo }) };
+  const trace = withTargetGuest(judgeTrace(plan, { ...observed, echo }), plan, hosts.sights);
+  return { plan, sights: hosts.sights, trace };
 }
 
 /** The trace by ping; undefined: there is none. */

@@ -21,6 +21,9 @@ import { getLink } from "./link.ts";
  */
 const TCMSG_BYTES = 20;
 
+/** The attribute `TCA_ACT_KIND` with the text "mirred", at a multiple of four bytes, in hex. */
+const MIRRED = /^(?:.{8})*?0b0001006d697272656400/;
+
 /** A queueing discipline, or a filter. */
 export interface TcObject {
   /** Ifindex of its link. */
@@ -31,6 +34,8 @@ export interface TcObject {
   readonly priority: number;
   /** Only of a filter of classic BPF. */
   readonly program?: Uint8Array;
+  /** Only of a filter with the action `mirred`, which redirects or copies packets to a different link. */
+  readonly isMirred?: true;
 }
 
 /** The places of a link that can have filters. */
@@ -83,7 +88,9 @@ function dumpOf(what: string, type: number, index: number, parent: number): Dump
       const options = kind === "bpf" ? attribute(c.TCA_OPTIONS)?.nest() : undefined;
       const program = options && seek(options, c.TCA_BPF_OPS)?.bytes().slice();
       const [index, priority] = [head.getInt32(4, true), head.getUint16(18, true)];
-      return { index, kind, priority, ...(program && { program }) };
+      // Each kind of filter nests its actions under a different attribute, but all name them in the same way.
+      const isMirred = MIRRED.test(attribute(c.TCA_OPTIONS)?.bytes().toHex() ?? "");
+      return { index, kind, priority, ...(program && { program }), ...(isMirred && { isMirred }) };
     },
   };
 }

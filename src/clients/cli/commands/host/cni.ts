@@ -62,6 +62,10 @@ const network = command("network", {
       integer("N", 0),
       "How long a starting container waits for the agent and a leader (default: 50).",
     ),
+    sandboxed: flag(
+      "--sandboxed",
+      "Support containers with their own network stack, such as those of gVisor.",
+    ),
     remove: flag("--remove", "Remove the configuration. The network stays in the cluster."),
   },
   run: async (ports, { format, stateDir, runDir, network, remove, ...options }) => {
