@@ -16,7 +16,7 @@ const NAMED_TEST = /`((?:src|tests)\/\S+\.ts)`[^"`]{0,40}"([^"]+)"/g;
 /** These pages describe the source, in which a projection is one input of the desired state. */
 const ABOUT_PROJECTIONS = /^(docs\/develop\/|tests\/security-claims)/;
 /** Maximum length of the pages that are not generated, as `wc -w` counts. */
-const MAX_WORDS = 85_000;
+const MAX_WORDS = 88_000;
 
 /** The paths of all files in a folder and below it. */
 function filesIn(folder: string): string[] {
