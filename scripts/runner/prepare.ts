@@ -7,6 +7,7 @@ import { type Feature, features, missingFeatures, parseNeeds } from "../guests/k
 import { type StockKernel, stockKernels } from "../guests/stock_kernels.ts";
 import { mustRun } from "../packing/commands.ts";
 import type { Failure } from "./failures.ts";
+import { noTestsIn, pathIn } from "./filter.ts";
 import { checkJob, type Job, staticChecks, staticTitles, testJob } from "./jobs.ts";
 import { isPrivileged } from "./privileges.ts";
 import type { Request } from "./request.ts";
@@ -41,7 +42,10 @@ export interface Choice {
   readonly first: ReadonlySet<string>;
 }
 
-/** @param failures with `--failed`, all that may be chosen */
+/**
+ * @param failures with `--failed`, all that may be chosen
+ * @throws {Error} with a message for the user, if the filter is a path without tests
+ */
 export function choose(
   all: readonly TestFile[],
   request: Request,
@@ -72,9 +76,14 @@ function chooseWhole(all: readonly TestFile[], { size, suite, filter, shard }: R
   const named = new Set(wide.filter((file) => tierOf(file) === "by-name").map(({ path }) => path));
   const isByName = filter === "by-name";
   const kernel = suite === "kernels" ? stockKernels.find((one) => one === filter) : undefined;
+  const filterPath = filter === undefined ? undefined : pathIn(filter);
+  const part = filterPath ?? filter ?? "";
   const matching = wide.filter(({ path, firstLine }) =>
-    isByName ? named.has(path) || parseNeeds(firstLine).realHosts : path.includes(filter ?? "")
+    isByName ? named.has(path) || parseNeeds(firstLine).realHosts : path.includes(part)
   );
+  if (filterPath !== undefined && matching.length === 0) {
+    throw noTestsIn(filterPath, size ?? suite ?? "", all);
+  }
   const isOfFiles = isByName || matching.length > 0;
   const files = isOfFiles ? matching : wide;
   const hasChecks = filter === undefined && (size === "all" || size === "rest") ||

@@ -51,6 +51,28 @@ Deno.test("a filter is a part of a path, or else of a test's name", () => {
   assert.equal(choose(FILES, request("e2e leader")).testName, "leader");
 });
 
+Deno.test("a path may be written as a shell completes it", () => {
+  for (const path of ["src/base", "src/base/", "./src/base", `${Deno.cwd()}/src/base`]) {
+    assert.deepEqual(titles(`quick ${path}`), ["unit src/base"], path);
+  }
+  assert.deepEqual(titles("rest ."), titles("rest"));
+});
+
+Deno.test("a path without tests is refused by name, and is not taken for a test's name", () => {
+  for (
+    const [line, message] of [
+      ["quick src/host/discovery", /^src.host.discovery has no tests; to list/],
+      ["quick ./src/bsae", /^src.bsae has no tests/],
+      ["all docs/start", /^docs.start has no tests/],
+      ["e2e jion_test.ts", /^jion_test.ts has no tests/],
+      ["quick src/base/ip.ts", /its tests are in src.base.ip_test.ts$/],
+      ["quick tests/e2e", /^"quick" has none of the tests in tests.e2e; .*test e2e tests.e2e$/],
+      ["quick tests/", /test all tests.$/],
+    ]
+  ) assert.throws(() => titles(line), { message });
+  assert.equal(choose(FILES, request("e2e /v1/networks")).testName, "/v1/networks");
+});
+
 Deno.test("only rest, all and the suite static have the static checks", () => {
   const lines = ["", "quick", "rest", "e2e", "all e2e", "all", "static"];
   const checked = lines.filter((line) => choose(FILES, request(line)).checks.length > 0);

@@ -212,6 +212,9 @@ async function runChoice(
   const faults = sum("failed") + (isExcused ? 0 : unable.size);
   // A run without any test is a mistake in the filter or in the tree, never a success.
   const failed = faults + sum("passed", [...prepared.jobs]) === 0 ? 1 : faults;
+  if (failed > faults && choice.testName !== undefined) {
+    console.log(`No test that ran has "${choice.testName}" in its path or its name.`);
+  }
   const cases = request.suite !== undefined && sum("cases") > 0 ? `, ${sum("cases")} cases` : "";
   console.log(`${sum("passed")} passed, ${failed} failed${cases}`);
   return failed > 0 ? 1 : 0;
