@@ -43,6 +43,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "lib/releases": "lib/sys",
   "protocol": "",
   "protocol/trace": "protocol",
+  "protocol/connections": "protocol",
   "protocol/schema": "protocol protocol/trace lib/esp",
   "protocol/http": "protocol protocol/schema",
   "protocol/trust": "protocol lib/ca lib/tls",
@@ -55,7 +56,7 @@ export const allowed: Readonly<Record<string, string>> = {
   "manager/cluster":
     "manager/state manager/store manager/c7976cd manager/api:type protocol protocol/schema:type protocol/trace lib/ca lib/esp lib/probe lib/releases lib/tls",
   "manager/api":
-    "manager/state protocol protocol/http protocol/schema protocol/trace:type lib/releases",
+    "manager/state protocol protocol/connections protocol/http protocol/schema protocol/trace:type lib/releases",
   "manager/access":
     "manager/state manager/cluster protocol protocol/http protocol/trust lib/ca lib/sys lib/tls",
 
@@ -83,19 +84,23 @@ export const allowed: Readonly<Record<string, string>> = {
     "kernel/access kernel/filters kernel/gateway kernel/host_namespace kernel/networks kernel/round kernel/rules protocol lib/netlink",
   "kernel/limits":
     "kernel/access kernel/filters kernel/gateway kernel/networks kernel/round kernel/rules protocol lib/netlink",
+  "kernel/connections":
+    "kernel/access kernel/border kernel/filters kernel/gateway kernel/networks kernel/round kernel/rules kernel/services protocol lib/netlink",
   "kernel/devices":
     "kernel/access kernel/host_namespace kernel/networks kernel/round kernel/rules protocol lib/esp lib/netlink lib/wireguard",
   "kernel/build":
     "kernel/border kernel/filters kernel/gateway kernel/host_interfaces kernel/ipsec kernel/networks kernel/round kernel/services protocol lib/netlink lib/esp",
   "kernel/parts":
-    "kernel/access kernel/border kernel/devices kernel/far kernel/filters kernel/gateway kernel/host_interfaces kernel/host_namespace kernel/ipsec kernel/networks kernel/round protocol lib/netlink",
+    "kernel/access kernel/border kernel/connections kernel/devices kernel/far kernel/filters kernel/gateway kernel/host_interfaces kernel/host_namespace kernel/ipsec kernel/networks kernel/round protocol lib/netlink",
 
   "host": "host/files protocol protocol/trust lib/ca lib/esp lib/probe lib/sqlite lib/tls",
   "host/files": "host:type lib/sys",
   "host/api": "protocol/http protocol/schema lib/sys lib/tls",
   "host/machine":
     "host host/files kernel kernel/far kernel/gateway lib/layout lib/netlink lib/sys lib/tls",
-  "host/dataplane": "host:type host/files host/names:type kernel kernel/access kernel/ipsec:type",
+  "host/dataplane":
+    "host:type host/connections host/files host/names:type kernel kernel/access kernel/ipsec:type lib/sys",
+  "host/connections": "host/files kernel/connections:type protocol protocol/connections",
   "host/underlay": "host host/counters kernel protocol lib/probe lib/sys",
   "host/paths":
     "host:type host/files kernel:type kernel/far protocol lib/esp lib/netlink lib/paths lib/sys lib/tls:type",

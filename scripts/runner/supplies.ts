@@ -83,6 +83,7 @@ const recipes = {
   "rabbitmq-image": () => [["--image-root", "rabbitmq-server"]],
   "redis-image": () => [["--image-root", "redis-server+redis-sentinel"]],
   resolved: () => [["--resolved"]],
+  rsyslog: () => [["--program", "rsyslog+libestr0+libfastjson4", "usr/sbin/rsyslogd"]],
   runtimes: () => [["--host-programs"], ["--host-programs", runtimesRelease()]],
   sandboxes: () => [["--sandboxes"]],
   servers: () => [["--for", "guest-lab", "--server-image"]],

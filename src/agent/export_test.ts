@@ -19,6 +19,7 @@ const CHANGES = {
   maxConnectionRate: 1,
   shareLabels: ["traefik"],
   labelReaders: ["role=edge"],
+  logConnections: true,
 };
 /** A network never loses these. */
 const PERMANENT = ["subnet6", "addedSubnets"];

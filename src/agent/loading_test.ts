@@ -65,6 +65,18 @@ Deno.test("a worker's agent loads no code of the manager's part", async () => {
   assert.deepEqual(await matching(await loadedBy("src/agent/daemon.ts"), others), []);
 });
 
+Deno.test("nothing loads the code of connection logs before a network has one", async () => {
+  const ofLogs = [
+    /^src\/(kernel|host|protocol)\/connections\//,
+    /\/connections\/(search|show)\.ts/,
+  ];
+  for (
+    const module of ["src/agent/daemon.ts", "src/manager/api/mod.ts", "src/clients/cli/mod.ts"]
+  ) {
+    assert.deepEqual(await matching(await loadedBy(module), ofLogs), []);
+  }
+});
+
 Deno.test("an agent without devices does not load their tunnel's code", async () => {
   const ofDevices = [/^src\/kernel\/devices\//, /^src\/host\/devices\//, /^src\/lib\/wireguard\//];
   assert.deepEqual(await matching(await loadedBy("src/agent/daemon.ts"), ofDevices), []);

@@ -9,6 +9,7 @@ import { packetNotices } from "./host_notices.ts";
 import { networkNotices } from "./network_notices.ts";
 import type { Notice, Observation } from "./notice.ts";
 import { connectionLimitNotices } from "./connection_limit_notices.ts";
+import { connectionLogNotices } from "./connection_log_notices.ts";
 import { listingNotices } from "./listing_notices.ts";
 import { contestedNotices } from "./place_notices.ts";
 import { withoutSsh } from "./remote_advice.ts";
@@ -54,6 +55,7 @@ export function* clusterNotices(observation: Observation): Iterable<Notice> {
   yield* serviceNotices(observation);
   yield* recordNotices(observation);
   yield* connectionLimitNotices(observation);
+  yield* connectionLogNotices(observation);
   yield* listingNotices(observation);
   yield* observation.nodes?.flatMap(contestedNotices) ?? [];
   yield* ruleNotices(observation);

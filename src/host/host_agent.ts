@@ -468,6 +468,10 @@ export class HostAgent {
           const { answerDeviceOrder } = await import("./devices/device_requests.ts");
           await answerDeviceOrder(header, this.#devicePorts);
         },
+        connections: async (header) => {
+          const { reportConnections } = await import("./report/connection_orders.ts");
+          await reportConnections(header, ports);
+        },
         liveness: (header) => void reportLiveness(header, ports),
         log: (header) => void reportLog(header, ports),
         trace: (header) => void reportSight(header, ports),

@@ -6,6 +6,8 @@ import type {
   CheckOrder,
   CheckReport,
   ClosingPrefix,
+  ConnectionsOrder,
+  ConnectionsReport,
   DrainOrder,
   HostRate,
   JoinableNetwork,
@@ -117,6 +119,10 @@ export interface HostAgentOptions {
   readonly findUses?: (prefixes: readonly ClosingPrefix[]) => Promise<readonly PrefixUse[]>;
   /** Reads the last lines of the agent's log. */
   readonly readLog?: (tail: number) => Promise<NodeLog>;
+  /** Searches a connection log; absent: the host does not answer. */
+  readonly searchConnections?: (
+    order: ConnectionsOrder,
+  ) => Promise<Omit<ConnectionsReport, "v" | "orderId" | "nowMs">>;
   /** Whether the kernel still uses the replica with this address; absent or null: the host cannot tell. */
   readonly replicaUse?: (
     networkId: Id,

@@ -8,6 +8,7 @@
  * 3. `transport` is the limit on GSO bursts, IPsec, and then the cross-site namespace with its filter. A VXLAN device
  *    must not send before these exist.
  * 4. `sandboxes` are the networks' namespaces, with their bridges and VXLAN devices. The next phase works inside them.
+ *    The connection logs first read the counts that this round would remove or rename.
  * 5. `policy` is everything that a workload's first packet must pass: rules, balancers, small tables, DNS, border rules
  *    and the devices' tunnels. Rules come before the balancers, whose frames they allow.
  * 6. `workloads` get their interfaces, unless the kernel rejected one of the tables above. The host's own interfaces
@@ -35,6 +36,7 @@ import { HostNamespace } from "./host_namespace/mod.ts";
 import { HostIpsec, type KeyRing } from "./ipsec/mod.ts";
 import { ConnectionUsers, LimitsPart } from "./limits/mod.ts";
 import {
+  type ConnectionsAccess,
   DropPart,
   EndpointPart,
   FarMembersPart,
@@ -42,6 +44,7 @@ import {
   GatewayPart,
   HostNamespacePart,
   IpsecPart,
+  LazyConnectionsPart,
   LazyDevicePart,
   NamePart,
   type NameService,
@@ -98,6 +101,7 @@ export class HostKernel {
     LazyDevicePart,
     "load" | "noteLeaderTime" | "useFile" | "hasStrayTunnel" | "deleteTunnels"
   >;
+  readonly connections: ConnectionsAccess;
   /** Holds the published ports. */
   readonly gateway: Pick<HostGateway, "findPortHolder">;
   readonly #parts: readonly KernelPart[];
@@ -208,6 +212,14 @@ export class HostKernel {
     });
     const users = this.connectionUsers = new ConnectionUsers(host, clock, dockerSenders);
     const limits = this.limits = new LimitsPart({ ...ofHost, clock, docker: dockerSenders });
+    const connections = this.connections = new LazyConnectionsPart({
+      ...ofHost,
+      clock,
+      sandboxes,
+      rules,
+      border,
+      docker: dockerSenders,
+    });
     const phases: Phases = {
       support: [support],
       hostGuards: [
@@ -226,6 +238,7 @@ export class HostKernel {
       ],
       transport: [bursts, ipsec, far, farMembers, refusals],
       sandboxes: [
+        connections,
         new NetworkPart({ sandboxes, applier, slicer, support, ipsec, endpoints, farMembers }),
       ],
       policy: [
@@ -236,6 +249,7 @@ export class HostKernel {
         ...(names === null ? [] : [new NamePart(sandboxes, names)]),
         border,
         devices,
+        connections.inNetworks,
       ],
       workloads: [
         new EndpointPart({
@@ -251,7 +265,7 @@ export class HostKernel {
         interfaces,
         new DropPart({ host, clock, tablesOf: (name) => sandboxes.get(name)?.portTables }),
       ],
-      gateway: [new GatewayPart(gateway, border), limits, users],
+      gateway: [new GatewayPart(gateway, border), limits, connections.shared, users],
     };
     this.#parts = PHASES.flatMap((phase) => phases[phase]);
   }

@@ -20,6 +20,7 @@
  * | `rules` | enforces the rules within a network |
  * | `border` | enforces the rules between workloads and the outside |
  * | `limits` | limits outbound connections |
+ * | `connections` | counts connections for the networks that log them |
  * | `gateway` | provides egress and published ports |
  * | `services` | balances connections to virtual IPs |
  * | `host_interfaces` | attaches the host itself, and forwards for LANs and pods |
@@ -91,7 +92,7 @@ export type {
   ProcessName,
   RelayedPort,
 } from "./access/mod.ts";
-export type { NameService } from "./parts/mod.ts";
+export type { ConnectionsAccess, NameService } from "./parts/mod.ts";
 export {
   carriesPackets,
   checkPairs,

@@ -131,6 +131,11 @@ export class Reconciler {
     return this.#kernel.limits;
   }
 
+  /** Counts for the connection logs. */
+  get connections(): HostKernel["connections"] {
+    return this.#kernel.connections;
+  }
+
   /** Finds out who fills a connection table. */
   get connectionUsers(): HostKernel["connectionUsers"] {
     return this.#kernel.connectionUsers;

@@ -1,4 +1,5 @@
 import type { Id, JsonObject, MacText } from "../base/mod.ts";
+import type { ConnectionLogOrigin } from "./connections/connections.ts";
 import type { NetworkOptions, OperatorConnectionLimits } from "./network_options.ts";
 import type { KubernetesRanges } from "./routes.ts";
 import type { MachineClaims, NodePlace } from "./sites.ts";
@@ -374,6 +375,8 @@ export interface Network extends NetworkOptions {
   readonly listedBy?: readonly string[];
   /** True: only a file of its owner can change it. */
   readonly exclusive?: boolean;
+  /** Present while it has `logConnections`. */
+  readonly connectionLog?: ConnectionLogOrigin;
   /** Which prefix of the pod range is tried next, counted from 0. Absent: 0. */
   readonly nextPodPrefix?: number;
   /** State time. */

@@ -206,6 +206,14 @@ export interface FaultArguments {
   "connection-limit-unenforced": "option" | "reason";
   /** The table for the rules of the network that is the subject is nearly full. */
   "rules-table-filling": "share";
+  /** The same for a network that only its connection log tracks. */
+  "log-table-filling": "share";
+  /** The kernel does not count the connections of the network that is the subject. */
+  "connections-uncounted": "reason";
+  /** The connection log of the network that is the subject cannot be written. */
+  "connection-log-unwritable": "reason";
+  /** The workload that is the subject has an interface that the connection log does not see. */
+  "connections-unlogged": "network" | "link";
   /** The workload that is the subject is on a network that denies egress, and on one that does not. */
   "egress-undone": "network" | "other";
   /** The workload that is the subject has a default route that the border does not see. */

@@ -38,6 +38,7 @@
 export type * from "./authority.ts";
 export type * from "./cluster.ts";
 export type * from "./command.ts";
+export type * from "./connections/connections.ts";
 export type * from "./devices/devices.ts";
 export type * from "./devices/state.ts";
 export type * from "./dial_trial.ts";

@@ -49,6 +49,8 @@ export interface ProjectedOptions extends BorderActions, ConnectionLimits {
   readonly addedSubnets?: readonly string[];
   /** The prefixes of the container labels that its hosts share, in lower case and ordered. Absent: it has no listing. */
   readonly shareLabels?: readonly string[];
+  /** Its hosts log its connections. Absent: they do not. */
+  readonly logConnections?: boolean;
 }
 
 /** What a network can have beyond open IPv4 unicast. It has no field for an option that it does not have. */
@@ -94,6 +96,7 @@ export type SettingName =
     | "set"
     | "listedBy"
     | "exclusive"
+    | "connectionLog"
     | "createdAtMs"
     | "revision"
   >

@@ -1,4 +1,5 @@
 import type { Id } from "../base/mod.ts";
+import type { ConnectionsOrder, ConnectionsReport } from "./connections/connections.ts";
 import type { DeviceOrder, DeviceReport } from "./devices/devices.ts";
 import type { DialOrder, DialReport } from "./dial_trial.ts";
 import type { CheckOrder, CheckReport } from "./pair_check.ts";
@@ -42,6 +43,8 @@ export interface Questions {
   readonly devices: { readonly order: DeviceOrder; readonly report: DeviceReport };
   /** Whether hosts that the leader no longer hears still answer on a network. */
   readonly liveness: { readonly order: LivenessOrder; readonly report: LivenessReport };
+  /** What the host's connection log has. */
+  readonly connections: { readonly order: ConnectionsOrder; readonly report: ConnectionsReport };
 }
 
 /** Names a question. */

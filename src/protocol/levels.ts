@@ -170,6 +170,7 @@ export const Level = {
    * - An operator can remove an evicted or unlisted host.
    * - The metadata of a container has details and sidecars, and stays when its endpoint is resumed. A joinable network names its label prefixes.
    * - A host tells a trace of the guest in a workload's namespace.
+   * - A network can log its connections. Its hosts get the names of its devices, and answer searches of their logs.
    */
   workloads: 16,
 } as const;

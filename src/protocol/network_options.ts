@@ -85,6 +85,12 @@ export const NETWORK_OPTIONS: { readonly [Name in keyof NetworkOptions]-?: Netwo
     isRestriction: false,
     absent: [],
   },
+  logConnections: {
+    level: Level.workloads,
+    what: "A connection log",
+    isRestriction: false,
+    absent: false,
+  },
 };
 
 /** Their names, in that order. */
@@ -175,5 +181,6 @@ export function settingsOf(
     maxConnectionRate: network.maxConnectionRate ?? 0,
     shareLabels: network.shareLabels ?? [],
     labelReaders: network.labelReaders ?? [],
+    logConnections: network.logConnections ?? false,
   };
 }

@@ -113,6 +113,14 @@ export const QUESTIONS: { readonly [Kind in QuestionKind]: QuestionWay<Kind> } =
     whileBehind: { subjectOf: ({ networkId }) => networkId },
     idOf: ({ orderId }) => orderId,
   },
+  connections: {
+    frame: StreamFrame.connections,
+    path: "/v1/self/connections",
+    reportMs: 8_000,
+    // Only managers and operators cause these, and each waits for the answers.
+    whileBehind: "send",
+    idOf: ({ orderId }) => orderId,
+  },
   log: {
     frame: StreamFrame.log,
     path: "/v1/self/log",
@@ -129,6 +137,21 @@ export const LOG_LIMITS = {
   lines: 1_000,
   lineLength: 2_000,
   bytes: 131_072,
+} as const;
+
+/** Limits of a search of the connection logs. */
+export const CONNECTION_SEARCH = {
+  /** The route that clients call. */
+  path: /^\/v1\/networks\/[^/]+\/connections$/,
+  /** Maximum number of rows, and of gaps, from one host. */
+  rows: 1_000,
+  gaps: 50,
+  /** Maximum number of addresses or client ports that a row lists. */
+  samples: 8,
+  /** How long a host searches, the leader waits for the hosts, and a client waits for the leader. */
+  hostMs: 12_000,
+  leaderMs: 15_000,
+  clientMs: 20_000,
 } as const;
 
 /** Maximum number of hosts in one order to probe hosts. Their replies must fit into a socket's buffer. */

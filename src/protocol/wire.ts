@@ -37,6 +37,8 @@ export const StreamFrame = {
   liveness: 15,
   /** Header {@linkcode NetworksHeader}; no body. Sent after each change of the node's list; a node below the level `applications` ignores it. */
   networks: 16,
+  /** Header {@linkcode ConnectionsOrder}; no body. Sent once, and only to nodes of the format level `workloads`. */
+  connections: 17,
 } as const;
 
 /** Headers between nodes and managers. */

@@ -10,6 +10,7 @@ import { operator } from "./commands/cluster/operator.ts";
 import { settings } from "./commands/cluster/settings.ts";
 import { site } from "./commands/cluster/site.ts";
 import { token } from "./commands/cluster/token.ts";
+import { connections } from "./commands/connections/connections.ts";
 import { device } from "./commands/device/device.ts";
 import { advertise } from "./commands/host/advertise.ts";
 import { cni } from "./commands/host/cni.ts";
@@ -54,7 +55,7 @@ const sections: readonly Section[] = [
     commands: [endpoint, service, record, route, rule],
   },
   { heading: "Networks as files", commands: [apply, exportNetworks] },
-  { heading: "Monitor the cluster", commands: [dashboard, events, metrics, plan] },
+  { heading: "Monitor the cluster", commands: [dashboard, events, connections, metrics, plan] },
   { heading: "Manage the cluster", commands: [node, site, token, settings, backup, upgrade] },
   { heading: "Access and keys", commands: [operator, login, logout, ca, autolock, unlock] },
   {

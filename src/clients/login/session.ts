@@ -2,7 +2,7 @@ import { encodeUtf8, type Id, newId, pause } from "../../base/mod.ts";
 import { systemClock as clock, systemRandom } from "../../lib/sys/mod.ts";
 import { Dialer, type DialResponse, TlsDialError } from "../../lib/tls/mod.ts";
 import type { LoginReply } from "../../model/mod.ts";
-import { Header, NOT_LEADING } from "../../protocol/mod.ts";
+import { CONNECTION_SEARCH, Header, NOT_LEADING } from "../../protocol/mod.ts";
 import { ManagerKeys, ManagerRoutes } from "../../protocol/trust/mod.ts";
 import { type Login, readLogin, writeLogin } from "./files.ts";
 import { LoginError } from "./login_error.ts";
@@ -70,7 +70,8 @@ export class LoginSession {
     const endMs = clock.monotonicMs() + DEADLINE_MS;
     do {
       await this.#renew();
-      answer = await this.#try(call, key, DEADLINE_MS);
+      const isSearch = CONNECTION_SEARCH.path.test(call.path);
+      answer = await this.#try(call, key, isSearch ? CONNECTION_SEARCH.clientMs : DEADLINE_MS);
       if (isFromLeader(answer)) return answer;
       await pause(clock, PAUSE_MS);
     } while (clock.monotonicMs() < endMs);

@@ -249,6 +249,48 @@ export const RESOURCE_FAULTS = {
       command: `${ssh}sysctl net.netfilter.nf_conntrack_max=1048576`,
     }),
   },
+  "log-table-filling": {
+    notice: ({ host, subject, share, ssh }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `The connection table for network ${subject} on ${host} is ${share} full`,
+      text: "The network's connection log needs an entry for each connection. When the table " +
+        "is full, the kernel drops new ones. Raise the limit and save the setting in " +
+        "/etc/sysctl.d, or turn the log off with --no-log-connections.",
+      command: `${ssh}sysctl net.netfilter.nf_conntrack_max=1048576`,
+    }),
+  },
+  "connections-uncounted": {
+    notice: ({ host, subject, reason, ssh }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `${host} cannot log the connections of ${subject}`,
+      text: `Traffic is unaffected. The kernel needs nft_ct, and either nf_conntrack_bridge or ` +
+        `a loaded br_netfilter. The error was: ${reason}`,
+      command: `${ssh}modprobe -a nft_ct br_netfilter`,
+    }),
+  },
+  "connection-log-unwritable": {
+    notice: ({ host, subject, reason, ssh }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `${host} cannot write the connection log of ${subject}`,
+      text: "Traffic is unaffected. The host keeps adding up connections in memory, and writes " +
+        `them when it can. A reboot would lose them. The error was: ${reason}`,
+      command: `${ssh}df -h`,
+    }),
+  },
+  "connections-unlogged": {
+    notice: ({ host, subject, network, link }) => ({
+      subject: "limits",
+      tone: "warn",
+      title: `Some connections of ${subject} on ${host} are not in the log of ${network}`,
+      text: `Its interface ${link} belongs to a network that the agent does not manage, such as ` +
+        "a Docker or Podman bridge. Traffic on that interface is not logged, which may include " +
+        "its egress and published ports. Attach the workload only to the agent's networks.",
+      command: "agent attachment ls",
+    }),
+  },
   "leader-busy": {
     notice: ({ host, share }) => ({
       subject: "limits",

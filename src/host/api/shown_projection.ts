@@ -86,6 +86,8 @@ const NETWORK = {
   switchover: true,
   addedSubnets: true,
   shareLabels: true,
+  logConnections: true,
+  logOperatorId: true,
   spareHosts: true,
   signers: true,
   leftOut: true,
@@ -94,6 +96,8 @@ const NETWORK = {
   // `shownOf` converts these.
   endpoints: false,
   encryption: false,
+  // Only the connection log needs these.
+  devices: false,
 } as const satisfies Rows<ProjectedNetwork>;
 
 /** The projection without any secret. */

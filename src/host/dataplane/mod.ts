@@ -11,3 +11,4 @@ export { LastingSubnets } from "./lasting_subnets.ts";
 export { ReconciledOverlay } from "./overlay_adapter.ts";
 export { takeDown } from "./take_down.ts";
 export { dockerKernelOf } from "./docker_kernel.ts";
+export { LazyConnectionLogs } from "./lazy_connection_logs.ts";

@@ -202,6 +202,11 @@ export class ReconciledOverlay implements Overlay {
     return this.#reconciler.limits;
   }
 
+  /** Counts for the connection logs. */
+  get connections(): Reconciler["connections"] {
+    return this.#reconciler.connections;
+  }
+
   /** Finds out who fills a connection table. */
   get connectionUsers(): Reconciler["connectionUsers"] {
     return this.#reconciler.connectionUsers;

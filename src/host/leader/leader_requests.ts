@@ -19,7 +19,7 @@ import type {
   PublishRequest,
   WorkloadIdentity,
 } from "../../model/mod.ts";
-import { Header } from "../../protocol/mod.ts";
+import { CONNECTION_SEARCH, Header } from "../../protocol/mod.ts";
 import { NodeError } from "../../protocol/trust/mod.ts";
 import { HostError } from "../host_error.ts";
 import type { OwnLeader } from "../ports.ts";
@@ -146,7 +146,8 @@ export class LeaderRequests {
     const { method } = request;
     const content = body === undefined || body.length === 0 ? {} : { body };
     const isBackup = url.pathname === BACKUP_PATH;
-    const limit = isBackup ? BACKUP_LIMITS : {};
+    const isSearch = CONNECTION_SEARCH.path.test(url.pathname);
+    const limit = isBackup ? BACKUP_LIMITS : isSearch ? { tryMs: CONNECTION_SEARCH.clientMs } : {};
     // Without the signal, which is costly: only the stream of a node listens to it, and that is never forwarded.
     const own = await this.#ownLeader?.fetch(
       new Request(url, {

@@ -5,6 +5,8 @@ import { versionOfProgram } from "../service/mod.ts";
 const FIRST_WITH_DEVICES = "0.7.0";
 /** The first release that knows the table of connection limits. */
 const FIRST_WITH_LIMITS = "0.8.0";
+/** The first release that knows the tables of connection logs. */
+const FIRST_WITH_CONNECTION_LOGS = "0.10.0";
 
 /** The version at the path from which this process was started; null if it is unknown. */
 export function installedVersion(): string | null {
@@ -41,4 +43,9 @@ export function deleteLimitsIfDowngraded(
       reason: messageOf(error),
     });
   }
+}
+
+/** Whether the next program would leave the tables of connection logs in the kernel, where they keep networks tracked. */
+export function nextLacksConnectionLogs(next: string | null = installedVersion()): boolean {
+  return next !== null && compareVersions(next, FIRST_WITH_CONNECTION_LOGS) < 0;
 }

@@ -26,6 +26,10 @@
  * @module
  */
 export { fallbackOf, guarded, prepareInstall, restartIfAsked, upgradesIn } from "./assembly.ts";
-export { deleteLimitsIfDowngraded, deleteTunnelsIfDowngraded } from "./downgrade.ts";
+export {
+  deleteLimitsIfDowngraded,
+  deleteTunnelsIfDowngraded,
+  nextLacksConnectionLogs,
+} from "./downgrade.ts";
 export { judge } from "./judge.ts";
 export { Upgrades } from "./upgrades.ts";

@@ -127,6 +127,12 @@ export const HOOKS = {
   },
   /** `agent_limits`, on the host and in the gateway. A connection that a filter refuses uses up no limit. */
   limits: { forward: filter("forward", AFTER_OTHERS + 2) },
+  /** `agent_connections`, in every place. It counts only what all filters have let pass. */
+  connections: {
+    input: filter("input", AFTER_OTHERS + 3),
+    forward: filter("forward", AFTER_OTHERS + 3),
+    output: filter("output", AFTER_OTHERS + 3),
+  },
   /** `agent_docker`. It checks senders before the bridge learns from a frame, and before the border sees it. */
   docker: {
     fromPort: filter("prerouting", BEFORE_DEFRAG - 1), // bridge

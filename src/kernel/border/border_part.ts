@@ -8,6 +8,7 @@
 import { type Clock, type Id, IpAddress, isSameJson, type Slicer } from "../../base/mod.ts";
 import { Connection, dumpAddresses } from "../../lib/netlink/mod.ts";
 import type { KnownFault, RuleCounts } from "../../model/mod.ts";
+import { isOutsideName } from "../../protocol/mod.ts";
 import type { Host, Namespace } from "../access/mod.ts";
 import type { DesiredGateway } from "../gateway/mod.ts";
 import type { Desired, DesiredEndpoint, GuardedWorkload, KernelPart, Round } from "../round/mod.ts";
@@ -224,6 +225,24 @@ export class BorderPart implements KernelPart {
     );
     const countedForMs = this.#times.ageMsOf(networkId, this.#options.clock.nowMs());
     return { ...counts, refused, ...(countedForMs !== undefined && { countedForMs }) };
+  }
+
+  /** Gets each reading of refusals. */
+  set onRefused(listener: BorderCounts["onRefused"]) {
+    this.#counts.onRefused = listener;
+  }
+
+  /** Reads the refusals now. @throws {NetlinkError} */
+  async takeCounts(): Promise<void> {
+    if (this.#desired?.border === undefined) return;
+    await this.#inTurn(() => this.#places.forEach(({ live }) => live?.takeCounts()));
+  }
+
+  /** The name that a workload has last asked for, by each address that it has got. */
+  outsideNamesOf(endpointIds: readonly Id[]): ReadonlyMap<string, string> {
+    const resolutions = [...new Set(endpointIds.map((id) => this.#names.of({ id })))]
+      .flatMap(({ all }) => all).filter(({ name }) => isOutsideName(name));
+    return new Map(resolutions.map(({ address, asked }) => [`${address}`, asked]));
   }
 
   async #sum(networkId: Id, inside: RuleCounts | null): Promise<RuleCounts | null> {

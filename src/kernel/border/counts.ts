@@ -13,10 +13,22 @@ const MAX_NAMES = 8;
 /** A kind of connection or query, and the network that lists it. */
 export type CountedKind = readonly [networkId: Id, kind: RefusedConnections];
 
+/** What no rule has allowed of one workload since the last reading. */
+export interface BorderRefusals {
+  readonly workload: Subject["workload"];
+  readonly direction: BorderDirection;
+  /** Absent: the workload is no longer judged. */
+  readonly action: "count" | "deny" | undefined;
+  /** Each has the other end as its destination. One with a name is a DNS query. */
+  readonly kinds: readonly RefusedConnections[];
+}
+
 /** What no rule has allowed at the borders of this host's networks. It outlasts workloads, and the host's last one on a network. */
 export class BorderCounts {
   /** Whether it has changed since it was saved. */
   hasChanged = false;
+  /** Also gets each reading, before it is added up. */
+  onRefused: ((refusals: BorderRefusals) => void) | undefined;
   /** The latest last. */
   readonly #kinds = new Map<string, CountedKind>();
 

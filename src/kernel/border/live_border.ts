@@ -364,6 +364,15 @@ export class LiveBorder {
         ...direction === "egress" ? takeQueries(names) : [],
       ];
       if (own.length === 0) return [];
+      if (how === "add") {
+        const { workload, [direction]: policy } = subject;
+        this.#options.counts?.onRefused?.({
+          workload,
+          direction,
+          action: policy?.action,
+          kinds: own,
+        });
+      }
       const asked = names.all.filter((one) =>
         one.name === one.asked && isOutsideName(one.name) &&
         this.#mayOpen(groups, subject, one.name, one.address)

@@ -23,3 +23,5 @@ export { FLUSH_GUARD_PRIORITY } from "./flush_guard.ts";
 export type { NameGate } from "./name_gate.ts";
 export { MAX_TTL_SECONDS, type OutsideAnswer, type ResolvedAddress } from "./resolved_names.ts";
 export { DockerSendersPart } from "./senders_part.ts";
+export { findForeignLink } from "./side_doors.ts";
+export type { BorderRefusals } from "./counts.ts";

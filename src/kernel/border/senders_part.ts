@@ -227,7 +227,8 @@ export class DockerSendersPart implements KernelPart {
       const networkIds = endpointsAt(path).map(({ networkId }) => networkId);
       const [first] = endpointsAt(path);
       if (!checked || !first) return [];
-      return [{ title: first.name ?? first.ip, addresses: checked.addresses, networkIds }];
+      const [{ addresses, mac }, endpointIds] = [checked, endpointsAt(path).map(({ id }) => id)];
+      return [{ title: first.name ?? first.ip, addresses, mac, networkIds, endpointIds }];
     });
     this.#overdue = unverified.filter(({ sinceMs }) => nowMs >= sinceMs + UNVERIFIED_MS)
       .flatMap(({ path }) => endpointsAt(path).slice(0, 1))

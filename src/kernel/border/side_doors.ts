@@ -1,5 +1,5 @@
 import { dumpLinks, dumpRoutes } from "../../lib/netlink/mod.ts";
-import type { KnownFault } from "../../model/mod.ts";
+import type { KnownFault, WorkloadTarget } from "../../model/mod.ts";
 import type { Host } from "../access/mod.ts";
 import { WORKLOAD_LINK } from "../gateway/mod.ts";
 import { inTarget } from "../networks/mod.ts";
@@ -18,6 +18,16 @@ export function findSideDoor(
   { target, title }: GuardedWorkload,
   ownMacs: ReadonlySet<unknown>,
 ): KnownFault | null {
+  const link = findForeignLink(host, target, ownMacs);
+  return link === null ? null : { code: "border-bypassed", subject: title, arguments: { link } };
+}
+
+/** The name of such a link; null if the workload has none, or has ended. */
+export function findForeignLink(
+  host: Host,
+  target: WorkloadTarget,
+  ownMacs: ReadonlySet<unknown>,
+): string | null {
   const door = inTarget(host, target, (inside) => {
     const hops = inside.dump(dumpRoutes()).filter((one) => one.destination.prefixLength === 0)
       .flatMap(({ nextHops }) => nextHops.map(({ index }) => index));
@@ -29,5 +39,5 @@ export function findSideDoor(
       !ownMacs.has(address)
     );
   });
-  return door ? { code: "border-bypassed", subject: title, arguments: { link: door.name } } : null;
+  return door?.name ?? null;
 }

@@ -1,5 +1,5 @@
 /** What follows for a network from the projection alone. A network that has not changed is not built again. Pure. */
-import { Cidr, type Id, isSameJson, itemOf } from "../../base/mod.ts";
+import { Cidr, type Id, isSameJson, itemOf, tableOf } from "../../base/mod.ts";
 import type { ProjectedNetwork, Projection } from "../../model/mod.ts";
 import {
   defaultMac,
@@ -10,6 +10,7 @@ import {
   usesEchoes,
 } from "../../protocol/mod.ts";
 import {
+  type DesiredLog,
   type DesiredNetwork,
   type DesiredRoute,
   mtusOf,
@@ -113,8 +114,26 @@ function buildNetwork(
           ...(network.services && { hasServices: true }),
         },
       }),
+    ...(network.logConnections && { connectionLog: buildLog(network, routed) }),
     ...buildRemotes(surroundings, network, reachOf),
     grants: buildGrants(surroundings, network, reachOf),
+  };
+}
+
+function buildLog(network: ProjectedNetwork, routed: readonly string[]): DesiredLog {
+  const { subnet, subnet6, addedSubnets, endpoints, services = [] } = network;
+  return {
+    operatorId: network.logOperatorId,
+    action: network.rules?.defaultAction ?? "allow",
+    prefixes: {
+      subnet,
+      routed,
+      ...(subnet6 && { subnet6 }),
+      ...(addedSubnets && { addedSubnets }),
+    },
+    endpoints,
+    devices: network.devices ?? tableOf([]),
+    services: tableOf(services.map(({ name, ip }) => ({ id: name, ip }))),
   };
 }
 

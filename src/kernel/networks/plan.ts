@@ -183,9 +183,10 @@ class Planner {
     if (loopback !== null && loopback.alias !== this.#alias) {
       this.#setLink(loopback, { alias: this.#alias });
     }
+    const { rules, connectionLog } = this.#network;
     for (const [name, value] of SETTINGS) {
-      // The form of the table of rules decides about these.
-      if (this.#network.rules !== undefined && name.startsWith("net/bridge/")) continue;
+      // The family of the tables that track connections decides about these.
+      if ((rules ?? connectionLog) !== undefined && name.startsWith("net/bridge/")) continue;
       const now = found.settings.get(name);
       if (now !== undefined && now !== value) {
         this.#devices.push({ kind: "set-setting", name, value });

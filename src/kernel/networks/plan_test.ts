@@ -736,3 +736,13 @@ Deno.test("copying of the DSCP is set on a new device, and changed in place on a
     [[], ["link set vxlan0 type vxlan tos 0"], [], ["link set vxlan0 type vxlan tos inherit"]],
   );
 });
+
+Deno.test("a network with a connection log keeps passing its frames to conntrack", () => {
+  const kernel = new SimulatedKernel(SHOP.id);
+  reconcile(kernel, SHOP, []);
+  kernel.sandbox.settings.set("net/bridge/bridge-nf-call-iptables", "1");
+  assert.deepEqual(
+    [{ ...SHOP, connectionLog: {} }, SHOP].map((one) => reconcile(kernel, one, []).length),
+    [0, 1],
+  );
+});

@@ -25,3 +25,4 @@ export { RefusalPart } from "./refusal_part.ts";
 export { SubnetPart } from "./subnet_part.ts";
 export { TrackingPart } from "./tracking_part.ts";
 export { LazyDevicePart } from "./lazy_device_part.ts";
+export { type ConnectionsAccess, LazyConnectionsPart } from "./lazy_connections_part.ts";

@@ -1,6 +1,8 @@
 import type { Id, MacText, Table } from "../../base/mod.ts";
 import type {
+  DefaultAction,
   Multicast,
+  NamedDevice,
   OpenPorts,
   OperatorConnectionLimits,
   ProjectedEndpoint,
@@ -128,6 +130,8 @@ export interface DesiredNetwork extends IpsecNetwork, ProjectedOptions {
   readonly switchover?: Pick<Switchover, "step" | "vni"> & { readonly plainPort: number };
   /** Absent: it is open. */
   readonly rules?: DesiredRules;
+  /** Absent: it has no connection log. */
+  readonly connectionLog?: DesiredLog;
   /** Absent: it has no services. */
   readonly balancer?: DesiredBalancer;
   /** Endpoints on other hosts of this site, ordered by id. */
@@ -144,6 +148,21 @@ export interface DesiredNetwork extends IpsecNetwork, ProjectedOptions {
   readonly copiesDscp?: boolean;
   /** Which host may send with which of its addresses. */
   readonly grants: DesiredGrants;
+}
+
+/** What a host needs to name the ends of a network's connections. */
+export interface DesiredLog {
+  /** The limited operator whose quota the log uses. */
+  readonly operatorId?: Id | undefined;
+  readonly action: DefaultAction;
+  readonly prefixes: Pick<ProjectedOptions, "subnet6" | "addedSubnets"> & {
+    readonly subnet: string;
+    readonly routed: readonly string[];
+  };
+  readonly endpoints: Table<ProjectedEndpoint>;
+  readonly devices: Table<NamedDevice>;
+  /** Their virtual IPs. The id of a service is its name. */
+  readonly services: Table<{ readonly id: string; readonly ip: string }>;
 }
 
 /** The addresses of a network that have an owner. Each member may send with the subnet's other addresses. */

@@ -23,6 +23,7 @@ export type {
   DesiredFar,
   DesiredGrants,
   DesiredInterface,
+  DesiredLog,
   DesiredNetwork,
   DesiredRoute,
   DesiredRules,
@@ -55,6 +56,7 @@ export { type KernelPart, Round } from "./kernel_part.ts";
 export {
   AT_FRONT,
   BRIDGE,
+  CONNECTIONS_TABLE,
   DEVICE_LINK,
   DEVICE_UPLINK,
   endpointAlias,

@@ -98,3 +98,6 @@ export const DEVICE_LINK = "agent_wg";
 
 /** The interface that connects a device tunnel's namespace to its network. */
 export const DEVICE_UPLINK = "eth0";
+
+/** The table that counts for the connection logs, in every namespace that has one. */
+export const CONNECTIONS_TABLE = "agent_connections";

@@ -62,17 +62,19 @@ export function countRefused(connection: Connection, table: NftTableId): number 
     .reduce((sum, { packets }) => sum + Number(packets), 0);
 }
 
-/** Deletes the kinds of refused connections that `choose` returns, in each family. @throws {NetlinkError} */
+/** Deletes the kinds of refused connections that `choose` returns, in each family, and returns them. @throws {NetlinkError} */
 export function forgetKinds(
   connection: Connection,
   table: NftTableId,
   choose: (kinds: readonly NftElement[]) => readonly NftElement[],
-): void {
-  const requests = Object.values(REFUSED_KINDS).flatMap((set) => {
-    const keys = choose(readElements(connection, table, set)).map(({ key }) => key);
-    return deleteNftElements(table, set, keys);
-  });
+): readonly NftElement[] {
+  const chosen = Object.values(REFUSED_KINDS)
+    .map((set) => ({ set, elements: choose(readElements(connection, table, set)) }));
+  const requests = chosen.flatMap(({ set, elements }) =>
+    deleteNftElements(table, set, elements.map(({ key }) => key))
+  );
   if (requests.length > 0) connection.transact(requests);
+  return chosen.flatMap(({ elements }) => elements);
 }
 
 /**

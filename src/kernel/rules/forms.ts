@@ -1,4 +1,5 @@
 import type { NftTable } from "../../lib/netlink/mod.ts";
+import type { Host, Namespace } from "../access/mod.ts";
 
 /** How a kernel can have the table of rules. Its content is the same in all forms. */
 export type TableForm = Pick<NftTable, "owned" | "persists"> & {
@@ -37,9 +38,20 @@ export const TCP_TRACKING: readonly (readonly [string, string])[] = [
 ];
 
 /** The settings of the network's namespace that go with a form, by name. */
-export function settingsOf({ family }: TableForm): ReadonlyMap<string, string> {
+function settingsOf({ family }: TableForm): ReadonlyMap<string, string> {
   return new Map([
     ...BRIDGE_NETFILTER.map((name) => [name, family === "inet" ? "1" : "0"] as const),
     ...TCP_TRACKING,
   ]);
+}
+
+/** The settings that a namespace lacks for a form. A setting that the kernel does not have is wrong only if the form needs it. */
+export function wrongSettings(
+  host: Host,
+  namespace: Namespace,
+  form: TableForm,
+): readonly (readonly [string, string])[] {
+  const wanted = settingsOf(form);
+  const found = host.readSysctls(namespace, [...wanted.keys()]);
+  return [...wanted].filter(([name, value]) => (found.get(name) ?? "0") !== value);
 }

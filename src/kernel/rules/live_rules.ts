@@ -1,5 +1,5 @@
 import { isSameJson, messageOf, shortageOf, type Slicer } from "../../base/mod.ts";
-import { Connection, type NftTable } from "../../lib/netlink/mod.ts";
+import { Connection, type NftElement, type NftTable } from "../../lib/netlink/mod.ts";
 import type { RuleCounts } from "../../model/mod.ts";
 import { type Host, isLack, KeptTables, type Namespace } from "../access/mod.ts";
 import type { DesiredRules } from "../round/mod.ts";
@@ -11,7 +11,8 @@ import {
   readCounts,
   surplusOf,
 } from "./counts.ts";
-import { BRIDGE_NETFILTER, FAMILIES, FORMS, settingsOf, type TableForm } from "./forms.ts";
+import { BRIDGE_NETFILTER, FAMILIES, FORMS, type TableForm, wrongSettings } from "./forms.ts";
+import { readFullness } from "./fullness.ts";
 import { ElementMemos } from "./lookups.ts";
 import { planRules, RULES_TABLE, type RulesContent } from "./table.ts";
 
@@ -23,6 +24,8 @@ export interface LiveRulesOptions {
   readonly slicer: Slicer;
   /** Called when a different program has changed the table, or may have. */
   readonly onNews: () => void;
+  /** Gets the counts of refused connections that it has deleted. */
+  readonly onForgotten?: (elements: readonly NftElement[]) => void;
 }
 
 /** What the kernel has. */
@@ -31,9 +34,6 @@ interface Installed {
   readonly content: RulesContent;
   readonly form: TableForm;
 }
-
-const COUNT = "net/netfilter/nf_conntrack_count";
-const MAX = "net/netfilter/nf_conntrack_max";
 
 /** The table of rules in a sandbox that is open. The kernel keeps it when this is closed. */
 export class LiveRules {
@@ -106,11 +106,12 @@ export class LiveRules {
     }
   }
 
-  /** Deletes the table, and spares the frames of the open network the hooks of `br_netfilter`. @throws {NetlinkError} */
-  async delete(): Promise<void> {
+  /** Deletes the table. Unless the network stays tracked, it spares its frames the hooks of `br_netfilter`. @throws {NetlinkError} */
+  async delete({ staysTracked = false } = {}): Promise<void> {
     const { host, namespace } = this.#options;
     this.#installed = null;
     await this.#tables.set([]);
+    if (staysTracked) return;
     for (const name of host.readSysctls(namespace, BRIDGE_NETFILTER).keys()) {
       host.writeSysctl(namespace, name, "0");
     }
@@ -145,7 +146,7 @@ export class LiveRules {
     const table = tableOf(this.#installed.form, this.#installed.content);
     try {
       const count = countRefused(this.#tables.connection, table);
-      if (count !== this.#refusedCount) forgetKinds(this.#tables.connection, table, surplusOf);
+      if (count !== this.#refusedCount) this.#forget(table, surplusOf);
       this.#refusedCount = count;
     } catch {
       // The table was just deleted, or cannot be read: the next round finds that out, and reports it.
@@ -154,9 +155,7 @@ export class LiveRules {
 
   /** How full the namespace's table of connections is, in percent. */
   readFullness(): number {
-    const values = this.#options.host.readSysctls(this.#options.namespace, [COUNT, MAX]);
-    const most = Number(values.get(MAX) ?? 0);
-    return most > 0 ? 100 * Number(values.get(COUNT) ?? 0) / most : 0;
+    return readFullness(this.#options.host, this.#options.namespace);
   }
 
   /** Stops watching. An owned table loses its owner. */
@@ -169,14 +168,18 @@ export class LiveRules {
     try {
       const passed = this.#holders.note(rules, () => readCountedAddresses(connection, table));
       if (passed.size === 0) return;
-      forgetKinds(
-        connection,
+      this.#forget(
         table,
         (kinds) => kinds.filter(({ key }) => passed.has(`${key[0]}`) || passed.has(`${key[1]}`)),
       );
     } catch {
       // The rules hold, so wrong counts must not take the ports down. If the table was just deleted, a notification follows.
     }
+  }
+
+  #forget(table: NftTable, choose: Parameters<typeof forgetKinds>[2]): void {
+    const forgotten = forgetKinds(this.#tables.connection, table, choose);
+    if (forgotten.length > 0) this.#options.onForgotten?.(forgotten);
   }
 
   /** Tries the forms in turn. */
@@ -207,11 +210,8 @@ export class LiveRules {
     );
   }
 
-  /** A setting that the kernel does not have is wrong only if the form needs it. */
   #wrongSettings(form: TableForm): readonly (readonly [string, string])[] {
-    const wanted = settingsOf(form);
-    const found = this.#options.host.readSysctls(this.#options.namespace, [...wanted.keys()]);
-    return [...wanted].filter(([name, value]) => (found.get(name) ?? "0") !== value);
+    return wrongSettings(this.#options.host, this.#options.namespace, form);
   }
 }
 

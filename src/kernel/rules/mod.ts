@@ -13,9 +13,16 @@
  *
  * @module
  */
-export { kindsSet, listKinds, readElements, surplusOf } from "./counts.ts";
-export { TCP_TRACKING } from "./forms.ts";
+export { kindsSet, listKinds, readElements, REFUSED_KINDS, surplusOf } from "./counts.ts";
+export {
+  BRIDGE_NETFILTER,
+  FAMILIES,
+  type TableForm,
+  TCP_TRACKING,
+  wrongSettings,
+} from "./forms.ts";
+export { formatFullness, readFullness } from "./fullness.ts";
 export { Numbers } from "./numbers.ts";
 export { RulesPart } from "./rules_part.ts";
 export { serviceFieldsOf, type ServiceMap, servicesOf } from "./services.ts";
-export { IS_FIRST } from "./table.ts";
+export { IS_FIRST, IS_PICKED_UP, IS_REOPENING, MARK_PICKED_UP, RULES_TABLE } from "./table.ts";

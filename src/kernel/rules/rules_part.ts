@@ -5,7 +5,7 @@
  * `table.ts` shows the table, `lookups.ts` how it finds a rule, and `counts.ts` what it counts.
  */
 import { type Id, isSameJson, messageOf, type Slicer } from "../../base/mod.ts";
-import { hasNftTable, type Link, setLink } from "../../lib/netlink/mod.ts";
+import { hasNftTable, type Link, type NftElement, setLink } from "../../lib/netlink/mod.ts";
 import type { KnownFault, RuleCounts } from "../../model/mod.ts";
 import type { Host } from "../access/mod.ts";
 import type { GuardSupport } from "../filters/mod.ts";
@@ -19,6 +19,7 @@ import {
 } from "../round/mod.ts";
 import type { LiveSandbox, Sandboxes } from "../networks/mod.ts";
 import { FAMILIES, type TableForm } from "./forms.ts";
+import { formatFullness } from "./fullness.ts";
 import { LiveRules } from "./live_rules.ts";
 import { RULES_TABLE } from "./table.ts";
 
@@ -34,8 +35,6 @@ export interface RulesPartOptions {
 
 /** How often settings, the sets of refused connections and the tables of conntrack are looked at. */
 const POLLS_PER_LOOK = 10;
-/** Share of a table of conntrack, in percent, from which it needs a look. */
-const CONNECTIONS_PERCENT = 80;
 
 /** A sandbox that has a table of rules, or should have one. */
 interface Closed {
@@ -49,6 +48,8 @@ interface Closed {
  * would only count.
  */
 export class RulesPart implements KernelPart {
+  /** Gets the counts of refused connections that a network's table has dropped. */
+  onForgotten: ((networkId: Id, elements: readonly NftElement[]) => void) | undefined;
   readonly #options: RulesPartOptions;
   readonly #closed = new Map<LiveSandbox, Closed>();
   /** Sandboxes that are known to have no table. */
@@ -140,6 +141,12 @@ export class RulesPart implements KernelPart {
     return found?.[1].table.readCounts() ?? null;
   }
 
+  /** The family of a network's table; null when it has none. */
+  familyOf(networkId: Id): TableForm["family"] | null {
+    const found = this.#closed.values().find(({ network }) => network.id === networkId);
+    return found?.table.form?.family ?? null;
+  }
+
   close(): void {
     for (const live of this.#closed.keys()) this.#forget(live);
   }
@@ -173,7 +180,8 @@ export class RulesPart implements KernelPart {
 
   async #delete(live: LiveSandbox, network: DesiredNetwork, round: Round): Promise<void> {
     if (this.#hasTable(live)) {
-      await this.#tableOf(live, network).delete();
+      const staysTracked = network.connectionLog !== undefined;
+      await this.#tableOf(live, network).delete({ staysTracked });
       round.note(live.name, 1, []);
     }
     this.#forget(live);
@@ -202,7 +210,13 @@ export class RulesPart implements KernelPart {
   #tableOf(live: LiveSandbox, { id, name }: DesiredNetwork): LiveRules {
     const { host, slicer, onNews } = this.#options;
     const table = this.#closed.get(live)?.table ??
-      new LiveRules({ host, slicer, namespace: live.namespace, onNews: () => onNews(live.name) });
+      new LiveRules({
+        host,
+        slicer,
+        namespace: live.namespace,
+        onNews: () => onNews(live.name),
+        onForgotten: (elements) => this.onForgotten?.(id, elements),
+      });
     this.#closed.set(live, { network: { id, name }, table });
     this.#open.delete(live);
     return table;
@@ -224,10 +238,10 @@ export class RulesPart implements KernelPart {
     this.#closed.delete(live);
   }
 
-  /** Shares are rounded down to tens, because each change of a fault costs a report. @returns whether that is news */
+  /** @returns whether that is news */
   #noteFullness(network: string, percent: number): boolean {
-    const share = `${Math.min(100, Math.floor(percent / 10) * 10)}%`;
-    const fault: KnownFault | undefined = percent < CONNECTIONS_PERCENT
+    const share = formatFullness(percent);
+    const fault: KnownFault | undefined = share === null
       ? undefined
       : { code: "rules-table-filling", subject: network, arguments: { share } };
     if (isSameJson(fault, this.#faults.find(({ subject }) => subject === network))) return false;

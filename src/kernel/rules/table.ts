@@ -51,6 +51,7 @@ const JUDGED = 4;
 
 const NEIGHBOUR_DISCOVERY = [135, 136] as const;
 const TCP_SYN = 2;
+const TCP_ACK = 0x10;
 const GROUP_BIT = "01:00:00:00:00:00";
 /** The MAC addresses of this host's endpoints. */
 const LOCAL = "local";
@@ -64,11 +65,29 @@ export const IS_FIRST: NftStatement = {
   field: { ...ctStatus, mask: conntrackStatus.confirmed },
   is: 0,
 };
+/**
+ * The SYN of a new connection with the ports of an earlier one. After a reset by the server, conntrack uses the old entry again, so
+ * this is not {@linkcode IS_FIRST}. A SYN that is only repeated belongs to an entry that is not assured.
+ */
+export const IS_REOPENING: NftRule = [
+  { field: l4proto, is: IPPROTO.tcp },
+  { field: { ...tcpFlags, mask: TCP_SYN | TCP_ACK }, is: TCP_SYN },
+  { field: ctStatus, hasAnyOf: conntrackStatus.assured },
+];
 const IS_NO_SYN: NftRule = [
   { field: l4proto, is: IPPROTO.tcp },
   { field: { ...tcpFlags, mask: TCP_SYN }, is: 0 },
 ];
 const IS_FROM_SERVER: NftStatement = { field: ctMark, hasAnyOf: FROM_SERVER };
+
+/** The first packet that conntrack sees of an older TCP connection, if it seems to come from the server. */
+export const IS_PICKED_UP: NftRule = [
+  IS_FIRST,
+  ...IS_NO_SYN,
+  { field: thDport, within: [CLIENT_PORTS.first, CLIENT_PORTS.last] },
+];
+/** Has the rules judge such a connection the other way round, too. */
+export const MARK_PICKED_UP: NftStatement = { set: ctMark, to: FROM_SERVER };
 
 /** A packet passes the bridge before and after the balancer. It is judged on the side that has the replica's address. */
 const PASS_FRONT: NftRule = [{ field: metaMark, is: AT_FRONT }, {
@@ -142,12 +161,7 @@ function forwardChain(generation: number, network: DesiredRules): NftChain {
       "accept",
     ],
     [{ field: ctState, hasAnyOf: conntrackState.invalid | conntrackState.untracked }, otherwise],
-    [
-      IS_FIRST,
-      ...IS_NO_SYN,
-      { field: thDport, within: [CLIENT_PORTS.first, CLIENT_PORTS.last] },
-      { set: ctMark, to: FROM_SERVER },
-    ],
+    [...IS_PICKED_UP, MARK_PICKED_UP],
     [{ jump: "ends_original" }],
     [IS_FROM_SERVER, ...IS_NO_SYN, { jump: "ends_reply" }],
     [

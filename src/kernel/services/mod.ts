@@ -18,3 +18,4 @@ export { AnswerRoutesPart } from "./answer_routes.ts";
 export { buildBalancer } from "./desired.ts";
 export { gatewayWorkloadsOf } from "./gateway_workload.ts";
 export { ServicesPart } from "./services_part.ts";
+export { BACK, BALANCER_PREFIX } from "./names.ts";

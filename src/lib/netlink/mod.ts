@@ -183,6 +183,7 @@ export {
   compareNftContent,
   findNftDifference,
   hasNftTable,
+  listNftSets,
   type NftContent,
   readComparedValues,
   readLimitRates,

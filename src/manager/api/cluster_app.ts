@@ -15,6 +15,7 @@ import { Header, incarnationIn } from "../../protocol/mod.ts";
 import type { ClusterContext } from "./cluster_context.ts";
 import type { Control } from "./control.ts";
 import { serveDespiteDemotion } from "./demoted.ts";
+import { searchConnections } from "./connections/connection_routes.ts";
 import { deviceAccessRoutes } from "./devices/access_routes.ts";
 import { deviceRoutes } from "./devices/device_routes.ts";
 import { assertInScope } from "./limited_operators.ts";
@@ -80,6 +81,7 @@ export function clusterAppRoutes(
     ...recordRoutes,
     listTargets,
     ...ruleRoutes,
+    searchConnections,
     ...specRoutes,
     ...nodeRoutes,
     ...removalRoutes,

@@ -9,6 +9,8 @@ import type {
   CertifyRequest,
   ClosingPrefix,
   CommandBodies,
+  ConnectionsOrder,
+  ConnectionsReport,
   DeviceQuestion,
   DeviceReport,
   DirectionVerdict,
@@ -167,6 +169,12 @@ export interface LeaderControl {
   newWireGuardKeys(): WireGuardKeys;
   /** Asks a node for the last lines of its log, and waits some seconds at most. */
   fetchLog(node: Node, tail: number): Promise<NodeLog | { readonly problem: string }>;
+  /** Asks those of these hosts that are connected to search a connection log. Resolves when all have answered, or after a timeout. */
+  askForConnections(
+    nodeIds: readonly Id[],
+    order: Omit<ConnectionsOrder, "orderId">,
+    onReport: (nodeId: Id, report: ConnectionsReport) => void,
+  ): Promise<void>;
   /** Asks hosts what they would lose if prefixes were closed, and waits some seconds at most. */
   surveyPrefixes(
     prefixesFor: (nodeId: Id) => readonly ClosingPrefix[],

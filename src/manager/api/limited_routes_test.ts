@@ -20,7 +20,7 @@ const PERMITTED = `
   GET /v1/endpoints/{endpoint}, PATCH /v1/endpoints/{endpoint}, DELETE /v1/endpoints/{endpoint},
   GET /v1/endpoints/{endpoint}/drain, POST /v1/endpoints/{endpoint}/drain,
   GET /v1/networks/{network}/rules, POST /v1/networks/{network}/rules, PUT /v1/networks/{network}/rules,
-  DELETE /v1/networks/{network}/rules, GET /v1/networks/{network}/rules/counts,
+  DELETE /v1/networks/{network}/rules, GET /v1/networks/{network}/rules/counts, POST /v1/networks/{network}/connections,
   GET /v1/services, GET /v1/networks/{network}/services, POST /v1/networks/{network}/services, DELETE /v1/networks/{network}/services,
   GET /v1/records, GET /v1/networks/{network}/records, GET /v1/routes, GET /v1/networks/{network}/routes
 `.split(",").map((route) => route.trim());

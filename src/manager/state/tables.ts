@@ -151,6 +151,8 @@ export class Tables {
   #transit: Transit | null = null;
   timeMs = 0;
   steadyMs = 0;
+  /** The limited operator whose command is being decided. It is no part of the state. */
+  limitedCallerId: Id | undefined;
   revision = 0;
   /** The format level of the cluster. */
   level: number = UNNAMED_LEVEL;

@@ -1,5 +1,6 @@
 import authority from "../../model/authority.ts" with { type: "text" };
 import cluster from "../../model/cluster.ts" with { type: "text" };
+import connections from "../../model/connections/connections.ts" with { type: "text" };
 import devices from "../../model/devices/devices.ts" with { type: "text" };
 import dialTrial from "../../model/dial_trial.ts" with { type: "text" };
 import event from "../../model/event.ts" with { type: "text" };
@@ -26,6 +27,7 @@ import traffic from "../../model/traffic.ts" with { type: "text" };
 const SOURCE = [
   authority,
   cluster,
+  connections,
   devices,
   dialTrial,
   event,

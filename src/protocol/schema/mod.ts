@@ -31,6 +31,7 @@ export type * from "./rule.ts";
 export type { RecordRequest, RecordView } from "./records/record.ts";
 export type { DrainView, ReplicaView, ServiceRequest, ServiceView } from "./service.ts";
 export type * from "./spec.ts";
+export type { ConnectionsView } from "./connections/connections.ts";
 export type {
   ApprovalRequest,
   ApprovedHost,

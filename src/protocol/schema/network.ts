@@ -150,6 +150,11 @@ const askedOptions = {
     "Node labels, as `KEY=VALUE`, that a host needs to read the shared labels. Replaces the whole " +
     "list. If empty (the default), every hub host on the network reads them.",
   ],
+  logConnections: [
+    z.boolean().optional(),
+    "Whether hosts log who connects to whom. This turns on connection tracking. The default " +
+    "is false.",
+  ],
 } as const satisfies OptionFields & { readonly ipv6: unknown };
 
 /** The options in an answer. */
@@ -218,6 +223,7 @@ const shownOptions = {
     labelReaders.optional(),
     "Node labels that a host needs to read the shared labels. Omitted if empty.",
   ],
+  logConnections: [z.boolean().optional(), "Whether hosts log connections. Omitted if false."],
 } as const satisfies OptionFields;
 
 const changeable = {
@@ -455,6 +461,10 @@ export const networkView = named(
     unresolvedRecords: [
       z.array(z.string()).optional(),
       "Names of the DNS records whose target does not exist. Omitted if empty, and while the network has no endpoints.",
+    ],
+    logIgnoredBy: [
+      z.array(z.string()).optional(),
+      "Names of the network's hosts that are too old to log connections. Omitted if empty.",
     ],
     labelsIgnoredBy: [
       z.array(z.string()).optional(),

@@ -114,6 +114,11 @@ export const RESTRICTIONS: Readonly<Record<string, LifecycleRow>> = {
       (network) => network.maxConnections === 5000 && network.maxConnectionRate === 200,
     ),
   },
+  "a connection log": {
+    kinds: ["network.update"],
+    warning: /connection logs/,
+    prepare: ofNetwork("audited", { logConnections: true }, (one) => one.logConnections === true),
+  },
   "the readers of shared labels": {
     kinds: ["network.update"],
     warning: /label readers/,

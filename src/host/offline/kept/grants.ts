@@ -71,6 +71,10 @@ const NETWORK: Rows<ProjectedNetwork> = {
   switchover: "urgent",
   addedSubnets: "urgent",
   shareLabels: ({ shareLabels = [] }) => shareLabels,
+  // An offline boot must neither forget a log, nor resume one that was turned off.
+  logConnections: "urgent",
+  logOperatorId: "lazy",
+  devices: "lazy",
   spareHosts: "lazy",
   signers: "lazy",
   leftOut: "lazy",

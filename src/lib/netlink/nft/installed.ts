@@ -28,6 +28,13 @@ export function hasNftTable(connection: Connection, { family, name }: NftTableId
   return connection.dump(dumpObjects(family, name, c.NFT_MSG_GETTABLE)).length > 0;
 }
 
+/** The names of a table's sets; none if there is no such table. @throws {NetlinkError} @throws {DecodeError} */
+export function listNftSets(connection: Connection, table: NftTableId): readonly string[] {
+  if (!hasNftTable(connection, table)) return [];
+  return connection.dump(dumpObjects(table.family, table.name, c.NFT_MSG_GETSET))
+    .map(({ attributes }) => readSetName(attributes));
+}
+
 /**
  * Compares the kernel's table with this one. Anything more in it is a difference too. The order of sets and their elements
  * are not compared.

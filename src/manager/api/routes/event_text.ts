@@ -22,6 +22,7 @@ const FIELD_WORDS: ReadonlyMap<string, string> = new Map([
   ["ipRange", "range of addresses"],
   ["guardsBridges", "guards bridges"],
   ["shareLabels", "shared labels"],
+  ["logConnections", "logs connections"],
   ["isPods", "for pods"],
   ["isSpoke", "spoke"],
   ["isConfirmed", "confirmed"],

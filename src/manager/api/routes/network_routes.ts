@@ -445,6 +445,7 @@ function presentViewOf(network: Network, view: View): NetworkView {
     ? unresolvedRecordsOf(view.state, network)
     : [];
   const unlisted = network.shareLabels ? hostsBelow(Level.applications, view.state, network) : [];
+  const unlogged = network.logConnections ? hostsBelow(Level.workloads, view.state, network) : [];
   return {
     ...liveViewOf(network, view),
     ...(view.state.devices.has(network.id) &&
@@ -458,6 +459,7 @@ function presentViewOf(network: Network, view: View): NetworkView {
     ...(older.length > 0 && network.records && { recordsIgnoredBy: older }),
     ...(unlimited.length > 0 && { limitsIgnoredBy: unlimited }),
     ...(unlisted.length > 0 && { labelsIgnoredBy: unlisted }),
+    ...(unlogged.length > 0 && { logIgnoredBy: unlogged }),
   };
 }
 

@@ -11,6 +11,7 @@ import {
   QUESTIONS,
 } from "../../../protocol/mod.ts";
 import { checkReport } from "../../../protocol/schema/check.ts";
+import { connectionsReport } from "../../../protocol/schema/connections/connections.ts";
 import { deviceReport } from "../../../protocol/schema/devices/device.ts";
 import { publishReply, publishRequest } from "../../../protocol/schema/listing.ts";
 import {
@@ -204,6 +205,12 @@ const answers: Readonly<Record<QuestionKind, Route<ClusterContext>>> = {
     summary: "Submit the log lines that the leader requested from the calling node",
     body: logReport,
     bodyLimitBytes: 2 * LOG_LIMITS.bytes,
+  }),
+  connections: answerRoute("connections", {
+    operationId: "reportConnections",
+    summary: "Submit the calling node's result of a search of a connection log",
+    body: connectionsReport,
+    bodyLimitBytes: 4 * MAX_REPORT_BYTES,
   }),
   trace: answerRoute("trace", {
     operationId: "reportSightings",

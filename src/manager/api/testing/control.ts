@@ -400,6 +400,10 @@ export class TestControl implements Control, LeaderControl {
     return { privateKey: draw(), publicKey: draw() };
   }
 
+  askForConnections() {
+    return Promise.resolve();
+  }
+
   fetchLog() {
     return Promise.resolve({ lines: ["A line"], truncated: false });
   }

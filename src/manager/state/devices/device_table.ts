@@ -1,9 +1,16 @@
 import { type Id, LiveList, type Piece } from "../../../base/mod.ts";
-import type { DeviceGateway, ProjectedDevice, StoredDevice } from "../../../model/mod.ts";
+import type {
+  DeviceGateway,
+  NamedDevice,
+  ProjectedDevice,
+  StoredDevice,
+} from "../../../model/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
 
 /** The read-only side of a {@linkcode DeviceTable}. */
-export type NetworkDevices = Readonly<Omit<DeviceTable, "put" | "delete" | "piecesFor">>;
+export type NetworkDevices = Readonly<
+  Omit<DeviceTable, "put" | "delete" | "piecesFor" | "namePieces">
+>;
 
 /** The gateway and the devices of one network, indexed so that a change never visits other devices. */
 export class DeviceTable {
@@ -13,6 +20,7 @@ export class DeviceTable {
   readonly #byKey = new Map<string, StoredDevice>();
   /** By whether they have the pre-shared keys. */
   readonly #projected = new Map<boolean, LiveList<StoredDevice>>();
+  #names: LiveList<StoredDevice> | null = null;
 
   constructor(gateway: DeviceGateway) {
     this.gateway = gateway;
@@ -36,6 +44,16 @@ export class DeviceTable {
           show: (device) => projectDevice(device, { hasKeys }),
         }, this.#byName.keys()),
     ).pieces;
+  }
+
+  /** The devices as hosts that log connections receive them: without keys. */
+  get namePieces(): readonly Piece[] {
+    this.#names ??= new LiveList<StoredDevice>({
+      ofGroup: (name) => [this.named(name) ?? []].flat(),
+      idOf: ({ id }) => id,
+      show: ({ id, name, group, ip }): NamedDevice => ({ id, name, group, ip }),
+    }, this.#byName.keys());
+    return this.#names.pieces;
   }
 
   /** Oldest first. */
@@ -71,6 +89,7 @@ export class DeviceTable {
     this.#byIp.set(device.ip, device);
     this.#byKey.set(device.publicKey, device);
     for (const list of this.#projected.values()) list.touch(device.name);
+    this.#names?.touch(device.name);
   }
 
   delete({ name, ip, publicKey }: StoredDevice): void {
@@ -78,6 +97,7 @@ export class DeviceTable {
     this.#byIp.delete(ip);
     this.#byKey.delete(publicKey);
     for (const list of this.#projected.values()) list.touch(name);
+    this.#names?.touch(name);
   }
 }
 

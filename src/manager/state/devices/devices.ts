@@ -3,6 +3,7 @@ import { type Id, quote } from "../../../base/mod.ts";
 import type { DeviceGateway, Rule, StoredDevice } from "../../../model/mod.ts";
 import { Level } from "../../../protocol/mod.ts";
 import type { Decide } from "../decision.ts";
+import { touchDeviceNames } from "../networks/connection_log.ts";
 import { reject, rejectValue } from "../rejected.ts";
 import { findNetwork } from "../routes/routes.ts";
 import type { Tables } from "../tables.ts";
@@ -48,6 +49,7 @@ export const addDevice: Decide<"device.add"> = (tables, body) => {
       const nodes = [
         ...updateGateway(tables, devices, { groups, profiles, revision }),
         ...updateSelectors(tables, networkId, selectors, "resolve"),
+        ...touchDeviceNames(tables, networkId),
       ];
       return { value: withoutPresharedKey(device), touched: { nodes } };
     },
@@ -130,6 +132,7 @@ export const removeDevice: Decide<"device.remove"> = (tables, body) => {
       const nodes = [
         ...updateGateway(tables, devices, { removedNames, revision }),
         ...updateSelectors(tables, body.networkId, [device.name], "delete"),
+        ...touchDeviceNames(tables, body.networkId),
       ];
       return { value: {}, touched: { nodes } };
     },

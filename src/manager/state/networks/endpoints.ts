@@ -102,6 +102,8 @@ export const decideEndpoints: Decide<"endpoints.create"> = (tables, body) => {
         for (const nodeId of index.nodes.keys()) nodes.add(nodeId);
         const hostIds = own.map(({ node }) => node.id);
         for (const nodeId of attachNodes(tables, network, hostIds, revision)) nodes.add(nodeId);
+        // A short job could end before the hosts that log its connections have its name.
+        mayWait &&= !network.logConnections;
         // A new holder needs keys.
         mayWait &&= tables.networks.get(network.id)?.keys === network.keys;
         mayWait &&= !hostIds.some((nodeId) => isAmongFirstHosts(tables, network.id, nodeId));

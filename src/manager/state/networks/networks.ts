@@ -13,6 +13,7 @@ import { operatorLimitsAfter, withoutOperatorLimits } from "../operator_limits/c
 import { reject, rejectValue, requireRevision } from "../rejected.ts";
 import { requireFreeRanges } from "../routes/pods.ts";
 import type { Tables } from "../tables.ts";
+import { withLogOrigin } from "./connection_log.ts";
 import { endpointsNotAllowed, rejectInUse, requireMembers } from "./allowed.ts";
 import { dropEndpoints } from "./endpoints.ts";
 import { automaticSubnet, chosenSubnet } from "./free_subnets.ts";
@@ -57,7 +58,7 @@ export const createNetwork = (
   if (vni === null) reject("vnis-exhausted", "All VNIs from 4096 to 16777215 are in use");
   const { encryption } = body;
   const slot = encryption === undefined ? null : freeSlot(tables);
-  const made: Network = {
+  const made = withLogOrigin(tables, {
     id: body.id,
     name: body.name,
     vni,
@@ -77,7 +78,7 @@ export const createNetwork = (
     ...(body.set !== undefined && { set: body.set }),
     createdAtMs: tables.timeMs,
     revision: tables.revision,
-  };
+  }, body.logConnections);
   return {
     network: made,
     commit: (revision) => {
@@ -103,7 +104,7 @@ export const updateNetwork = (
   const { operatorConnectionLimits: _, ...keyed } = withSwitchover(tables, network, body);
   const getsKeys = network.keys === null && keyed.keys !== null;
   const changesStep = keyed.switchover?.step !== network.switchover?.step;
-  const updated: Network = {
+  const updated = withLogOrigin(tables, {
     ...withoutOptions(keyed),
     ...optionsAfter(tables, network, withoutOperatorLimits(body)),
     ...operatorLimitsAfter(network, body),
@@ -112,7 +113,7 @@ export const updateNetwork = (
     allowedNodes: body.allowedNodes ?? network.allowedNodes,
     unguardedNodes: body.unguardedNodes ?? network.unguardedNodes,
     keys: keysWithInterval(keyed, body.rotationIntervalMs),
-  };
+  }, body.logConnections);
   requireMembers(tables, body);
   const denied = body.allowedNodes === undefined
     ? []
@@ -158,7 +159,7 @@ export const updateNetwork = (
       if (getsKeys) handOutKeys(tables, updated, body.secret ?? "", revision);
       const next = findNetwork(tables, network.id);
       const projected = changesStep || denied.length > 0 || next.mtuBytes !== network.mtuBytes ||
-        !isSameOptions(next, network) ||
+        !isSameOptions(next, network) || !isSameLogOwner(next, network) ||
         !isSameIds(next.unguardedNodes, network.unguardedNodes);
       return {
         value: next,
@@ -220,11 +221,15 @@ function isSame(left: Network, right: Network): boolean {
   const { allowedNodes: otherAllowed } = right;
   return left.mtuBytes === right.mtuBytes && left.keys === right.keys &&
     isSameIds(left.switchover?.givenUp ?? [], right.switchover?.givenUp ?? []) &&
-    isSameOptions(left, right) &&
+    isSameOptions(left, right) && isSameLogOwner(left, right) &&
     isSameIds(left.unguardedNodes, right.unguardedNodes) &&
     canonicalJson(left.labels) === canonicalJson(right.labels) &&
     canonicalJson(allowed === "any" ? allowed : { ...allowed }) ===
       canonicalJson(otherAllowed === "any" ? otherAllowed : { ...otherAllowed });
+}
+
+function isSameLogOwner(left: Network, right: Network): boolean {
+  return left.connectionLog?.operatorId === right.connectionLog?.operatorId;
 }
 
 /** Names the hosts' own commands, which know whether pods still run. */

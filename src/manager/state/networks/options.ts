@@ -51,6 +51,7 @@ export const optionChecks: {
   maxConnectionRate: integer(0, MAX_CONNECTION_LIMIT),
   shareLabels: labelPrefixes,
   labelReaders,
+  logConnections: flag,
 };
 
 /** The same in a change. */

@@ -48,6 +48,8 @@ function isMissedByNone(tables: Tables, endpoint: Endpoint): boolean {
   const { networkId, nodeId, spoke, ports, isHost } = endpoint;
   const [network, index] = [tables.networks.get(networkId), tables.networkIndex(networkId)];
   return network !== undefined && network.defaultAction !== "deny" && !hasBorder(network) &&
+    // A host that still knows it would log the next workload at its address under its name.
+    !network.logConnections &&
     ports.length === 0 && isHost !== true &&
     // With its last endpoint, a host loses the right to send on the network.
     countNotKept(index, nodeId) > 0 &&

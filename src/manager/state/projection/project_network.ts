@@ -74,6 +74,8 @@ function makeNetwork(
   const acceptedMtuBytes = Math.max(
     ...former.map((one) => networkMtuBytes(tables, one, nodes, spoke)),
   );
+  const devices = network.logConnections ? tables.devices.get(id)?.namePieces ?? [] : [];
+  const logOperatorId = network.connectionLog?.operatorId;
   const seen = {
     id,
     name,
@@ -97,6 +99,8 @@ function makeNetwork(
     ...projectedOptionsOf(network),
     ...(network.operatorConnectionLimits &&
       { operatorConnectionLimits: network.operatorConnectionLimits }),
+    ...(logOperatorId !== undefined && { logOperatorId }),
+    ...(devices.length > 0 && { devices: namePieces(devices) }),
     ...(rules !== null && { rules: rules.value }),
     ...(border !== null && { border: border.value }),
     ...(level > Level.rules && { level }),
@@ -108,6 +112,7 @@ function makeNetwork(
     ...routes,
     ...services,
     ...records,
+    ...devices,
     ...spareHosts ?? [],
     ...signers,
     ...rules?.pieces ?? [],

@@ -115,6 +115,7 @@ export const network: Check<Network> = object({
   set: name,
   listedBy: array(name, 1, MAX_LISTING_SETS),
   exclusive: flag,
+  connectionLog: object({ sinceMs: time }, { operatorId: id }),
   switchover: object({
     step: oneOf(...SWITCHOVER_STEPS),
     revision,

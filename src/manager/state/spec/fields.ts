@@ -52,6 +52,7 @@ export function fieldsOf(
     addedSubnets: network.addedSubnets?.join(),
     shareLabels: network.shareLabels?.join(),
     labelReaders: network.labelReaders?.join(),
+    logConnections: network.logConnections,
     set: network.set,
     exclusive: network.exclusive,
   };

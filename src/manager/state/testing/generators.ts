@@ -32,7 +32,7 @@ const TENANT_OPTIONS = {
 
 const OPERATOR_LIMITS = { operatorNetworks: ["a*", "c"], maxConnections: 50, maxConnectionRate: 9 };
 
-const SHARING = { shareLabels: ["traefik"], labelReaders: ["role=edge"] };
+const SHARING = { shareLabels: ["traefik"], labelReaders: ["role=edge"], logConnections: true };
 
 /** The command of a line, with further fields. */
 const extended = (line, fields) => ({ line, fields });
@@ -222,6 +222,7 @@ export const GENERATORS = {
     { id, maxConnections: pick(0, 5000), maxConnectionRate: pick(0, 200) },
     { id, ...OPERATOR_LIMITS },
     { id, shareLabels: pick([], ["traefik"]), labelReaders: pick([], ["role=edge"]) },
+    { id, logConnections: pick(true, false) },
     { id, secret: hashOf(fresh), giveUp: pick([], [idOf(host)]) },
     { id, cancelEncryption: true },
   )],

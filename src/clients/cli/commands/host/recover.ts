@@ -16,7 +16,7 @@ const OTHER_RESTRICTIONS = [
   "  - withdrawals, and changes of release keys",
   "  - root CA rotations, and replaced keys of hosts and device tunnels",
   "  - revoked tokens that require approval",
-  "  - connection limits, and the fixed sources of routes",
+  "  - connection limits, connection logs, and the fixed sources of routes",
   "  - shared labels and label readers",
   "  - removed networks, routes, services and DNS records",
   "  - changes to allowed hosts, node labels, spokes, exclusive sets, autolock and settings",

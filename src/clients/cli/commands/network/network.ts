@@ -15,7 +15,7 @@ import { dockerOptions, mergeDriverOptions } from "./docker_options.ts";
 import { ENDPOINT_HEADINGS, endpointRow, namesOf } from "./endpoint_rows.ts";
 import { ensureNetwork } from "./existing.ts";
 import { check, formatNewestCheck, newestCheck } from "./network_check.ts";
-import { extensionOptions, extensionsOf } from "./network_extensions.ts";
+import { connectionLogNotes, extensionOptions, extensionsOf } from "./network_extensions.ts";
 import { rm } from "./network_rm.ts";
 import { rotate } from "./network_rotate.ts";
 import { formatNetwork, formatWithoutWayOut } from "./network_text.ts";
@@ -137,6 +137,9 @@ const create = command("create", {
       formatNetwork(network, new Map(), columns));
     for (const warning of network.warnings ?? []) note(ports, warning);
     for (const warning of labelWarnings(network, labels)) note(ports, warning);
+    if (options.logConnections) {
+      for (const text of connectionLogNotes(network)) note(ports, text);
+    }
     if (kubernetes) note(ports, `On each Kubernetes node, run: agent kubernetes enable ${name}`);
     if (encrypted && !internal) {
       note(

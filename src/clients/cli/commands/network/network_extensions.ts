@@ -4,7 +4,7 @@ import {
   MAX_SPARES,
   MULTICAST_PACKETS_PER_SECOND,
 } from "../../../../protocol/mod.ts";
-import type { NetworkRequest } from "../../../../protocol/schema/mod.ts";
+import type { NetworkRequest, NetworkView } from "../../../../protocol/schema/mod.ts";
 import { flag, option, type Results } from "../../command.ts";
 import { choice, integer, text } from "../../options.ts";
 import { labelSharingOf, labelSharingOptions } from "./label_sharing.ts";
@@ -65,6 +65,11 @@ export const extensionOptions = {
     "Allocate addresses only from this part of the subnet, leaving the rest for --ip. Use " +
       "`default` for the whole subnet.",
   ),
+  logConnections: flag(
+    "--log-connections",
+    "Log who connects to whom, for `agent connections`. On a network with --default allow, " +
+      "this turns on connection tracking, which costs CPU time and is subject to nf_conntrack_max.",
+  ),
   ...labelSharingOptions,
 };
 
@@ -83,6 +88,7 @@ export function extensionsOf(options: Results<typeof extensionOptions>): Pick<
   | "maxConnectionRate"
   | "shareLabels"
   | "labelReaders"
+  | "logConnections"
 > {
   const { ipv6, subnet6, multicast, packetsPerSecond, defaultAction, spare, ipRange } = options;
   const { maxConnections, maxConnectionRate } = options;
@@ -97,5 +103,23 @@ export function extensionsOf(options: Results<typeof extensionOptions>): Pick<
     ...(spare !== undefined && { spare }),
     ...(ipRange !== undefined && { ipRange: ipRange === "default" ? null : ipRange }),
     ...labelSharingOf(options),
+    ...(options.logConnections && { logConnections: true }),
   };
+}
+
+/** What to tell someone who has just turned a connection log on. */
+export function connectionLogNotes(
+  { name, defaultAction, multicast, logIgnoredBy }: NetworkView,
+): readonly string[] {
+  return [
+    ...defaultAction !== undefined ? [] : [
+      `Hosts now track the connections of ${name}. Short connections take about 40% more ` +
+      "CPU time in the kernel, and a host refuses new ones beyond nf_conntrack_max. " +
+      "`agent doctor` warns before that.",
+    ],
+    ...multicast ? ["Warning: Multicast and broadcast are not logged."] : [],
+    ...logIgnoredBy
+      ? [`Warning: These hosts need version 0.10.0 to log connections: ${logIgnoredBy.join(", ")}`]
+      : [],
+  ];
 }

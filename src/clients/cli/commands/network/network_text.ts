@@ -66,6 +66,8 @@ export function formatNetwork(network: NetworkView, names: Names, columns?: numb
       ? []
       : [["Spare endpoints", `${network.spare} on each host`] as const]),
     ...(network.compose ? [["In Docker", "made by Compose"] as const] : []),
+    ...(network.logConnections ? [["Connection log", "on"] as const] : []),
+    ...(network.logIgnoredBy ? [["Not logged on", network.logIgnoredBy.join(", ")] as const] : []),
     ...labelSharingFacts(network),
     ["Encrypted", encryption === null ? "no" : `yes, ESP around UDP port ${encryption.port}`],
     ...(network.switchover ? [["Switchover", formatSwitchover(network.switchover)] as const] : []),

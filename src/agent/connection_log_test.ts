@@ -1,0 +1,150 @@
+/** The connection log, from the command line through the API to the state. Stand-ins answer for the hosts. */
+import assert from "node:assert/strict";
+import { connectionLogNotices } from "../health/connection_log_notices.ts";
+import { addLimited } from "../manager/api/testing/limited.ts";
+import { decodeSnapshot, encodeSnapshot } from "../manager/state/mod.ts";
+import { Level } from "../protocol/mod.ts";
+import { Scene } from "./testing/cli_scene.ts";
+
+const end = (name) => ({ kind: "workload", name, addresses: ["10.64.0.2"] });
+
+/** Has host1 answer with one row and this report's other fields. Returns the orders. */
+function answering(scene, more = {}) {
+  const orders = [];
+  const now = new Date().toISOString();
+  const row = {
+    from: end("web"),
+    to: end("db"),
+    protocol: "tcp",
+    port: 5432,
+    verdict: "allowed",
+    connections: 1204,
+  };
+  scene.control.askForConnections = (_, order, onReport) => {
+    orders.push(order);
+    onReport(scene.control.state.nodeByName("host1").id, {
+      nowMs: scene.control.stateTimeMs(),
+      rows: [{ ...row, sentBytes: 3.1e6, receivedBytes: 88e6, firstSeen: now, lastSeen: now }],
+      truncated: false,
+      gaps: [],
+      ...more,
+    });
+    return Promise.resolve();
+  };
+  return orders;
+}
+
+Deno.test("the switch says what it costs, and is in `inspect`, `export` and `apply`", async () => {
+  await using scene = new Scene();
+  await scene.must("network create shop");
+  assert.match(
+    (await scene.run("connections shop")).stderr,
+    /log of shop is off.*--log-connections/s,
+  );
+  assert.match(
+    (await scene.run("network update shop --log-connections")).stderr,
+    /CPU time.*nf_conntrack_max/,
+  );
+  assert.match(await scene.must("network inspect shop"), /Connection log +on\n/);
+  const file = await scene.must("export shop");
+  assert.match(file, /logConnections: true/);
+  await scene.must("network update shop --no-log-connections");
+  assert.equal(scene.control.state.networkByName("shop").connectionLog, undefined);
+  await scene.must("apply f", file);
+  const { connectionLog } = decodeSnapshot(encodeSnapshot(scene.control.state)).networkByName(
+    "shop",
+  );
+  assert.deepEqual(Object.keys(connectionLog), ["sinceMs"]);
+  assert.equal(
+    (await scene.run("network update shop --log-connections --no-log-connections")).code,
+    2,
+  );
+});
+
+Deno.test("the command prints the rows, and names silent hosts and gaps", async () => {
+  await using scene = new Scene();
+  await scene.must("network create shop --log-connections");
+  const now = new Date().toISOString();
+  answering(scene, { gaps: [{ reason: "reboot", from: now, to: now }], nowMs: 0 });
+  const { stdout, stderr, code } = await scene.run("connections shop --since 2020-01-01 --to db");
+  assert.equal(
+    stdout,
+    [
+      "FROM  TO  PORT      CONNECTIONS  SENT    RECEIVED  LAST SEEN\n",
+      "web   db  5432/tcp  1204         3.1 MB  88 MB     now\n",
+    ].join(""),
+  );
+  assert.match(stderr, /Connections on .*host2.* may be missing: it did not answer/);
+  assert.match(stderr, /log of host1 is incomplete from .*: the host was down/);
+  assert.match(stderr, /clock of host1 is .* behind/);
+  assert.equal(code, 0);
+});
+
+Deno.test("a query that cannot be read asks no host", async () => {
+  await using scene = new Scene();
+  await scene.must("network create shop --log-connections");
+  const orders = answering(scene);
+  for (
+    const [options, message] of Object.entries({
+      "--since 12": /not a time such as 12h/,
+      "--until 1h": /requires --since/,
+      "--since 2999-01-01": /in the future/,
+      "--since 2020-01-02 --until 2020-01-01": /before its start/,
+      "--to db:5432": /port is a separate filter/,
+      "--port postgres": /not a port such as 5432/,
+    })
+  ) {
+    const { code, stderr } = await scene.run(`connections shop ${options}`);
+    assert.notEqual(code, 0);
+    assert.match(stderr, message);
+  }
+  assert.deepEqual(orders, []);
+});
+
+Deno.test("a limited operator reads only its own logs, and hosts get its patterns", async () => {
+  await using scene = new Scene();
+  for (const name of ["prod", "pr-1"]) await scene.must(`network create ${name} --log-connections`);
+  const orders = answering(scene);
+  scene.caller = (await addLimited(scene, "ci", { networks: ["pr-*"] })).principal;
+  assert.match((await scene.run("connections prod")).stderr, /no such network/);
+  await scene.must("connections pr-1");
+  assert.deepEqual(orders.map(({ networkName, patterns }) => [networkName, patterns]), [["pr-1", [
+    "pr-*",
+  ]]]);
+});
+
+Deno.test("a limited operator turns off its own log, but not an administrator's", async () => {
+  await using scene = new Scene();
+  const [administrator, ci] = [scene.caller, await addLimited(scene, "ci", { networks: ["pr-*"] })];
+  const ownerOf = () => scene.control.state.networkByName("pr-1").connectionLog?.operatorId;
+  scene.caller = ci.principal;
+  await scene.must("network create pr-1 --log-connections");
+  await scene.must("network update pr-1 --no-log-connections");
+  await scene.must("apply f", '{"networks": [{"name": "pr-1", "logConnections": true}]}');
+  assert.equal(ownerOf(), ci.principal.id);
+
+  scene.caller = administrator;
+  await scene.must("network update pr-1 --log-connections");
+  scene.caller = ci.principal;
+  await scene.must("network update pr-1 --log-connections");
+  assert.equal(ownerOf(), undefined);
+  for (
+    const [line, file] of [
+      ["network update pr-1 --no-log-connections"],
+      ["apply f", '{"networks": [{"name": "pr-1", "logConnections": false}]}'],
+    ]
+  ) assert.match((await scene.run(line, file)).stderr, /not allowed to turn off a connection log/);
+  await scene.must("apply f", '{"networks": [{"name": "pr-1"}]}');
+  assert.equal(scene.control.state.networkByName("pr-1").logConnections, true);
+});
+
+Deno.test("the log needs managers of its level, and names older hosts", async () => {
+  await using older = new Scene(Level.applications);
+  assert.match(
+    (await older.run("network create shop --log-connections")).stderr,
+    /connection log/i,
+  );
+  assert.equal(older.names, "");
+  const [notice] = connectionLogNotices({ networks: [{ name: "shop", logIgnoredBy: ["host2"] }] });
+  assert.match(notice.title, /shop on host2 are not logged/);
+});

@@ -1,0 +1,52 @@
+// needs: root nft
+/** The table for Docker's bridge, with a bridge that is made by hand, so that it also runs in guests without Docker. */
+import assert from "node:assert/strict";
+import { IpAddress, Slicer } from "../../src/base/mod.ts";
+import { MachineHost, MachineWorkloads } from "../../src/host/machine/mod.ts";
+import { Counters } from "../../src/kernel/connections/counters.ts";
+import { openNamespace, systemClock, Watcher } from "../../src/lib/sys/mod.ts";
+import { withHosts } from "../lab/cluster/cluster.ts";
+
+Deno.test("Docker's bridge counts egress and published ports by the container's own address", () =>
+  withHosts(2, async (_, [host, outside]) => {
+    await host.sh(`set -e
+      ip link add gwbridge up type bridge; ip address add 172.18.0.1/16 dev gwbridge
+      echo 1 >/proc/sys/net/ipv4/ip_forward
+      for n in 2 3; do
+        ip netns add c$n; ip link add port$n master gwbridge up type veth peer name eth0 netns c$n
+        ip -n c$n address add 172.18.0.$n/16 dev eth0; ip -n c$n link set eth0 up; ip -n c$n route add default via 172.18.0.1
+      done
+      nft 'table ip nat {
+        chain a { type nat hook prerouting priority -100; iifname eth0 tcp dport 8081 dnat to 172.18.0.2:80; }
+        chain b { type nat hook postrouting priority 100; oifname eth0 masquerade; }; }'`);
+    const watcher = new Watcher();
+    let period = 0;
+    const counters = new Counters({
+      host: new MachineHost(watcher, new MachineWorkloads(watcher)),
+      slicer: new Slicer(systemClock),
+      newPeriod: () => ++period,
+      onNews() {},
+    }, openNamespace(host.lab.netns));
+    try {
+      const exempt = [IpAddress.parse("172.18.0.3")];
+      const plan = { scope: { place: "host", bridge: "gwbridge", exempt }, versions: [4, 6] };
+      await counters.set("inet", plan);
+      // Nothing listens, so each is one SYN and one reset.
+      const knock = (address, port) => `bash -c '! : 2>/dev/null </dev/tcp/${address}/${port}'`;
+      for (const name of ["c2", "c3"]) {
+        await host.sh(`ip netns exec ${name} ${knock(outside.address, 9000)}`);
+      }
+      await outside.sh(knock(host.address, 8081));
+      const [{ tallies }] = await counters.turn(plan);
+      assert.deepEqual(tallies.map((one) => Object.values(one).join(" ")).sort(), [
+        `172.18.0.2 ${outside.address} 6 9000 1 60 1 40 1`,
+        `${outside.address} 172.18.0.2 6 80 1 60 1 40 1`,
+      ]);
+      assert.deepEqual((await counters.turn(plan)).map((one) => one.tallies), [[]]);
+      counters.readAgain();
+      assert.deepEqual(await counters.preview(plan), []);
+    } finally {
+      counters.close();
+      await watcher.close();
+    }
+  }));
