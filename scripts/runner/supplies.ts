@@ -68,6 +68,7 @@ const recipes = {
   keepalived: () => [["--keepalived"]],
   "new-runtimes": () => [["--host-programs", runtimesRelease() || "sid"]],
   nginx: () => [["--program", "nginx", "usr/sbin/nginx"]],
+  opentofu: () => [["--opentofu"]],
   orchestrators: () => [["--orchestrators"]],
   packaging: () => [["--for", "package", "--runtime-licence"]],
   pebble: () => [["--program", "pebble", "usr/bin/pebble"]],
