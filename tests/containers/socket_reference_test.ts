@@ -77,7 +77,7 @@ Deno.test("the discovery socket shows what Docker's socket shows", (t) =>
     await compose("stop stopped");
     await waitFor(
       "the failure",
-      () => host.sh("docker ps -f health=unhealthy | grep site-failing"),
+      () => host.sh(`${request("failing", PORTS[0])} | grep "no available"`),
     );
 
     await t.step("Traefik has the same routers, services and answers", async () => {

@@ -75,7 +75,7 @@ export function actionsOf({ before, after }: ContainerChange): readonly EventAct
   const hadHealth = wasUp ? before?.health : undefined;
   // A container that is hidden behind its health can get new labels, too.
   const isHealthNews = health !== hadHealth ||
-    (!isListed && !isSameJson(before?.metadata, after?.metadata));
+    (!isListed && !isSameJson(routingOf(before), routingOf(after)));
   const actions: (EventAction | false)[] = [
     before === null && "create",
     before?.status === "paused" && isUp && after?.status !== "paused" && "unpause",
@@ -96,6 +96,9 @@ export function isRunning(container: ShownContainer | null): boolean {
     (container.status === "running" || container.status === "paused");
 }
 
+/** The details do not count: those of a new run can arrive after its start. */
 function routingOf(container: ShownContainer | null): unknown {
-  return container && [container.metadata, container.places.map(({ endpoint }) => endpoint.ip)];
+  if (container === null) return null;
+  const { details: _, ...metadata } = container.metadata;
+  return [metadata, container.places.map(({ endpoint }) => endpoint.ip)];
 }
