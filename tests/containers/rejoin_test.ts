@@ -86,7 +86,7 @@ Deno.test("a removed host returns only if the removal was automatic", (t) =>
     await t.step(
       "the manual's rule keeps containers from a stand-in for the metadata service",
       async () => {
-        const rule = blocksOf("docs/start/cloud.md").find((block) =>
+        const rule = blocksOf("docs/operate/scaling-groups.md").find((block) =>
           block.includes("hook forward")
         );
         const standIn = rule.replace("169.254.169.254", manager.address);
