@@ -27,7 +27,7 @@ export function cliPage(): string {
   return page([
     "# Command line reference",
     "`agent COMMAND --help` and `man agent` have the same texts. `agent --version` shows the version.\n" +
-    "[operating.md](../start/operating.md) has the commands of every day.",
+    "[Networks](../start/networks.md) introduces the most common commands.",
     ...(commands.sections ?? []).flatMap(({ heading, commands: some }) => [
       `**${heading}**`,
       overview(top.filter(({ command }) => some.includes(command))),

@@ -38,7 +38,7 @@ Deno.test("a host of 648144cf goes on with a service's list of addresses, also a
     await leadsTo("web1 web2", manager, worker.address, { port: 8080 });
 
     await cluster.install(worker, old);
-    // The steps of docs/operate/upgrading.md.
+    // The steps of "Back to 0.3" in CHANGELOG.md.
     await worker.sh(
       "ip netns exec agent-shop nft delete table bridge agent_services && ip netns delete agent_lb_shop",
     );

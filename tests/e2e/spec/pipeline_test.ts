@@ -2,7 +2,7 @@
 // uses: jq node
 import assert from "node:assert/strict";
 import { Cluster, withHosts } from "../../lab/cluster/cluster.ts";
-import { blocksOf } from "../../lab/cluster/examples.ts";
+import { blocksOf, ROOT } from "../../lab/cluster/examples.ts";
 import { leaderOf, voters } from "../../lab/cluster/managers.ts";
 import { User } from "../../lab/cluster/operator.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
@@ -11,8 +11,9 @@ const PAGE = "docs/start/http.md";
 const CALLS = 500;
 
 const here = (program: string, text: string) => `${program} <<'END'\n${text}\nEND\n`;
-const node = (text: string) => here("node --input-type=module", blocksOf(PAGE, "js")[0] + text);
-const python = (text: string) => here("python3", blocksOf(PAGE, "python")[0] + text);
+const client = (name: string) => Deno.readTextFileSync(`${ROOT}examples/retries/${name}`);
+const node = (text: string) => here("node --input-type=module", client("api.mjs") + text);
+const python = (text: string) => here("python3", client("api.py") + text);
 const curl = (text: string) => `set -e\n${blocksOf(PAGE).slice(1, 3).join("")}${text}`;
 
 /** Runs `call` for each number at once, and prints how often each result came. */
