@@ -36,6 +36,7 @@ export function isAgentsFailure(error: string, runDirectory: string): boolean {
     ...Object.values(REFUSALS),
     PLUGIN_SOCKET,
     `plugin "${DRIVER}" not found`,
-    `bind source path does not exist: ${runDirectory}/`,
+    // dockerd and runc word a missing mount source differently.
+    `${runDirectory}/`,
   ].some((reason) => error.includes(reason));
 }

@@ -330,6 +330,9 @@ const CASES = {
   "so is one whose mount the agent had not made yet": ["start web", (host) => {
     stopped(host, "web", ["shop"], "bind source path does not exist: /run/agent/discovery/shop");
   }],
+  "also if runc has reported that": ["start web", (host) => {
+    stopped(host, "web", ["shop"], "open /run/agent/discovery/shop: no such file or directory");
+  }],
   "but none without a restart policy": ["", (host) => {
     stopped(host, "web", ["shop"], REFUSALS.noLeader, { policy: "no" });
   }],
