@@ -84,6 +84,14 @@ Deno.test("system containers join a network by the recipes of the manual", (t) =
       assert.match(await traceOf(host, "vm1", "web", "80"), /^reached: The namespace of vm1/);
       await host.sh("kill $(ip netns pids vm1); agent netns rm vm1");
     });
+    await t.step("the DHCP server of route-guest ends with its command", async () => {
+      await host.sh(`test -c /dev/net/tun || modprobe tun
+        agent exec shop --name vm2 -- route-guest vm0 timeout 30 sh -c 'until ss -Hlun | grep -q :67; do sleep .1; done'`);
+      await waitFor(
+        "its attachment to end",
+        async () => !/vm2/.test(await host.must("attachment", "ls")),
+      );
+    });
     await t.step("route-guest leaves a namespace alone that is on no network", async () => {
       await assert.rejects(host.sh("route-guest vm0 true"), /eth0 is not on a network/);
     });

@@ -2,6 +2,7 @@
 // uses: qemu-guest systemd-analyze
 /** `examples/virtual-machine` with a real guest: Debian's kernel in QEMU, without KVM. The lab's hosts have no systemd. */
 import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
 import { withHosts } from "../../lab/cluster/cluster.ts";
 import { blocksOf, copyExample, ROOT } from "../../lab/cluster/examples.ts";
 import { powerCycle } from "../../lab/cluster/power.ts";
@@ -46,6 +47,7 @@ Deno.test("the example of a virtual machine", (t) =>
     const guest =
       `-accel tcg -m 192 -kernel ${kernel}/vmlinuz -initrd /run/initrd -append mitigations=off ` +
       `-drive file=${kernel}/modules.img,format=raw,if=virtio,readonly=on`;
+    await host.sh("test -c /dev/net/tun || modprobe tun");
     await formScene([host, other], outside);
 
     /** Runs the commands of the README, and starts the unit's command. */
@@ -63,19 +65,19 @@ Deno.test("the example of a virtual machine", (t) =>
       await host.sh(`${begin}systemctl() { :; }\n${commands}`);
       const unit = await host.sh("cat /etc/systemd/system/vm1.service");
       const [, command] = /^ExecStart=(.*)$/m.exec(unit.replaceAll("\\\n", ""));
-      host.start(["sh", "-c", `${begin}GUEST='${guest}'; exec ${command} >/run/vm1.log 2>&1`], {
+      host.start([
+        "sh",
+        "-c",
+        `${begin}GUEST='${guest}'; ${command} >/run/vm1.log 2>&1 || :; : >/run/vm1.ended`,
+      ], {
         output: "null",
       });
     }
-    const hasBooted = () =>
-      waitFor(
-        "the guest's page",
-        () =>
-          web.sh("curl -fsS -m 5 vm1").catch(async () =>
-            assert.fail(await host.sh("cat /run/vm1.log"))
-          ),
-        BOOT_MS,
-      );
+    async function hasBooted() {
+      const hasEnded = () => existsSync(host.lab.path("/run/vm1.ended"));
+      await waitFor("the guest's page", () => hasEnded() || web.sh("curl -fsS -m 5 vm1"), BOOT_MS);
+      assert(!hasEnded(), await host.sh("cat /run/vm1.log"));
+    }
     const sh = (script) =>
       other.lab.exec(
         "ip",
