@@ -40,6 +40,7 @@ Deno.test("all documented commands exist", () => {
     "cni network",
     "cni uninstall",
     "completions",
+    "connections",
     "dashboard",
     "device",
     "device add",

@@ -12,7 +12,7 @@ export const connections = command("connections", {
   examples: [
     "agent connections shop",
     "agent connections shop --since 12h --to db",
-    'agent connections shop --since "yesterday 22:00" --until 06:00 --from outside',
+    "agent connections shop --since 22:00 --until 06:00 --from outside",
     "agent connections shop --since 7d --verdict refused --json",
   ],
   parameters: {
