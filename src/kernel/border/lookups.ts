@@ -41,6 +41,17 @@ import {
 import { Numbers, serviceFieldsOf, type ServiceMap, servicesOf } from "../rules/mod.ts";
 import type { BorderPolicy, DesiredBorder, GuardedWorkload, Permit } from "../round/mod.ts";
 
+const IS_CONFIRMED = { field: packetField.ctStatus, hasAnyOf: conntrackStatus.confirmed };
+/** A packet that does not open its connection matches one of these: it is neither `IS_FIRST` nor `IS_REOPENING`. */
+const IS_LATER: readonly NftRule[] = [
+  [IS_CONFIRMED, { field: packetField.l4proto, is: IPPROTO.tcp }, {
+    field: { ...packetField.tcpFlags, mask: 0x12 },
+    isNot: 0x02,
+  }],
+  [IS_CONFIRMED, { field: packetField.l4proto, isNot: IPPROTO.tcp }],
+  [IS_CONFIRMED, { field: { ...packetField.ctStatus, mask: conntrackStatus.assured }, is: 0 }],
+];
+
 /** An address by which a table knows a workload. No other workload that is denied anything can send with it. */
 export interface Subject extends Readonly<Record<BorderDirection, BorderPolicy | null>> {
   readonly workload: GuardedWorkload;
@@ -189,7 +200,7 @@ export class BorderLookups {
       name: `${direction}_allowed`,
       rules: [
         ...onAllowed,
-        [{ field: packetField.ctStatus, hasAnyOf: conntrackStatus.confirmed }, CLEAR, "accept"],
+        ...IS_LATER.map((isLater): NftRule => [...isLater, CLEAR, "accept"]),
         ...[...anywhere, ...prefixes, ...internet].flatMap((set) =>
           lookUp(set, counterOf(set), [CLEAR, "accept"])
         ),

@@ -26,7 +26,7 @@ import type { BorderDirection } from "../../model/mod.ts";
 import { BORDER_DIRECTIONS } from "../../protocol/mod.ts";
 import { HAS_VERDICT, VERDICT_MARKS } from "../gateway/mod.ts";
 import { from, to } from "../host_namespace/mod.ts";
-import { IS_FIRST, kindsSet } from "../rules/mod.ts";
+import { IS_FIRST, IS_REOPENING, kindsSet } from "../rules/mod.ts";
 import type { BorderPolicy, DesiredBorder } from "../round/mod.ts";
 import { planBans } from "./bans.ts";
 import { type BorderLookups, CLEAR, ENDS, type Subject } from "./lookups.ts";
@@ -127,10 +127,11 @@ function baseChainsOf(
     field: ctState,
     hasAnyOf: conntrackState.established,
   }, "accept"];
+  const reopened: NftRule = [...IS_REOPENING, HAS_VERDICT, { set: ctMark, to: 0 }];
   const within = (scene.openBridges ?? []).map((name): NftRule => [from(name), to(name), "accept"]);
   return scene.hooks.flatMap((hook) =>
     scene.keepsVerdicts
-      ? [{ ...hook, rules: [known, ...parts.flatMap(({ rules }) => rules)] }]
+      ? [{ ...hook, rules: [reopened, known, ...parts.flatMap(({ rules }) => rules)] }]
       : parts.map(({ direction, rules }) => ({
         ...hook,
         name: `${direction}_${hook.name}`,
@@ -169,6 +170,7 @@ function chainsOf(direction: BorderDirection): readonly NftChain[] {
     });
     return [
       ...WITH_PORTS.map((is) => [IS_FIRST, { field: l4proto, is }, countBy(port)]),
+      [...IS_REOPENING, countBy(port)],
       [IS_FIRST, ...WITH_PORTS.map((isNot) => ({ field: ctProtocol, isNot })), countBy(thSport)],
     ];
   });

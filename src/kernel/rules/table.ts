@@ -112,11 +112,11 @@ export function planRules(network: DesiredRules, memos?: ElementMemos): RulesCon
   const { sets, chains, ruleIds, digest } = planLookups(network, memos);
   const generation = (digest & ~(FROM_SERVER | COUNTED) | JUDGED) >>> 0;
   const setGeneration: NftStatement = { set: ctMark, to: generation };
-  const countAllowed = COUNTS_HERE.map((here): NftRule => [
-    IS_FIRST,
-    ...here,
-    { fields: [metaMark], in: ALLOWED.name },
-  ]);
+  const countAllowed = [[IS_FIRST], IS_REOPENING].flatMap((isNew) =>
+    COUNTS_HERE.map((
+      here,
+    ): NftRule => [...isNew, ...here, { fields: [metaMark], in: ALLOWED.name }])
+  );
   const local = BY_NODE.of(network.endpoints, network.nodeId);
   const counters: readonly NftSet[] = [
     { name: LOCAL, key: ["ether_addr"], counting: false, elements: local.map(({ mac }) => [mac]) },
@@ -151,6 +151,7 @@ export function planRules(network: DesiredRules, memos?: ElementMemos): RulesCon
 function forwardChain(generation: number, network: DesiredRules): NftChain {
   const otherwise: NftVerdict = network.defaultAction === "deny" ? "drop" : "accept";
   const rules: readonly NftRule[] = [
+    [...IS_REOPENING, { field: { ...ctMark, mask: FROM_SERVER }, is: 0 }, { set: ctMark, to: 0 }],
     [{ field: ctMark, is: generation }, "accept"],
     ...(network.hasServices ? [PASS_FRONT] : []),
     [{ field: metaProtocol, is: ETH_P.arp }, "accept"],
