@@ -31,7 +31,8 @@ write_files:
   - path: /etc/systemd/system/agent-join.path
     content: |
       [Path]
-      PathExists=/var/lib/agent/removed
+      # PathExists= would keep triggering the service, which then skips RestartSec= from systemd 254 on.
+      PathChanged=/var/lib/agent/removed
 
       [Install]
       WantedBy=multi-user.target
