@@ -8,7 +8,7 @@ modules=$1 out=$2
 packages=(
   systemd systemd-sysv udev dbus kmod procps iproute2 iputils-ping nftables openssh-server
   # What runs on networks in the tests.
-  nginx-light curl cloud-init
+  nginx-light curl
 )
 mmdebstrap --quiet --variant=minbase --include="$(IFS=,; echo "${packages[*]}")" bookworm root
 mkdir -p root/lib/modules
@@ -23,12 +23,6 @@ cat >root/etc/systemd/system/systemd-udev-trigger.service.d/few.conf <<'EOF'
 [Service]
 ExecStart=
 ExecStart=udevadm trigger --type=devices --action=add --subsystem-match=net --subsystem-match=block
-EOF
-# A test enables cloud-init by removing the first file. Its only source is a seed on the disk, so it never contacts a metadata service.
-: >root/etc/cloud/cloud-init.disabled
-cat >root/etc/cloud/cloud.cfg.d/99_lab.cfg <<'EOF'
-datasource_list: [NoCloud]
-network: { config: disabled }
 EOF
 ctl() { systemctl --quiet --root=root "$@"; }
 # `ip=` on the kernel's command line becomes the configuration of systemd-networkd.

@@ -1,12 +1,25 @@
 // needs: root netns vxlan
 import assert from "node:assert/strict";
+import { availableCpus } from "../../scripts/runner/child.ts";
+import { AGENT } from "../lab/cluster/cluster.ts";
 import { pause } from "../lab/cluster/wait.ts";
-import { withTrialScene } from "./trial_scene.ts";
+import { withTrialScene } from "../lab/cluster/trial_scene.ts";
+import { Server } from "./server.ts";
 
 const CUTS = 20;
 
+/** Only a guest loses what it has not written to its disk. */
+async function withGuest(lab, test) {
+  const options = { number: 2, cpu: availableCpus()[0], directory: Deno.makeTempDirSync() };
+  const box = await Server.install(lab, options);
+  await box.start();
+  await box.copy(AGENT, "/root/agent");
+  await test(box);
+}
+
 Deno.test(`a server with systemd works after ${CUTS} power cuts at random moments of its upgrades`, () =>
-  withTrialScene(async ({ box, start, seen, ended, works, newest }) => {
+  withTrialScene(withGuest, async ({ box, start, seen, ended, works, newest }) => {
+    await box.sh("sync");
     await start();
     const beganMs = performance.now();
     await ended();

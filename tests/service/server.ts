@@ -138,14 +138,6 @@ export class Server {
     await this.#lab.underlay.exec("cp", "--sparse=always", original.#disk, this.#disk);
   }
 
-  /** Saves the disk of this server, which is off. The result replaces its disk with that image, when it is off again. */
-  async saveImage(): Promise<() => Promise<string>> {
-    const copy = (from: string, to: string) =>
-      this.#lab.underlay.exec("cp", "--sparse=always", from, to);
-    await copy(this.#disk, `${this.#disk}.image`);
-    return () => copy(`${this.#disk}.image`, this.#disk);
-  }
-
   /** From the next boot on, its clock begins this many seconds ahead. */
   async shiftClockAtBoot(seconds: number): Promise<void> {
     // Generators are the first programs that systemd runs, and it runs them again at each reload.

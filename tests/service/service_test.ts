@@ -1,10 +1,10 @@
 // needs: root netns all-cpus
 import assert from "node:assert/strict";
 import { availableCpus } from "../../scripts/runner/child.ts";
-import { unitText } from "../../src/host/service/service_unit.ts";
-import { AGENT, RUN_DIR, STATE_DIR } from "../lab/cluster/cluster.ts";
+import { AGENT, STATE_DIR } from "../lab/cluster/cluster.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
 import { TestLab } from "../lab/hosts.ts";
+import { USES, withDropIn } from "../lab/systemd/unit.ts";
 import { Capture } from "../lab/traffic/capture.ts";
 import { Pinger } from "../lab/traffic/pinger.ts";
 import { Server } from "./server.ts";
@@ -30,16 +30,13 @@ interface Scene {
 const STEPS: readonly (readonly [name: string, test: (scene: Scene) => Promise<void>])[] = [
   ["`agent init` and `agent join` install the service", installsService],
   ["the service of docs/attach/services.md is reached from both hosts", runsWeb],
-  ["a workload on two networks forwards no packets, although its host does", forwardsNothing],
   ["an encrypted network carries packets between the hosts", encrypts],
   ["`agent network check` finds no fault", checks],
   ["an upgrade loses no packet", upgrades],
   ["after a reboot the agent, its networks and the service are back", reboots],
   ["after a power cut amid writes, a worker boots without a leader", bootsAlone],
   ["after `poweroff`, a worker boots without a leader, and its service is back", opensAlone],
-  ["each capability of the unit is needed", needsCapabilities],
   ["the agent makes no system call that the unit forbids", staysWithinFilters],
-  ["the drop-in of docs/start/install.md lifts the unit's filters", liftsFilters],
   ["`agent leave` leaves nothing", leaves],
 ];
 
@@ -103,14 +100,8 @@ async function reachesWeb(server: Server): Promise<void> {
   );
 }
 
-async function forwardsNothing({ one }: Scene): Promise<void> {
-  await one.sh("agent network create vault --encrypted");
-  const setting = "sysctl --values net.ipv4.ip_forward";
-  assert.equal(await one.sh(setting), "1\n");
-  assert.equal(await one.sh(`agent exec shop --network vault -- ${setting}`), "0\n");
-}
-
 async function encrypts({ lab, one, two }: Scene): Promise<void> {
+  await one.sh("agent network create vault --encrypted");
   const point = { host: lab.underlay, device: two.port, filter: "esp or udp" };
   const capture = await Capture.start(point);
   const vault = `agent exec vault --name vault --ip ${VAULT} -- sleep infinity`;
@@ -244,46 +235,6 @@ WantedBy=multi-user.target
   await two.sh("systemctl disable --now till && rm /etc/systemd/system/till.service");
 }
 
-/** Uses of all capabilities of the agent: without one of them, this fails. */
-const USES = `set -e
-systemctl daemon-reload
-timeout 60 systemctl restart agent
-# A namespace where only its user may look, as that of a container without root.
-install -d -m 700 -o nobody /srv/user
-touch /srv/user/netns
-unshare --net=/srv/user/netns true
-trap 'umount /srv/user/netns' EXIT
-curl --silent --fail --max-time 30 --unix-socket ${RUN_DIR}/agent.sock http://agent/v1/attachments \
-  -H 'content-type: application/json' -d '{"netns":"/srv/user/netns","networks":[{"network":"shop"}]}'
-# The host replaces its resolv.conf, and a command gets its own back.
-replace='cp /etc/resolv.conf /etc/new && mv /etc/new /etc/resolv.conf'
-own='timeout 20 sh -c "until grep -q 10.64 /etc/resolv.conf; do sleep 0.1; done"'
-agent exec shop -- sh -c "nsenter --target 1 --mount sh -c '$replace' && $own"`;
-
-async function needsCapabilities({ one }: Scene): Promise<void> {
-  const unit = unitText([PROGRAM], { stateDir: STATE_DIR, runDir: RUN_DIR });
-  const directory = "/run/systemd/system/agent.service.d";
-  const works = async () => (await one.output(USES)).status === 0;
-  assert(await works(), "the agent works with all capabilities");
-  const needless: string[] = [];
-  for (const capability of unit.match(/CAP_\w+/g) ?? []) {
-    const setting = `[Service]\\nCapabilityBoundingSet=~${capability}\\n`;
-    await one.sh(`mkdir -p ${directory} && printf '${setting}' >${directory}/less.conf`);
-    if (await works()) needless.push(capability);
-  }
-  assert.deepEqual(needless, []);
-  await one.sh(`rm -r ${directory} && systemctl daemon-reload && systemctl restart agent`);
-}
-
-/** Runs `test` while the unit has a drop-in, which takes effect at the next restart. */
-async function withDropIn(server: Server, text: string, test: () => Promise<void>): Promise<void> {
-  const directory = "/run/systemd/system/agent.service.d";
-  await server.write(`${directory}/test.conf`, text);
-  await server.sh("systemctl daemon-reload");
-  await test();
-  await server.sh(`rm -r ${directory} && systemctl daemon-reload && systemctl restart agent`);
-}
-
 /** The agent might ignore an EPERM. Without that setting, a forbidden call kills the caller. */
 function staysWithinFilters({ one }: Scene): Promise<void> {
   return withDropIn(one, "[Service]\nSystemCallErrorNumber=\n", async () => {
@@ -291,15 +242,6 @@ function staysWithinFilters({ one }: Scene): Promise<void> {
     await waitFor("a new key", () => one.sh("agent network rotate vault --wait"));
     assert.match(await one.sh(`agent node logs ${one.name}`), /version=/);
     assert.equal(await one.sh("systemctl show -P NRestarts agent"), "0\n");
-  });
-}
-
-function liftsFilters({ one }: Scene): Promise<void> {
-  const page = Deno.readTextFileSync(new URL("../../docs/start/install.md", import.meta.url));
-  const [dropIn = ""] = /^\[Service\]\n[^`]+/m.exec(page) ?? [];
-  return withDropIn(one, dropIn, async () => {
-    await one.sh("systemctl restart agent");
-    assert.equal(await one.isAgentFiltered(), false);
   });
 }
 

@@ -91,7 +91,7 @@ export async function installOn(host, program = Deno.readFileSync(AGENT)) {
   await startInstalled(host);
 }
 
-/** Starts it as a service manager would. `tests/service` has the real systemd. */
+/** Starts it as a service manager would. `tests/systemd` has the real systemd. */
 export async function startInstalled(host) {
   const command = agentCommand("run").map((word) => word === AGENT ? INSTALLED : word);
   const script = `NOTIFY_SOCKET=/run/nobody exec "$@" >>${STATE_DIR}/agent.log 2>&1 </dev/null`;

@@ -122,6 +122,15 @@ export class SystemdHost {
     await this.#ended();
   }
 
+  /** Saves the disk of this host, which is off. The result replaces its disk with that image, when it is off again. */
+  async saveImage(): Promise<() => Promise<string>> {
+    const { underlay, disk } = this.#parts;
+    const copy = (from: string, to: string) =>
+      underlay.exec("sh", "-ec", `rm -rf ${to}; cp -a ${from} ${to}`);
+    await copy(disk, `${disk}.image`);
+    return () => copy(`${disk}.image`, disk);
+  }
+
   /** Runs a Bash script as root in /root. It may fail. */
   output(script: string): Promise<CommandOutput> {
     return this.#inside.output(commandFor(script), { cwd: "/root" });

@@ -1,11 +1,8 @@
 // needs: root netns by-name
 import assert from "node:assert/strict";
-import { availableCpus } from "../../scripts/runner/child.ts";
 import { AUTOLOCK_FILE } from "../../src/lib/autolock/mod.ts";
-import { AGENT } from "../lab/cluster/cluster.ts";
 import { pause, waitFor } from "../lab/cluster/wait.ts";
-import { TestLab } from "../lab/hosts.ts";
-import { Server } from "./server.ts";
+import { withSystemdLab } from "../lab/systemd/lab.ts";
 
 const RESTART_MS = 300_000;
 
@@ -13,30 +10,25 @@ const RESTART_MS = 300_000;
 async function addAgent(server, name, number, setUp) {
   const flags = `--state-dir /var/lib/${name} --run-dir /run/${name}`;
   const inside = `nsenter --net=/run/netns/${name} --uts=/run/${name}.uts`;
-  await server.sh(`set -e; ip netns add ${name}
+  await server.sh(`ip netns add ${name}
     touch /run/${name}.uts; unshare --uts=/run/${name}.uts hostname ${name}
     ip link add ${name} master lan up type veth peer name eth0 netns ${name}
     ${inside} sh -ec 'ip link set lo up; ip link set eth0 up; ip address add 198.51.100.${number}/24 dev eth0
       ip route add default via 198.51.100.254'
     mkdir -m 700 /var/lib/${name}; ln -s /var/lib/agent/runtime /var/lib/${name}/runtime`);
   const said = await server.sh(`${inside} agent ${setUp} ${flags} --no-service 2>&1`);
-  await server.sh(`set -e; kill $(cat /var/lib/${name}/lock); flock /var/lib/${name}/lock true
+  await server.sh(`kill $(cat /var/lib/${name}/lock); flock /var/lib/${name}/lock true
     sed 's,/var/lib/agent,/var/lib/${name},g; s,/run/agent,/run/${name},
       s,^RestrictNamespaces=,&uts ,; s,^ExecStart=,&${inside} ,' /root/unit >/etc/systemd/system/${name}.service`);
   return said;
 }
 
-Deno.test("systemd restarts a frozen worker and a frozen manager, and leaves a locked manager alone", async () => {
-  await using lab = await TestLab.start();
-  const options = { number: 1, cpu: availableCpus()[0], directory: Deno.makeTempDirSync() };
-  const server = await Server.install(lab, options);
-  const show = async (unit, name) =>
-    (await server.sh(`systemctl show -p ${name} --value ${unit}`)).trim();
-  const until = (what, condition) => waitFor(what, () => pause(3000).then(condition), RESTART_MS);
-  try {
-    await server.start();
-    await server.copy(AGENT, "/root/agent");
-    await server.sh(`set -e; ./agent install --service; cp /etc/systemd/system/agent.service unit
+Deno.test("systemd restarts a frozen worker and a frozen manager, and leaves a locked manager alone", () =>
+  withSystemdLab(async (lab) => {
+    const server = await lab.addHost(1);
+    const show = (unit, name) => server.property(unit, name);
+    const until = (what, condition) => waitFor(what, () => pause(3000).then(condition), RESTART_MS);
+    await server.sh(`./agent install --service; cp /etc/systemd/system/agent.service unit
       ip link add lan up type bridge; ip address add 198.51.100.254/24 dev lan`);
 
     await addAgent(server, "locked", 3, "init");
@@ -49,8 +41,7 @@ Deno.test("systemd restarts a frozen worker and a frozen manager, and leaves a l
     await addAgent(server, "worker", 2, `join 198.51.100.1 --token ${token}`);
     // The worker has the unit of an older release, whose signal would dump core.
     await server.sh(
-      `set -e; sed -i 's/^WatchdogSignal=.*/LimitCORE=infinity/' /etc/systemd/system/worker.service
-      mkdir /cores; echo /cores/%p >/proc/sys/kernel/core_pattern
+      `sed -i 's/^WatchdogSignal=.*/LimitCORE=infinity/' /etc/systemd/system/worker.service
       systemctl daemon-reload; systemctl start worker`,
     );
     const frozen = ["manager", "worker"];
@@ -67,7 +58,11 @@ Deno.test("systemd restarts a frozen worker and a frozen manager, and leaves a l
       assert.match(await server.sh(`journalctl -u ${unit}`), /Watchdog timeout/);
     }
     await until("both agents to work again", areReady);
-    assert.equal(await server.sh("ls /cores"), "");
+    assert.match(
+      await server.sh("journalctl -u worker"),
+      /code=killed, status=6\/ABRT/,
+      "no core is dumped",
+    );
 
     assert.equal(await show("locked", "NRestarts"), "0");
     assert.match(await show("locked", "StatusText"), /This manager is locked/);
@@ -77,13 +72,9 @@ Deno.test("systemd restarts a frozen worker and a frozen manager, and leaves a l
 
     // Only a rollout creates the fallback script, and only real systemd shows that the unit quotes its call correctly.
     // A manager deletes the script when it starts.
-    await server.sh(`set -e; cd /var/lib/locked; umask 077
+    await server.sh(`cd /var/lib/locked; umask 077
       plant() { mkdir fallback; echo 'echo "$1" >>/run/guard-calls' >fallback/guard; }
       plant; systemctl restart locked
       plant; chown 1 fallback/guard; systemctl stop locked`);
     assert.equal(await server.sh("cat /run/guard-calls"), "stopped\nstart\n");
-  } catch (error) {
-    console.error((await server.output("journalctl -n 80 -u manager -u worker -u locked")).stdout);
-    throw error;
-  }
-});
+  }));
