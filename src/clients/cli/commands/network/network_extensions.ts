@@ -113,7 +113,7 @@ export function connectionLogNotes(
 ): readonly string[] {
   return [
     ...defaultAction !== undefined ? [] : [
-      `Hosts now track the connections of ${name}. Short connections take about 40% more ` +
+      `Hosts now track the connections of ${name}. Short connections take about 30% more ` +
       "CPU time in the kernel, and a host refuses new ones beyond nf_conntrack_max. " +
       "`agent doctor` warns before that.",
     ],
