@@ -1,7 +1,7 @@
 /** Compares the worker with the model, by real connections and by what the kernel and dockerd show. It never asks the agent. */
 import { observeDocker, portOf } from "./docker.ts";
 import { OUTSIDE } from "./machines.ts";
-import { type Container, EDGE, LOCAL, PREVIEWS, PROXY } from "./model.ts";
+import { type Container, EDGE, farNameOn, LOCAL, PREVIEWS, PROXY } from "./model.ts";
 import { type Prober, SILENCE } from "./prober.ts";
 import type { ComposeWalk } from "./walk.ts";
 
@@ -175,7 +175,7 @@ function* localProbes(walk: ComposeWalk, { name, far }, members: readonly Live[]
     for (const to of namesOn(walk, name, target)) {
       yield { ...from(client), kind: "name", to, port: portOf(target), right: target.name, needs };
     }
-    if (far) yield { ...from(client), kind: "resolve", to: `far.${name}`, right: far.ip };
+    if (far) yield { ...from(client), kind: "resolve", to: farNameOn(name), right: far.ip };
   }
 }
 
@@ -184,7 +184,7 @@ function* remoteProbes(walk: ComposeWalk, network, members: readonly Live[]) {
   const { model } = walk;
   const { name, prefix, far } = network;
   if (model.outage?.kind === "cut") return;
-  const client = { from: `far.${name}`, netns: far.netns, nameServer: `${prefix}.1` };
+  const client = { from: farNameOn(name), netns: far.netns, nameServer: `${prefix}.1` };
   for (const member of members) {
     const { container } = member;
     const probe = { ...client, port: portOf(container), right: container.name };

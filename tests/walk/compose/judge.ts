@@ -26,7 +26,7 @@ const DOCTOR_INTERVAL_MS = 5000;
 /** Maximum number of times that the user must ask the doctor after one step. A new container leaves its sidecar behind. */
 const MAX_CONSULTATIONS = 3;
 /** Warnings about what the user has asked for. */
-const HARMLESS = /has egress although \S+ denies it/;
+const HARMLESS = /has egress although \S+ denies it|Proxies do not see the walk labels/;
 /** What the agent may log as an error: `nft flush ruleset` has removed a table that it was about to change. */
 const FLUSHED = /of table \w+ agent\w*: ENOENT/;
 
@@ -114,7 +114,7 @@ export class Judge {
     const status = await host.socket.get("/v1/self");
     const faults = JSON.stringify(
       [...status.hostFaults, ...status.faults].filter((fault) =>
-        JSON.stringify(fault).match(CONTAINER_NAMES)
+        fault.code !== "labels-not-shared" && JSON.stringify(fault).match(CONTAINER_NAMES)
       ),
     );
     const last = this.#lastDoctor;

@@ -6,7 +6,7 @@ import { pause } from "../../lab/cluster/wait.ts";
 import { PROBE_SOURCE as NAME_SERVER } from "../machines.ts";
 import { words } from "../walk.ts";
 import { DISCOVERY, PROBE, runLine, saveProject } from "./docker.ts";
-import { BACK, CACHE, EDGE, LOCAL, type Network, PROXY } from "./model.ts";
+import { BACK, CACHE, EDGE, farNameOn, LOCAL, type Network, PROXY } from "./model.ts";
 import { PROBE_SOURCE } from "./prober.ts";
 import type { ComposeWalk } from "./walk.ts";
 
@@ -118,7 +118,9 @@ export async function applyProject(walk: ComposeWalk, prefix: string): Promise<v
 
 async function addFar(walk: ComposeWalk, network: Network): Promise<void> {
   const namespace = `far${++walk.counts.edits}`;
-  network.far = await walk.manager.addWorkload(namespace, [network.name], { name: "far" });
+  network.far = await walk.manager.addWorkload(namespace, [network.name], {
+    name: farNameOn(network.name),
+  });
 }
 
 export async function restartDocker(walk: ComposeWalk): Promise<void> {

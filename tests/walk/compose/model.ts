@@ -15,6 +15,9 @@ export const SIDECAR = "app-side-1";
 /** Finds the names of containers in a text. */
 export const CONTAINER_NAMES = /\b(?:app-[a-z]+-1|job\d|proxy1|cache1)\b/g;
 
+/** The name of the manager's workload on a network. Equal names would clash for a container on two networks. */
+export const farNameOn = (network: string): string => `far-${network.replace("_", "-")}`;
+
 export interface Network {
   readonly name: string;
   /** The first three bytes of its /24. */
