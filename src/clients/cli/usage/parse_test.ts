@@ -104,6 +104,7 @@ Deno.test("all documented commands exist", () => {
     "operator extend",
     "operator ls",
     "operator rm",
+    "operator update",
     "plan",
     "record",
     "record add",
