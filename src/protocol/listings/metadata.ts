@@ -72,7 +72,7 @@ export function withSharedLabels(
 
 /** The first of these prefixes whose labels ask a client to use the container. `PREFIX.enable=false` asks for the opposite. */
 export function findUsedPrefix(
-  labels: ContainerLabels,
+  labels: ContainerMetadata["labels"],
   prefixes: readonly string[],
 ): string | undefined {
   return prefixes.find((prefix) => {

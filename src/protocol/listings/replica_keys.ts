@@ -17,7 +17,9 @@ const keys = new WeakMap<Described, readonly string[]>();
  * - Otherwise the replicas are those of one Compose service, or those of one name, because Traefik names its service after that.
  * - Equal labels count for containers without Compose, and for Caddy, which merges the upstreams of equal sites.
  */
-export function replicaKeysOf(container: Described): readonly string[] {
+export function replicaKeysOf(
+  container: Pick<ContainerMetadata, "name" | "labels">,
+): readonly string[] {
   return keys.getOrInsertComputed(container, ({ labels }) => {
     const own = Object.entries(labels).filter(([key]) => !isComposeLabel(key));
     const services = own.flatMap(([key]) => {
@@ -38,7 +40,9 @@ export function replicaKeysOf(container: Described): readonly string[] {
 }
 
 /** The name that Traefik gives to a container's service: `SERVICE-PROJECT`, or the container's own name. */
-export function defaultServiceOf({ name, labels }: Described): string {
+export function defaultServiceOf(
+  { name, labels }: Pick<ContainerMetadata, "name" | "labels">,
+): string {
   const { [COMPOSE_LABELS.project]: project, [COMPOSE_LABELS.service]: service } = labels;
   const whole = project === undefined || service === undefined ? name : `${service}-${project}`;
   return whole.split(/[^\p{L}\p{N}]+/u).filter(Boolean).join("-");

@@ -24,7 +24,7 @@ import { servePlugin } from "./protocol.ts";
 import type { SubnetMatches } from "./subnet_matches.ts";
 
 /** What the driver works with. */
-export interface DriverOptions
+export interface DockerDriverOptions
   extends Pick<DriverListener, "onChange" | "onRefused" | "onDeleted" | "harmOf"> {
   readonly host: DockerHost;
   readonly view: ContainerView;
@@ -38,7 +38,7 @@ export interface DriverOptions
 }
 
 /** Answers dockerd until the server is shut down. */
-export function serveDriver(options: DriverOptions): LastingServer {
+export function serveDriver(options: DockerDriverOptions): LastingServer {
   const { host, view, record, pools, matches, clock } = options;
   const starting = new StartingContainers({
     ...options,
