@@ -7,8 +7,10 @@ import { CLUSTER_ROUTES } from "./testing/client.ts";
 const FORGED = "1\nh9  manager\u202e";
 
 /** Container labels keep their line breaks. Only the discovery socket shows them, as JSON, and the state limits their size. */
-const VERBATIM = ["key", "value"].map((part) =>
-  `/v1/self/containers /containers/0/metadata/labels/${part}: use lineOfText`
+const VERBATIM = ["metadata", "metadata/sidecars/0"].flatMap((container) =>
+  ["key", "value"].map((part) =>
+    `/v1/self/containers /containers/0/${container}/labels/${part}: use lineOfText`
+  )
 );
 
 /** Every text and list in a schema that lacks a limit, by its path. */
