@@ -63,11 +63,10 @@ Deno.test("the manual's line keeps dhcpcd off the agent's interfaces", () =>
     const host = await lab.addHost(1, { networkManager: "dhcpcd", setup });
     await formCluster(host);
     await host.sh("agent netns add web shop; agent host attach shop");
-    // dhcpcd takes interfaces in the order in which they appear.
-    await host.sh("ip link add eth7 up type veth peer name eth8; ip link set eth8 up");
-    await waitFor(
-      "dhcpcd to take a later interface",
-      () => host.sh("journalctl -t dhcpcd | grep 'eth7: '"),
-    );
+    // A new dhcpcd looks at all interfaces before it renews its lease.
+    await host.sh("systemctl restart dhcpcd");
+    const hasLeased = async () =>
+      (await host.sh("journalctl -t dhcpcd | grep -c 'eth0: leased'")) >= 2;
+    await waitFor("a second lease", hasLeased);
     assert.doesNotMatch(await host.sh("journalctl -t dhcpcd"), /(agent0|ag-shop): /);
   }, FULL));
