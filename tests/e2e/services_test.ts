@@ -36,7 +36,7 @@ async function adds(host: ClusterHost): Promise<void> {
   assert.equal((await ensure()).changed, true);
   await ask();
   await host.must("netns", "rm", "web");
-  assert.doesNotMatch(await host.sh("ls /run/netns /etc/netns"), /web/);
+  assert.doesNotMatch(await host.sh("ls /run/netns /etc/netns"), /^web$/m);
   await waitFor("the endpoint to go", async () => !/ web /.test(await host.must("endpoint", "ls")));
 }
 

@@ -12,10 +12,11 @@ import {
   lastingProgram,
   ownCommand,
   ProgramFiles,
-  removeOwnRuntime,
+  removeRuntime,
   systemd,
 } from "../../host/service/mod.ts";
 import { StateLocation } from "../../lib/layout/mod.ts";
+import { isRoot } from "../../lib/sys/mod.ts";
 import { OWN_LEVEL } from "../../protocol/mod.ts";
 import { AGENT_VERSION } from "../version.ts";
 
@@ -40,7 +41,10 @@ export function uninstallProgram(prefix: string): readonly string[] {
   if (isInUnit(installation)) {
     throw new Error(`The service is using ${installation.program}. Run \`agent leave\` first`);
   }
-  return [...installation.remove(), ...new StateLocation().uninstall(), ...removeOwnRuntime()];
+  const location = new StateLocation();
+  const stateDir = isRoot() ? location.find() : null;
+  const removed = [...installation.remove(), ...location.uninstall()];
+  return stateDir === null ? removed : [...removed, ...removeRuntime(stateDir)];
 }
 
 /** A command line that starts this program after a reboot too. It installs the program if that is necessary. */

@@ -16,7 +16,7 @@ export {
   adoptStateDirectory,
   fileFaults,
   releaseStateDirectory,
-  removeOwnRuntime,
+  removeRuntime,
 } from "./state_directory.ts";
 export { OtherServices } from "./other_services.ts";
 export { PendingService } from "./pending_service.ts";

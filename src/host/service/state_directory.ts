@@ -49,17 +49,15 @@ export function releaseStateDirectory({ stateDir }: Directories): void {
 }
 
 /**
- * Removes the unpacked program that this process runs from, unless an agent needs it. Any command after `agent leave` unpacks it
- * again. Call this last, because no further module can be loaded. Returns the paths that it has removed.
+ * Removes the unpacked program, unless an agent needs it. Any command after `agent leave` unpacks it again. Call this last, because
+ * this process may run from there. Symbolic links and their targets stay. Returns the paths that it has removed.
  */
-export function removeOwnRuntime(executable: string = Deno.execPath()): readonly string[] {
-  const [, stateDir] = /^(.+)\/runtime\/[0-9a-f]{64}\/agent$/.exec(executable) ?? [];
-  if (stateDir === undefined) return [];
+export function removeRuntime(stateDir: string): readonly string[] {
   const directories = { ...DEFAULT_DIRECTORIES, stateDir };
   const isInUse = ["node.json", JOINING_FILE].some((name) => isThere(`${stateDir}/${name}`)) ||
     RunningAgent.find(directories) !== null;
-  if (isInUse) return [];
   const { runtime } = pathsOf(directories);
+  if (isInUse || !isThere(runtime)) return [];
   removeUnlessMounted(runtime);
   removeIfEmpty(stateDir);
   return isThere(runtime) ? [] : [runtime];

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, rmSync } from "node:fs";
 import { unitText } from "./service_unit.ts";
-import { adoptStateDirectory, fileFaults, removeOwnRuntime } from "./state_directory.ts";
+import { adoptStateDirectory, fileFaults, removeRuntime } from "./state_directory.ts";
 
 Deno.test("files that another user can replace are reported until that is corrected", () => {
   const root = Deno.realPathSync(Deno.makeTempDirSync());
@@ -33,10 +33,9 @@ Deno.test("files that another user can replace are reported until that is correc
 Deno.test("`agent uninstall` removes the unpacked program, unless a member or a join needs it", () => {
   const leftWith = (...files) => {
     const stateDir = Deno.makeTempDirSync();
-    const executable = `${stateDir}/runtime/${"ab".repeat(32)}/agent`;
-    Deno.mkdirSync(executable, { recursive: true });
+    Deno.mkdirSync(`${stateDir}/runtime/program`, { recursive: true });
     for (const name of files) Deno.writeTextFileSync(`${stateDir}/${name}`, "");
-    removeOwnRuntime(executable);
+    removeRuntime(stateDir);
     const left = existsSync(stateDir) ? readdirSync(stateDir).sort() : null;
     rmSync(stateDir, { recursive: true, force: true });
     return left;
@@ -45,5 +44,13 @@ Deno.test("`agent uninstall` removes the unpacked program, unless a member or a 
   assert.deepEqual(leftWith("notes"), ["notes"]);
   assert.deepEqual(leftWith("node.json"), ["node.json", "runtime"]);
   assert.deepEqual(leftWith("joining"), ["joining", "runtime"]);
-  assert.deepEqual(removeOwnRuntime("/usr/bin/deno"), []);
+});
+
+Deno.test("`agent uninstall` leaves no link to the state directory dangling", () => {
+  const root = Deno.makeTempDirSync();
+  Deno.mkdirSync(`${root}/data/runtime/program`, { recursive: true });
+  Deno.symlinkSync("data", `${root}/agent`);
+  assert.deepEqual(removeRuntime(`${root}/agent`), [`${root}/agent/runtime`]);
+  assert.deepEqual(readdirSync(`${root}/agent`), []);
+  rmSync(root, { recursive: true });
 });
