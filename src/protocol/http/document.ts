@@ -42,6 +42,7 @@ const PATH_PARAMETERS: Readonly<Record<string, string>> = {
   node: "ID or hostname of the node.",
   operator: "ID or name of the operator.",
   nodeId: "ID of the node.",
+  networkId: "ID of the network.",
   sha256: "SHA-256 of the program, in hexadecimal.",
   site: "Name of the site.",
   token: "ID of the token.",
