@@ -135,8 +135,8 @@ function planReturns(scene: DockerScene): Map<string, { settings: object; accept
  * @param needed the names that real networks need
  */
 function planPlaceholders(scene: DockerScene, needed: readonly string[]): DockerAction[] {
-  const { cluster, isComplete, networks } = scene;
-  if (cluster.link !== "leader" || !isComplete) return [];
+  const { isComplete, networks } = scene;
+  if (!isComplete) return [];
   const names = lostModes(scene).filter((mode) =>
     !needed.includes(mode) && !needed.includes(clusterNameOf(mode))
   );

@@ -74,10 +74,11 @@ const CASES = {
       host.removeNetwork("pr");
     },
   ],
-  "a placeholder holds the ID by which it was given its network": [
+  "a placeholder holds the ID by which it was given its network, also without a leader": [
     `create pr; create ${"4".padEnd(12, "f")}; connect job pr`,
     (host) => {
       stopped(host, "job", ["pr"], "", { mode: host.networks[1].Id.slice(0, 12) });
+      host.cluster.link = "offline";
       host.removeNetwork("pr");
     },
   ],
