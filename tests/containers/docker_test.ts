@@ -339,7 +339,9 @@ const STEPS: Record<string, (scene: ReturnType<typeof sceneOf>) => Promise<void>
     await one.sh("docker rm -f web post safe");
     await one.must("docker", "disable");
     await two.sh("docker network connect near client");
-    await two.must("leave", "--force");
+    const { status, stdout, stderr } = await two.agent("leave", "--force");
+    assert.equal(status, 0, stderr);
+    assert.match(stdout + stderr, /were disconnected from the cluster's networks:\s+client\./);
     for (const host of [one, two]) {
       assert.equal(await host.sh(`${OUR_NETWORKS}; ls /run/docker/plugins`), "\n");
       assert.doesNotMatch(await host.sh("nft list tables"), /agent_gateway/);

@@ -221,14 +221,19 @@ export class Applier {
   }
 }
 
-/** Deletes all networks of the driver, and disconnects their containers first. */
-export async function deleteAllNetworks(dockerd: Dockerd): Promise<void> {
+/** Deletes all networks of the driver, and disconnects their containers first. Resolves with the names of those. */
+export async function deleteAllNetworks(dockerd: Dockerd): Promise<readonly string[]> {
+  const disconnected = new Set<string>();
   for (const { Id, Driver } of await dockerd.networks()) {
     if (Driver !== DRIVER) continue;
     const containers = (await dockerd.network(Id))?.Containers ?? {};
-    for (const { Name } of Object.values(containers)) await dockerd.disconnect(Id, Name);
+    for (const { Name } of Object.values(containers)) {
+      await dockerd.disconnect(Id, Name);
+      disconnected.add(Name);
+    }
     await dockerd.deleteNetwork(Id);
   }
+  return [...disconnected].sort();
 }
 
 function keyOf(action: DockerAction): string {
