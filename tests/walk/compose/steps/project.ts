@@ -1,6 +1,6 @@
 /** What a user does to the Compose project as a whole, and prunes. */
 import assert from "node:assert/strict";
-import { namesOf, saveProject } from "../docker.ts";
+import { namesOf, observeDocker, saveProject } from "../docker.ts";
 import { BACK, CACHE, SIDECAR } from "../model.ts";
 import type { ComposeWalk, Step } from "../walk.ts";
 
@@ -65,6 +65,9 @@ export const projectSteps: Record<string, Step> = {
     weight: 1,
     async run(walk) {
       const { model } = walk;
+      // Compose ignores edits of a network, unless it is new enough to label that with a hash.
+      const { networks } = await observeDocker(walk);
+      walk.require(networks.some(({ Labels }) => Labels?.["com.docker.compose.config-hash"]));
       const before = model.backOptions;
       model.backOptions = { ...before, internal: true };
       edit(walk, `${BACK} is internal`);
