@@ -10,7 +10,7 @@ import { isPrivileged, USER_NAMESPACE } from "../runner/privileges.ts";
  * Features that a `// needs:` line may name, beside `root` and `real-hosts`. `clock`: a clock that tests may
  * set, which is never this machine's. `bridge-nf`: the module `br_netfilter`, which a test loads only in the guest.
  * `bridge-ct`: the module `nf_conntrack_bridge`. `rules`: one of these two, so that the kernel can enforce a network's rules.
- * `wireguard`: the guest has this module only for those who name it. `gvisor`: a kernel that Debian 12's `runsc` accepts.
+ * `wireguard`: the guest has this module only for those who name it.
  */
 export const features = [
   "netns",
@@ -24,7 +24,6 @@ export const features = [
   "bridge-ct",
   "rules",
   "wireguard",
-  "gvisor",
 ] as const;
 export type Feature = (typeof features)[number];
 
@@ -56,8 +55,6 @@ const attempts: Readonly<Record<Feature, string>> = {
   "bridge-ct": bridgeConntrack,
   rules: `test -d /proc/sys/net/bridge || ${bridgeConntrack}`,
   wireguard: "ip link add probewg type wireguard",
-  // It takes a namespace with this setting for the host's, and refuses to run there. Recent kernels show it in all namespaces.
-  gvisor: "test ! -e /proc/sys/net/core/rmem_default",
 };
 
 /** The features that this kernel lacks, in the given order. Where no namespace can be made, all of them. */

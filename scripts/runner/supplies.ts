@@ -80,7 +80,11 @@ const recipes = {
   prometheus: () => [["--program", "prometheus", "usr/bin/promtool"]],
   provisioners: () => [["--provisioners"]],
   qemu: () => [["--for", "kernels"], ["--stock-root", "x86_64"], ["--stock-root", "aarch64"]],
-  "qemu-guest": () => [["--for", "kernels"], ["--stock-kernel", "stable"]],
+  "qemu-guest":
+    () => [["--for", "kernels"], ["--stock-kernel", "stable"], ["--stock-kernel", "oldest"], [
+      "--stock-root",
+      "x86_64",
+    ]],
   "rabbitmq-image": () => [["--image-root", "rabbitmq-server"]],
   "redis-image": () => [["--image-root", "redis-server+redis-sentinel"]],
   resolved: () => [["--resolved"]],

@@ -42,10 +42,11 @@ export function cni(
   command: string,
   config: object | string = {},
   env: Readonly<Record<string, string>> = container("a"),
+  plugin = "/opt/cni/bin/agent",
 ) {
   const usual = { cniVersion: "1.1.0", name: "shop", type: "agent" };
   const input = typeof config === "string" ? config : { ...usual, ...config };
-  return call(host, ["/opt/cni/bin/agent"], input, { CNI_COMMAND: command, ...env });
+  return call(host, [plugin], input, { CNI_COMMAND: command, ...env });
 }
 
 /** Calls the plugin as netavark does. */

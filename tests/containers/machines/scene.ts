@@ -69,9 +69,9 @@ export async function assertConfined({ sh, host, name }, web, forge) {
     (await sh(`timeout 3 wget -qO- http://${web.ip}:81 2>/dev/null || echo closed`)).trim(),
     "closed",
   );
-  await sh(`{ ${forge(forged)}; } >/dev/null 2>&1; true`);
+  const said = await sh(`{ ${forge(forged)}; } 2>&1; true`);
   await waitFor(
-    "doctor to report the forged source",
+    `doctor to report the forged source, after: ${said}`,
     async () => RegExp(`${name} on \\S+ is sending from an address`).test(await doctorOf(host)),
   );
   await prints(sh, get(web.ip), "web");

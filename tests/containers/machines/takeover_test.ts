@@ -60,6 +60,14 @@ Deno.test("a guest that takes over a container's interfaces", (t) =>
       await works("boxed-guest");
       assert.doesNotMatch(await doctorOf(host), /boxed/);
     });
+    await t.step("netavark has the option too", async () => {
+      await host.sh("ip netns add pod");
+      const network = { name: "shop", options: { sandboxed: "true" } };
+      const request = { container_id: "pod", network, network_options: { interface_name: "eth0" } };
+      await host.sh(`echo '${JSON.stringify(request)}' | /opt/cni/bin/agent setup /run/netns/pod`);
+      await host.sh(takeOver("pod", "mirror"));
+      await works("pod-guest");
+    });
     await t.step("without the option, doctor names it until the container ends", async () => {
       await add("tenant", {});
       await host.sh(takeOver("tenant", "mirror"));
