@@ -1,31 +1,15 @@
 // needs: root vxlan nft
 import assert from "node:assert/strict";
-import { checkEachKind } from "../e2e/connections/cases.ts";
-import { OUTSIDE, Scene, serving } from "../e2e/connections/scene.ts";
-import { addPrograms } from "../lab/cluster/programs.ts";
+import { checkEachKindWithDocker } from "../e2e/connections/docker.ts";
+import { OUTSIDE, Scene } from "../e2e/connections/scene.ts";
 import { waitFor } from "../lab/cluster/wait.ts";
-import { startDocker, withRuntimeHosts } from "./runtimes.ts";
+import { withRuntimeHosts } from "./runtimes.ts";
 
 Deno.test("the connection log has each kind of connection once, with Docker's containers", () =>
   withRuntimeHosts(3, async (lab, hosts) => {
     const scene = await Scene.make(lab, hosts, "--ipv6");
-    scene.prepare = addPrograms;
     const { one, two } = scene;
-    await Promise.all([one, two].map(async (host) => {
-      await startDocker(host);
-      await host.must("docker", "enable");
-    }));
-    await checkEachKind(scene, async (host, name, options, ports) => {
-      await host.sh(
-        `docker run -d --name ${name} --network shop ${options} busybox sh -c '${
-          serving(...ports)
-        }'`,
-      );
-      const run = `docker exec ${name}`;
-      await scene.listening(host, run, ports);
-      const enter = `nsenter -n -t $(docker inspect -f {{.State.Pid}} ${name})`;
-      return { host, run, enter, ip: await waitFor("its name", () => scene.ipOf(name)) };
-    });
+    await checkEachKindWithDocker(scene);
 
     // Each of these connects before dockerd has told its address on the bridge, which the next one gets again.
     await scene.change("network create blog", "network update shop --log-connections");

@@ -4,14 +4,12 @@ import { withRuntimeHosts } from "../../containers/runtimes.ts";
 import { addPrograms } from "../../lab/cluster/programs.ts";
 import { waitFor } from "../../lab/cluster/wait.ts";
 import { Laptop } from "../../lab/sites/laptop.ts";
-import { checkEachKind } from "./cases.ts";
+import { checkEachKindWithDocker } from "./docker.ts";
 import { Scene } from "./scene.ts";
 
 Deno.test("on an encrypted network, the log has each kind of connection once", () =>
   withRuntimeHosts(3, async (lab, hosts) => {
-    const scene = await Scene.make(lab, hosts, "--ipv6", "--encrypted");
-    scene.prepare = addPrograms;
-    await checkEachKind(scene);
+    await checkEachKindWithDocker(await Scene.make(lab, hosts, "--ipv6", "--encrypted"));
   }));
 
 Deno.test("the log names devices, counts fragments and gossip once, and doctor watches its table", () =>
