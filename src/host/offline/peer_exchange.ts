@@ -150,6 +150,12 @@ export class PeerExchange {
     ];
   }
 
+  /** Whether a peer has answered recently and after that moment, while one of the two hosts has no leader. */
+  answersOffline(nodeId: Id, sinceMs: number): boolean {
+    this.#follow();
+    return this.#hosts?.answersOffline(nodeId, sinceMs) === true;
+  }
+
   /** The projection, the workloads or the kernel have changed, or the host has lost or found its leader. */
   changed(): void {
     const isFirst = this.#incarnation === null;

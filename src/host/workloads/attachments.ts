@@ -44,8 +44,12 @@ export class Attachments {
     this.#lives = new AttachmentLives(options.workloads, (id) => this.#leave(id));
     this.#records = options.records;
     this.#keyWait = new KeyWait(options, this.#closing.signal);
-    this.#handover = new AddressHandover(options.clock);
+    this.#handover = new AddressHandover(
+      options.clock,
+      (nodeId, sinceMs) => options.desired.peers.answersOffline(nodeId, sinceMs),
+    );
     this.#source = new EndpointSource(options, {
+      handover: this.#handover,
       draft: (request, origin) => this.#newRecord(request, origin),
       fail: (record, event) => this.#fail(record, event),
     });

@@ -15,8 +15,12 @@ export interface DesiredPort {
   readonly connection: ConnectionState;
   /** `fault`: why the projection is not on the disk. `outdatedFault`: the same, if a restart could bring back a right. */
   readonly kept: { readonly fault: string | null; readonly outdatedFault: string | null };
-  /** `probe`: the addresses of the peers that do not answer. */
-  readonly peers: { probe(signal: AbortSignal): Promise<readonly string[]> };
+  readonly peers: {
+    /** The addresses of the peers that do not answer. */
+    probe(signal: AbortSignal): Promise<readonly string[]>;
+    /** Whether a peer has answered recently and after that moment, while one of the two hosts has no leader. */
+    answersOffline(nodeId: Id, sinceMs: number): boolean;
+  };
   /** The addresses of the peers on a network that may know an endpoint of this host by a name that it no longer has. */
   unconfirmedOn(networkId: Id): readonly string[];
   /** The workloads have changed: the kernel gets that. */
@@ -38,7 +42,7 @@ export interface AttachmentsOptions extends Pick<HostAgentOptions, "awaitNewPath
   /** Throws when the host cannot hold this many attachments. */
   readonly requireResources: (attachments: number) => void;
   readonly records: AttachmentRecords;
-  readonly desired: Pick<DesiredPort, "merged" | "connection" | "kept">;
+  readonly desired: Pick<DesiredPort, "merged" | "connection" | "kept" | "peers">;
   readonly projection: NewestProjection;
   readonly workloads: Workloads;
   readonly overlay: Pick<Overlay, "settled" | "devices">;

@@ -6,6 +6,8 @@
  * 3. With a leader, a new endpoint. Without one, a spare.
  * 4. Without a leader, the kept place of a workload that it replaces.
  *
+ * Without a leader, `AddressHandover` may withhold the place of a different container.
+ *
  * A leader that answers decides about names and ports. Otherwise the host decides, and `PlaceKeeper` tells the leader later.
  */
 import { type Id, present } from "../../base/mod.ts";
@@ -18,6 +20,7 @@ import { type AttachmentRecords, withNetworks } from "./attachment_records.ts";
 import { type AttachedEndpoint, type AttachmentRecord, isOfHost } from "./attachment_store.ts";
 import type { AttachmentsOptions, AttachOrigin } from "./attachments_options.ts";
 import { after } from "./endpoint_life.ts";
+import type { AddressHandover } from "./identity/address_handover.ts";
 import {
   findOwnPlace,
   findReplacedPlace,
@@ -37,6 +40,7 @@ const PATIENCE_MS = 5_000;
 
 /** What {@linkcode EndpointSource} needs of the attachments. */
 export interface EndpointSourceParts {
+  readonly handover: Pick<AddressHandover, "unawareHosts">;
   /** Locates the workload, and makes a record in the phase `asking` that is not written yet. */
   draft(request: AttachmentRequest, origin: AttachOrigin): AttachmentRecord;
   /** Gives up a record in that phase. `refused`: the leader has created nothing. */
@@ -109,10 +113,16 @@ export class EndpointSource {
     origin: AttachOrigin,
   ): AttachmentRecord | null {
     const { spares } = this.#options;
+    let withheld: HostError | null = null;
+    const unlessWithheld = (place: HostPlace | undefined): HostPlace | undefined => {
+      const refusal = place && this.#refusalOf(draft, place);
+      withheld ??= refusal ?? null;
+      return refusal ? undefined : place;
+    };
     const resumed = this.#resume(
       draft,
       request,
-      (wanted, kept) => findOwnPlace(draft, wanted, kept),
+      (wanted, kept) => unlessWithheld(findOwnPlace(draft, wanted, kept)),
     );
     const { wanted, places } = wantedEndpoints(resumed, request);
     if (wanted.length === 0) return resumed;
@@ -129,11 +139,25 @@ export class EndpointSource {
     const replacing = this.#resume(
       resumed,
       request,
-      (one, kept) => findReplacedPlace(one, kept, origin.together ?? []),
+      (one, kept) => unlessWithheld(findReplacedPlace(one, kept, origin.together ?? [])),
     );
     if (wantedEndpoints(replacing, request).wanted.length === 0) return replacing;
-    if (lack !== null) throw lack;
+    const refusal = withheld ?? lack;
+    if (refusal !== null) throw refusal;
     return null;
+  }
+
+  /** Why a proxy could take this workload for the last one on a place. Null: none could. */
+  #refusalOf(draft: AttachmentRecord, place: HostPlace): HostError | null {
+    const projection = present(this.#options.projection.value, "The projection of a kept endpoint");
+    const hosts = this.#parts.handover.unawareHosts(draft, place, projection);
+    return hosts.length === 0 ? null : new HostError(
+      "unavailable",
+      `A proxy may still send another container's requests to ${place.own.ip} on ${place.network.name}. ` +
+        `The address becomes available once the agent at ${
+          hosts.join(", ")
+        } responds, or a leader does`,
+    );
   }
 
   /** The draft with kept places for those endpoints that it lacks, as far as the host may give them. */

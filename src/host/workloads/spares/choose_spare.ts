@@ -144,13 +144,13 @@ function hasAddresses(endpoint: ProjectedEndpoint | null, { ip, mac }: WantedEnd
     (mac === undefined || mac.toLowerCase() === endpoint?.mac);
 }
 
-/** A workload gets the spare that it had. It gets none with the rights of a different name. */
+/** A workload gets the spare that it had. It gets none with the rights of a different name, or with its requests from a proxy. */
 function bestOf(
   free: readonly Spare[],
   names: EndpointNames,
   { key, tellsAliasesLater }: SpareUser,
   network: ProjectedNetwork,
-  { unconfirmedOn }: SpareFacts,
+  { projection, unconfirmedOn }: SpareFacts,
 ): Spare {
   const isOwn = ({ lastUser }: Spare): boolean => key !== null && lastUser === key;
   const ordered = [
@@ -161,8 +161,11 @@ function bestOf(
   const rights = rightsOf(names);
   const isClean = (one: Spare): boolean =>
     (tellsAliasesLater && isOwn(one)) || one.knownAs.every((name) => rights.includes(name));
+  const mayBeProxied = (): boolean =>
+    network.shareLabels !== undefined && !projection.node.isSpoke &&
+    unconfirmedOn(network.id).length > 0;
   const best = ordered.find(isClean) ??
-    (network.rules?.defaultAction === "deny" ? undefined : ordered[0]);
+    (network.rules?.defaultAction === "deny" || mayBeProxied() ? undefined : ordered[0]);
   return best ?? wait(
     `The remaining spare endpoints on ${network.name} were last used under other names. ` +
       `They become available once the agent at ${unconfirmedOn(network.id).join(", ")} responds ` +
