@@ -311,7 +311,7 @@ function apart(sources: readonly End[], targets: readonly End[], world: TraceWor
     ),
     summary:
       `${from.label} and ${to.label} have no common network, and networks are isolated from ` +
-      `each other. Start ${from.label} on ${to.network.name}, too.`,
+      `each other. If that is not intended, start ${from.label} on ${to.network.name}, too, which ends its isolation from that network.`,
   };
 }
 

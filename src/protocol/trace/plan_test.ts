@@ -106,7 +106,10 @@ Deno.test("a route applies only to its own network, and is outside for the workl
   const { steps } = planTrace({ from: "job", to: "192.168.7.9" }, worldOf(open));
   assert.match(steps[1].text, /is outside; the route to it applies only to shop$/);
   // Without egress, joining the route's network is the only way.
-  assert.match(planned("job 192.168.7.9"), /^network: .*Start job on shop, too/);
+  assert.match(
+    planned("job 192.168.7.9"),
+    /^network: .*If that is not intended, start job on shop, too, which ends its isolation/,
+  );
 });
 
 Deno.test("a container on two networks takes a route of either, and is not traced as egress", () => {
