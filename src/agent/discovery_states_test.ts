@@ -184,6 +184,28 @@ Deno.test("two sites that name the same service on different hosts disagree, too
   assert.deepEqual(codesOf(scene), ["labels-differ"]);
 });
 
+Deno.test("different projects disagree if they define one middleware, router or service differently", async () => {
+  const auth = (users) => ({ "traefik.http.middlewares.auth.basicauth.users": users });
+  const port = (value) => ({ "traefik.http.services.web.loadbalancer.server.port": value });
+  for (
+    const [one, other, differs] of [
+      [auth("a"), auth("b"), true],
+      [auth("a"), { "traefik.http.middlewares.auth.basicAuth.users": "a" }, false],
+      [auth("a"), { ...auth("b"), "traefik.enable": "false" }, false],
+      // Each of these routers leads to its own project's service.
+      [router("web"), router("web"), true],
+      [{ ...router("web"), ...port("80") }, { ...router("web"), ...port("81") }, false],
+      [port("80"), { "traefik.http.services.web.loadbalancer.sticky.cookie": "true" }, true],
+    ]
+  ) {
+    await using scene = await DiscoveryScene.open();
+    await scene.runOn("host1", "shop", { ...compose("shop"), ...one });
+    await scene.runOn("host3", "blog", { ...compose("blog"), ...other });
+    await scene.settle();
+    assert.deepEqual(codesOf(scene), differs ? ["labels-differ"] : [], JSON.stringify(other));
+  }
+});
+
 Deno.test("a sidecar is listed with its owner's address, and with its own health", async () => {
   await using scene = await DiscoveryScene.open();
   const id = await scene.runLocal("vpn", {});

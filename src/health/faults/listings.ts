@@ -87,8 +87,8 @@ export const LISTING_FAULTS = {
       tone: "warn",
       title: `The shared labels of ${containers} differ`,
       text:
-        "A proxy takes these containers for one application. That is normal during an update. " +
-        `If they are different applications, rename one. ${SHARED_NAMES}`,
+        "A proxy takes these containers for one application, or gets two definitions of one name from them. That is normal during an update. " +
+        `If they are different applications, rename one, or the name that they share. ${SHARED_NAMES}`,
     }),
   },
   "labels-conflict": {
@@ -97,8 +97,8 @@ export const LISTING_FAULTS = {
       tone: "warn",
       title: `The shared labels of ${containers} have differed for over ten minutes`,
       text:
-        `A proxy on ${host} takes these containers for one application, so it may mix their requests or drop their router. ` +
-        `Finish the update, or rename one application. ${SHARED_NAMES}`,
+        `A proxy on ${host} takes these containers for one application, or gets two definitions of one name from them. It may mix their requests or drop their routers. ` +
+        `Finish the update, or rename one application or the name that they share. ${SHARED_NAMES}`,
     }),
   },
 } satisfies Partial<FaultRows>;

@@ -7,6 +7,7 @@ import {
   replicaKeysOf,
 } from "../../../protocol/mod.ts";
 import { formatNames } from "../format_names.ts";
+import { definitionsOf } from "./definitions.ts";
 import { type ContainerChange, isRunning, type ShownContainer } from "./states.ts";
 
 /** How long labels may differ while an update goes from host to host. */
@@ -23,10 +24,11 @@ const digests = new WeakMap<ShownContainer["metadata"], string>();
 /**
  * Finds containers that a proxy takes for one application although their labels disagree. On one host, Docker keeps the names of
  * projects and containers unique. Across hosts nothing does, so two sites in directories called `app` get each other's requests.
+ * It also finds those that define one router, service or middleware differently, whatever their projects are called.
  */
 export class LabelConflicts {
   readonly #clock: Pick<Clock, "monotonicMs">;
-  /** The running containers with shared labels, by the name of a service and by their IDs. */
+  /** The running containers with shared labels, by the name of a service or a definition, and by their IDs. */
   readonly #groups = new Map<string, Map<string, ShownContainer>>();
   readonly #changed = new Set<string>();
   readonly #conflicts = new Map<
@@ -40,13 +42,13 @@ export class LabelConflicts {
 
   take(changes: readonly ContainerChange[]): void {
     for (const { before, after } of changes) {
-      for (const name of servicesOf(before)) {
+      for (const name of groupsOf(before)) {
         const group = this.#groups.get(name);
         if (group?.delete(before?.id ?? "") && group.size === 0) this.#groups.delete(name);
         this.#changed.add(name);
       }
       if (after === null) continue;
-      for (const name of servicesOf(after)) {
+      for (const name of groupsOf(after)) {
         this.#groups.getOrInsertComputed(name, () => new Map()).set(after.id, after);
         this.#changed.add(name);
       }
@@ -57,7 +59,7 @@ export class LabelConflicts {
   faults(): readonly KnownFault[] {
     const nowMs = this.#clock.monotonicMs();
     for (const name of this.#changed) {
-      const found = findConflict([...this.#groups.get(name)?.values() ?? []]);
+      const found = findConflict(name, [...this.#groups.get(name)?.values() ?? []]);
       const { sinceMs = nowMs } = this.#conflicts.get(name) ?? {};
       const names = found.map(({ metadata, host }) => `${metadata.name} on ${host}`);
       if (found.length === 0) this.#conflicts.delete(name);
@@ -76,33 +78,37 @@ export class LabelConflicts {
 }
 
 /** Its default service counts even if its labels name others, because projects of one name tend to share router names, too. */
-function servicesOf(container: ShownContainer | null): readonly string[] {
+function groupsOf(container: ShownContainer | null): readonly string[] {
   if (container === null || !isRunning(container)) return [];
   const { metadata } = container;
   if (ownLabelsOf(container).length === 0 || metadata.labels[COMPOSE_LABELS.oneOff] === "True") {
     return [];
   }
-  return [...new Set([`http ${defaultServiceOf(metadata)}`, ...replicaKeysOf(metadata)])];
+  const services = new Set([`http ${defaultServiceOf(metadata)}`, ...replicaKeysOf(metadata)]);
+  return [...services, ...definitionsOf(metadata).keys()];
 }
 
 /** The containers that disagree with others of their group. All readers find the same ones. */
-function findConflict(group: readonly ShownContainer[]): readonly ShownContainer[] {
+function findConflict(name: string, group: readonly ShownContainer[]): readonly ShownContainer[] {
   const byDigest = Map.groupBy(
     group,
     (one) =>
-      digests.getOrInsertComputed(
-        one.metadata,
-        () => jsonDigest(Object.fromEntries(ownLabelsOf(one))),
-      ),
+      definitionsOf(one.metadata).get(name) ??
+        digests.getOrInsertComputed(
+          one.metadata,
+          () => jsonDigest(Object.fromEntries(ownLabelsOf(one))),
+        ),
   );
   const variants = [...byDigest.keys()].sort().slice(0, MAX_VARIANTS).map((key) =>
     byDigest.get(key) ?? []
   );
-  return variants.filter((one) => variants.some((other) => one !== other && disagree(one, other)))
+  return variants.filter((one) =>
+    variants.some((other) => one !== other && disagree(name, one, other))
+  )
     .flat();
 }
 
-function disagree(variant: Variant, otherVariant: Variant): boolean {
+function disagree(name: string, variant: Variant, otherVariant: Variant): boolean {
   const [[one], [other]] = [variant, otherVariant];
   if (one === undefined || other === undefined) return false;
   const places = new Set(
@@ -110,6 +116,7 @@ function disagree(variant: Variant, otherVariant: Variant): boolean {
   );
   // One host's own Docker would show the same.
   if (places.size === 1) return false;
+  if (definitionsOf(one.metadata).has(name)) return true;
   const isBalanced = replicaKeysOf(one.metadata).some((key) =>
     replicaKeysOf(other.metadata).includes(key)
   );
