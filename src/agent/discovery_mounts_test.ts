@@ -135,9 +135,48 @@ Deno.test("labels that reach no proxy are reported", async () => {
     ["apart", "hostmode", "pod"].map((name) => `labels-not-shared ${name}`),
   );
 
+  // A container whose network was deleted must be recreated, and Docker's fault says so.
+  scene.dockerFaults = [{ code: "container-network-deleted", containers: ["apart"] }];
+  assert.deepEqual(faultsOf(scene), ["labels-not-shared hostmode", "labels-not-shared pod"]);
+  scene.dockerFaults = [];
+
   // A proxy that reads Docker's own socket sees Docker's containers.
   await scene.runLocal("traefik", {}, { networks: [], ...mounting("/var/run/docker.sock") });
   assert.deepEqual(faultsOf(scene), ["labels-not-shared pod"]);
+});
+
+Deno.test("an application is reported while no proxy has joined its network", async () => {
+  await using scene = await DiscoveryScene.open();
+  await scene.must("network create shop --share-labels traefik");
+  await scene.runLocal("web", WEB, { networks: ["shop"] });
+  await scene.runLocal("db", {}, { networks: ["shop"] });
+  await scene.runOn("host3", "web", WEB, { network: "shop" });
+  const proxy = await runProxy(scene, ["proxy"]);
+  assert.deepEqual(faultsOf(scene), ["labels-not-shared web"]);
+  assert.match(scene.faults()[0].arguments.reason, /docker network connect shop PROXY/);
+  await scene.connect(proxy, "shop");
+  await scene.settle();
+  assert.deepEqual(faultsOf(scene), []);
+});
+
+Deno.test("it is not reported if any workload on its network may read the labels", async () => {
+  const networks = ["metrics"];
+  for (
+    const addReader of [
+      (scene) =>
+        scene.runLocal("reader", {}, { networks, ...mounting(`${scene.directory}/metrics`) }),
+      (scene) => scene.runLocal("reader", {}, { networks, ...mounting(scene.directory) }),
+      (scene) => scene.runOn("host3", "reader", {}, { network: "metrics" }),
+      (scene) => scene.addEndpoint("host2", "metrics"),
+    ]
+  ) {
+    await using scene = await DiscoveryScene.open();
+    await scene.must("network create metrics --share-labels prometheus");
+    await scene.runLocal("web", { "prometheus.port": "80" }, { networks });
+    await addReader(scene);
+    await scene.settle();
+    assert.deepEqual(faultsOf(scene), [], `${addReader}`);
+  }
 });
 
 Deno.test("a directory exists before the host joins its network, and again after a boot without a leader", async () => {

@@ -23,6 +23,8 @@ export class DiscoveryScene extends Scene {
   readonly others = [];
   /** The labels that Podman knows, by container ID. */
   readonly podman = new Map();
+  /** The problems that Docker has with the cluster's networks. */
+  dockerFaults = [];
   /** What the host has last said of recreated containers. */
   predecessors = new Map();
   level = OWN_LEVEL;
@@ -78,6 +80,7 @@ export class DiscoveryScene extends Scene {
       proxyDirectory: this.proxyDirectory,
       files,
       attachments,
+      dockerFaults: () => this.dockerFaults,
       inspectPodman: (id) => Promise.resolve(this.podman.get(id) ?? {}),
       runtime: new DockerMetadata({ known: () => this.inspected.values() }, attachments),
       peers: { answers: (_, nodeId) => this.answering.has(nodeId) },

@@ -1,5 +1,5 @@
 import { type Id, RepeatingTask } from "../../base/mod.ts";
-import type { JoinableNetwork, KnownFault, Projection } from "../../model/mod.ts";
+import type { DockerFault, JoinableNetwork, KnownFault, Projection } from "../../model/mod.ts";
 import { type Listing, listingOf } from "./listing.ts";
 import {
   type AttachedWorkload,
@@ -11,6 +11,7 @@ import { mountFaults } from "./mounts/mount_faults.ts";
 import { inspectPodmanLabels, PodmanLabels } from "./podman_labels.ts";
 import { Publisher, type PublisherOptions } from "./publisher.ts";
 import { Sockets, type SocketsOptions } from "./sockets.ts";
+import { unreadNetworks } from "./unread_networks.ts";
 import { unsharedLabelFaults } from "./unshared_labels.ts";
 
 /** How long to wait after a socket could not be opened. */
@@ -26,6 +27,8 @@ export interface DiscoveryOptions extends PublisherOptions, SocketsOptions {
   readonly peers: { answers(networkId: Id, nodeId: Id): boolean };
   /** Those of all runtimes. */
   readonly attachments: () => readonly AttachedWorkload[];
+  /** The problems that Docker has with the cluster's networks. */
+  readonly dockerFaults: () => readonly DockerFault[];
   /** Absent: it runs Podman's command. */
   readonly inspectPodman?: typeof inspectPodmanLabels;
 }
@@ -138,7 +141,7 @@ export class Discovery {
   }
 
   #labelFaults(projection: Projection): readonly KnownFault[] {
-    const { runtime, attachments } = this.#options;
+    const { runtime, attachments, dockerFaults } = this.#options;
     const sharing = projection.networks.filter(({ shareLabels }) => shareLabels);
     const onSharing = sharing.length === 0
       ? []
@@ -146,12 +149,26 @@ export class Discovery {
         interfaces.some(({ networkId }) => sharing.some(({ id }) => id === networkId))
       );
     const all = [...sharing, ...this.#sockets.joinable ?? []];
-    return unsharedLabelFaults({
+    const faults = unsharedLabelFaults({
       projection,
       prefixes: [...new Set(all.flatMap(({ shareLabels = [] }) => shareLabels))],
       runtime,
       hasClients: this.#clients.some(({ isRunning }) => isRunning),
+      unread: unreadNetworks(sharing, {
+        nodeId: projection.node.id,
+        listings: this.#listings ?? [],
+        runtime,
+        roots: this.#sockets.roots,
+      }),
       podman: this.#podman.of(onSharing),
     });
+    if (faults.length === 0) return faults;
+    // A container that has lost a network already has a fault, with the advice that works.
+    const disconnected = new Set(
+      dockerFaults().flatMap(({ code, containers }) =>
+        code.startsWith("container-network-") ? containers : []
+      ),
+    );
+    return faults.filter(({ subject }) => !disconnected.has(subject ?? ""));
   }
 }

@@ -9,7 +9,7 @@
  * - `socket/` is Docker's API: the routes, their JSON and filters, and the event streams;
  * - `sockets.ts` opens one socket for each network, and a merged one for each proxy;
  * - `mounts/` keeps their directories, and finds the workloads that mount them;
- * - `unshared_labels.ts` and `podman_labels.ts` find labels that reach no proxy.
+ * - `unshared_labels.ts`, `unread_networks.ts` and `podman_labels.ts` find labels that reach no proxy.
  *
  * Guarantees:
  * - A network's socket exists only while the host has the listing, and a merged one only while its proxy's networks are known.

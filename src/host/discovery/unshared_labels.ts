@@ -18,13 +18,15 @@ export interface LabelSurroundings {
   readonly runtime: MetadataSource;
   /** Whether a workload of this host reads a discovery socket. */
   readonly hasClients: boolean;
+  /** The networks that share labels, but that no proxy has joined. */
+  readonly unread: ReadonlySet<Id>;
   /** The labels of Podman's containers, by their names. */
   readonly podman: ReadonlyMap<string, ContainerLabels>;
 }
 
 /** One fault for each such container. */
 export function unsharedLabelFaults(
-  { projection, prefixes, runtime, hasClients, podman }: LabelSurroundings,
+  { projection, prefixes, runtime, hasClients, unread, podman }: LabelSurroundings,
 ): readonly KnownFault[] {
   if (prefixes.length === 0) return [];
   const fault = (subject: string, labels: ContainerLabels, reason: string): KnownFault[] => {
@@ -39,17 +41,28 @@ export function unsharedLabelFaults(
       undefined;
   const unshared = runtime.find(({ labels }) => prefixOf(labels, prefixes) !== undefined)
     .filter(({ isRunning, labels, networkIds }) =>
-      isRunning && !networkIds.some((id) => isShared(labels, id))
+      isRunning && !networkIds.some((id) => isShared(labels, id) && !unread.has(id))
     );
+  const faultOf = (container: LocalContainer): KnownFault[] => {
+    const { name, labels, networkIds } = container;
+    const sharing = projection.networks.find(({ id }) =>
+      networkIds.includes(id) && isShared(labels, id)
+    );
+    return fault(
+      name,
+      labels,
+      sharing === undefined
+        ? reasonFor(container, projection)
+        : `No running proxy has joined its network ${sharing.name}. Run \`docker network connect ${sharing.name} PROXY\` on the proxy's host, and add the network to the proxy's Compose file`,
+    );
+  };
   // Such a host may have a proxy of its own, which reads all labels from Docker.
   const readsDocker = unshared.length > 0 && !hasClients &&
     runtime.find(({ mounts }) => mounts.includes("/run/docker.sock")).some(({ isRunning }) =>
       isRunning
     );
   return [
-    ...readsDocker
-      ? []
-      : unshared.flatMap((one) => fault(one.name, one.labels, reasonFor(one, projection))),
+    ...readsDocker ? [] : unshared.flatMap(faultOf),
     ...[...podman].flatMap(([name, labels]) =>
       fault(
         name,
