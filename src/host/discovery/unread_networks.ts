@@ -1,7 +1,7 @@
 /** Finds the networks that share labels although no proxy has joined them. */
-import { type Id, itemOf, walk } from "../../base/mod.ts";
-import type { ProjectedNetwork } from "../../model/mod.ts";
-import { BY_NODE, defaultServiceOf } from "../../protocol/mod.ts";
+import { type Id, itemOf } from "../../base/mod.ts";
+import type { ProjectedEndpoint, ProjectedNetwork } from "../../model/mod.ts";
+import { BY_NODE, defaultServiceOf, hostsOf } from "../../protocol/mod.ts";
 import type { Listing } from "./listing.ts";
 import type { DirectoryRoots } from "./mounts/clients.ts";
 import type { MetadataSource } from "./source.ts";
@@ -37,11 +37,15 @@ export function unreadNetworks(
     const services = new Set(
       BY_NODE.of(endpoints, nodeId).flatMap(({ id }) => local.get(id) ?? []).map(defaultServiceOf),
     );
-    return walk(endpoints).every(({ id, isKept, isSpare }) => {
+    const readsNothing = ({ id, isKept, isSpare }: ProjectedEndpoint): boolean => {
       if (isKept || isSpare || local.get(id)) return true;
       const other = listed && itemOf(listed, id);
       return other ? services.has(defaultServiceOf(other.metadata)) : false;
-    });
+    };
+    // This ends at the first workload that may be a reader.
+    return hostsOf(endpoints).every((host) =>
+      BY_NODE.of(endpoints, host.nodeId).every(readsNothing)
+    );
   };
   return new Set(networks.filter((one) => !read.has(one.id) && isUnread(one)).map(({ id }) => id));
 }
