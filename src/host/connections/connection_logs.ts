@@ -143,10 +143,11 @@ export class ConnectionLogs implements LogSink {
     const { clock, source, hostname } = this.#options;
     await source()?.collect();
     const slicer = new Slicer(clock);
+    const end = timestampOf(onTheMinute(clock.nowMs()));
     for (const [id, spool] of this.#spools) {
       const origin = { network: spool.directory.network.name, host: hostname() };
       if (source()?.failureOf(id)) spool.add([], ["not-running"], spool.cursor);
-      const { bytes, isNewSegment } = spool.flush(this.#now, origin, this.#refusal());
+      const { bytes, isNewSegment } = spool.flush(end, origin, this.#refusal());
       this.#uncheckedBytes += isNewSegment ? Infinity : bytes;
       if (spool.hasEnded && spool.failure === null) this.#retire(spool);
       await slicer.pause();
@@ -280,4 +281,10 @@ export class ConnectionLogs implements LogSink {
       return messageOf(error);
     }
   }
+}
+
+/** A timer is never exact. A line that ended just after its minute would also match searches for the next one. */
+function onTheMinute(timeMs: number): number {
+  const minuteMs = Math.round(timeMs / MINUTE_MS) * MINUTE_MS;
+  return Math.abs(timeMs - minuteMs) <= CATCHING_UP_MS ? minuteMs : timeMs;
 }

@@ -284,3 +284,17 @@ Deno.test("a limited operator sees nothing across the border of a shared workloa
   assert.deepEqual(counts(await disk.search({}, SHOP, ["shop"])), ["web 1"]);
   assert.ok((await disk.search({ from: "proxy" }, SHOP, ["shop", "pro*"])).rows.length > 0);
 });
+
+Deno.test("adjacent ranges share no minute, even if the timer is early or late", async () => {
+  using disk = new Disk();
+  const sink = disk.open();
+  for (const [name, durationMs] of [["a", 60_062], ["b", 59_930], ["c", 61_500]]) {
+    await disk.pass(sink, [sum(name, "db")], durationMs);
+  }
+  sink.add([sum("d", "db")], [], {});
+  const minute = (count) => new Date(START_MS + count * 60_000).toISOString();
+  for (const [index, name] of [..."abcd"].entries()) {
+    const found = await disk.search({ since: minute(index), until: minute(index + 1) });
+    assert.deepEqual(counts(found), [`${name} 1`]);
+  }
+});

@@ -65,7 +65,8 @@ class Result {
   add(line: TimedSum | LogGap): void {
     const { since, until, selects } = this.#search;
     const [start, end] = spanOf(line);
-    if (end < since || start > until) return;
+    // Neither a range nor a line includes its end, so adjacent ranges share no minute.
+    if (start >= until || (start < since && end <= since)) return;
     if ("reason" in line) {
       const { reason } = line;
       this.#gaps.push({

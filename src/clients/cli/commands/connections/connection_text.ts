@@ -99,11 +99,11 @@ function formatPort({ protocol, port, to, verdict }: ConnectionRow): string {
   return protocol ?? (isQuery ? "DNS query" : "*");
 }
 
-/** The running minute ends when the host is asked. */
+/** `time` is the end of a minute, and so belongs to the next one. The running minute ends when the host is asked. */
 function formatLastSeen(time: string, now: Temporal.ZonedDateTime): string {
   return Math.abs(Date.parse(time) - now.epochMilliseconds) < 20_000
     ? "now"
-    : formatTime(time, now);
+    : formatTime(new Date(Date.parse(time) - 1).toISOString(), now);
 }
 
 /** `03:12` for today, and otherwise with the date. */
