@@ -148,3 +148,18 @@ Deno.test("the log needs managers of its level, and names older hosts", async ()
   const [notice] = connectionLogNotices({ networks: [{ name: "shop", logIgnoredBy: ["host2"] }] });
   assert.match(notice.title, /shop on host2 are not logged/);
 });
+
+Deno.test("a search of the time before the log began says when it began", async () => {
+  await using scene = new Scene();
+  await scene.must("network create shop --log-connections");
+  answering(scene, { rows: [] });
+  const range = "--since 2001-01-01 --until 2001-01-02";
+  const { warnings } = JSON.parse(await scene.must(`connections shop ${range} --json`));
+  assert.match(warnings.join(), /log of shop begins at .*, when the network was created/);
+  await scene.must("network create blog");
+  await scene.must("network update blog --log-connections");
+  assert.match(
+    (await scene.run(`connections blog ${range}`)).stderr,
+    /log of blog (begins|was turned on) at/,
+  );
+});

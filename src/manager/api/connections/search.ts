@@ -62,6 +62,7 @@ export async function search(
     return reason !== undefined && mayHaveLines ? [{ host: node.facts.hostname, reason }] : [];
   });
   const largest = totals.largest(CONNECTION_SEARCH.rows);
+  if (largest.rows.length === 0) warnings.push(...hintsOf(network, query));
   return {
     items: largest.rows,
     truncated: truncated || largest.truncated,
@@ -127,6 +128,21 @@ function warningsOf(
       ? [`These hosts have left the cluster, and their logs were not searched: ${gone.join(", ")}`]
       : [],
   ];
+}
+
+/** Why a result may be empty although there were connections. */
+function hintsOf(network: Network, { since }: ConnectionQuery): readonly string[] {
+  const { name, connectionLog: log, createdAtMs } = network;
+  // A log that was turned on later has its own warning.
+  const isTooEarly = since !== undefined && Date.parse(since) < createdAtMs &&
+    log !== undefined && log.sinceMs <= createdAtMs;
+  return isTooEarly
+    ? [
+      `The connection log of ${name} begins at ${
+        plainTime(createdAtMs)
+      }, when the network was created`,
+    ]
+    : [];
 }
 
 function silenceOf({ facts }: Node): string {
