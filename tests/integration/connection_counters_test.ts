@@ -18,7 +18,8 @@ Deno.test("Docker's bridge counts egress and published ports by the container's 
       done
       nft 'table ip nat {
         chain a { type nat hook prerouting priority -100; iifname eth0 tcp dport 8081 dnat to 172.18.0.2:80; }
-        chain b { type nat hook postrouting priority 100; oifname eth0 masquerade; }; }'`);
+        chain b { type nat hook postrouting priority 100; oifname eth0 masquerade; }
+        chain c { type nat hook output priority -100; fib daddr type local tcp dport 8081 dnat to 172.18.0.2:80; }; }'`);
     const watcher = new Watcher();
     let period = 0;
     const counters = new Counters({
@@ -42,7 +43,20 @@ Deno.test("Docker's bridge counts egress and published ports by the container's 
         `172.18.0.2 ${outside.address} 6 9000 1 60 1 40 1`,
         `${outside.address} 172.18.0.2 6 80 1 60 1 40 1`,
       ]);
+      // The host itself calls the published port, the container's own address, and a port of its own.
+      await host.sh(knock(host.address, 8081));
+      await host.sh(knock("172.18.0.2", 81));
+      await host.sh(knock(host.address, 8082));
+      const [own] = await counters.turn(plan);
+      assert.deepEqual(
+        own.tallies.map((one) => Object.values(one).join(" ")).sort(),
+        [
+          "172.18.0.1 172.18.0.2 6 81 1 60 1 40 1",
+          `${host.address} 172.18.0.2 6 80 1 60 1 40 1`,
+        ].sort(),
+      );
       assert.deepEqual((await counters.turn(plan)).map((one) => one.tallies), [[]]);
+      await host.sh("nft list table inet agent_connections | unshare -n nft -f -");
       counters.readAgain();
       assert.deepEqual(await counters.preview(plan), []);
     } finally {

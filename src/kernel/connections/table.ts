@@ -11,6 +11,7 @@ import {
   addressField,
   conntrackDirection,
   conntrackState,
+  conntrackStatus,
   conntrackTuple,
   IPPROTO,
   isOfFamily,
@@ -50,7 +51,7 @@ export interface TablePlan {
   readonly versions: readonly IpFamily[];
 }
 
-const { ctDirection, ctMark, ctProtocol, ctState, etherDaddr, etherSaddr } = packetField;
+const { ctDirection, ctMark, ctProtocol, ctState, ctStatus, etherDaddr, etherSaddr } = packetField;
 const { iifname, l4proto, oifname } = packetField;
 const [ORIGINAL, REPLY] = [conntrackTuple("original"), conntrackTuple("reply")];
 const REPLY_SOURCE_PORT: NftField = {
@@ -221,6 +222,13 @@ function entryOf(
     case "host": {
       const from: NftRule = [{ field: iifname, is: scope.bridge }, { jump: "from_container" }];
       const to: NftRule = [{ field: oifname, is: scope.bridge }, { jump: "to_container" }];
+      // When the host calls its own published port, the output hook still names the interface from before the translation.
+      const toOwnPort: NftRule = [
+        { field: oifname, is: "lo" },
+        IS_ORIGINAL,
+        { field: ctStatus, hasAnyOf: conntrackStatus.dnat },
+        { jump: "to_container" },
+      ];
       const unlessExempt = (name: string, end: "saddr" | "daddr"): NftChain => ({
         name,
         rules: versions.map((version): NftRule => [
@@ -234,7 +242,7 @@ function entryOf(
         chains: [
           { ...forward, rules: [from, to] },
           { ...input, rules: [from] },
-          { ...output, rules: [to] },
+          { ...output, rules: [to, toOwnPort] },
           unlessExempt("from_container", "saddr"),
           unlessExempt("to_container", "daddr"),
         ],
