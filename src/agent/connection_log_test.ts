@@ -163,3 +163,28 @@ Deno.test("a search of the time before the log began says when it began", async 
     /log of blog (begins|was turned on) at/,
   );
 });
+
+Deno.test("a host that was removed and has joined again has a gap for the time between", async () => {
+  await using scene = new Scene();
+  await scene.must("network create shop --log-connections");
+  answering(scene);
+  const search = async (range) => JSON.parse(await scene.must(`connections shop --json ${range}`));
+  scene.control.nowMs += 60_000;
+  await scene.must("node rm host2");
+  scene.control.nowMs += 60_000;
+  assert.match((await search("--since 2001-01-01")).warnings.join(), /have left.*host2/);
+  // Names are the same in either case. This spelling gets a new token and key.
+  scene.control.addHost("Host2", 2);
+  const { state } = scene.control;
+  const removedMs =
+    state.events().findLast(({ action, object }) => action === "removed" && object.kind === "node")
+      .atMs;
+  assert.deepEqual((await search("--since 2001-01-01")).gaps, [{
+    host: "Host2",
+    reason: "rejoin",
+    from: new Date(removedMs).toISOString(),
+    to: new Date(state.nodeByName("host2").joinedAtMs).toISOString(),
+  }]);
+  assert.deepEqual((await search("--since 2001-01-01 --until 2001-01-02")).gaps, []);
+  assert.deepEqual((await search("--port tcp")).gaps, []);
+});

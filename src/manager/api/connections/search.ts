@@ -8,6 +8,7 @@ import type { ConnectionsView } from "../../../protocol/schema/mod.ts";
 import { formatTime } from "../../../protocol/schema/parts.ts";
 import { isAllowed } from "../../state/mod.ts";
 import type { LeaderControl, View } from "../control.ts";
+import { type HostGap, withAbsences } from "./absences.ts";
 
 /** Minimum difference between a host's clock and the leader's that gets a warning. */
 const SKEW_MS = 60_000;
@@ -29,7 +30,7 @@ export async function search(
   const hostnames = new Map(nodes.map(({ id, facts }) => [id, facts.hostname]));
   const warnings = warningsOf(view, network, query, limits);
   const totals = new RowTotals();
-  const gaps: ConnectionsView["gaps"][number][] = [];
+  const gaps: HostGap[] = [];
   const problems = new Map<Id, string | undefined>();
   let truncated = false;
   await leader.askForConnections(
@@ -61,13 +62,19 @@ export async function search(
     const mayHaveLines = members.has(node.id) || isAllowed(network.allowedNodes, node);
     return reason !== undefined && mayHaveLines ? [{ host: node.facts.hostname, reason }] : [];
   });
+  const range = {
+    sinceMs: query.since === undefined ? Infinity : Date.parse(query.since),
+    untilMs: query.until === undefined ? Infinity : Date.parse(query.until),
+  };
   const largest = totals.largest(CONNECTION_SEARCH.rows);
   if (largest.rows.length === 0) warnings.push(...hintsOf(network, query));
   return {
     items: largest.rows,
     truncated: truncated || largest.truncated,
     unanswered: unanswered.sort((one, other) => one.host < other.host ? -1 : 1),
-    gaps: gaps.sort((one, other) => one.from < other.from ? -1 : 1),
+    gaps: withAbsences(gaps, view, network, range).sort((one, other) =>
+      one.from < other.from ? -1 : 1
+    ),
     warnings,
   };
 }
@@ -116,7 +123,7 @@ function warningsOf(
     : state.events().filter(({ atMs, object, action }) =>
       object.kind === "node" && action === "removed" && atMs > Math.max(sinceMs, log?.sinceMs ?? 0)
     ).map(({ object }) => object.name);
-  // A host that has joined again still has its files.
+  // A host that has joined again still has its files, and gets a gap instead.
   const gone = [...new Set(removed)].filter((host) => state.nodeByName(host) === undefined);
   return [
     ...log === undefined ? [switchedOff(network)] : [],
