@@ -188,3 +188,23 @@ Deno.test("a host that was removed and has joined again has a gap for the time b
   assert.deepEqual((await search("--since 2001-01-01 --until 2001-01-02")).gaps, []);
   assert.deepEqual((await search("--port tcp")).gaps, []);
 });
+
+Deno.test("rows name the hosts of their workloads, including hosts that have left", async () => {
+  await using scene = new Scene();
+  await scene.must("network create shop --log-connections");
+  const [two, three] = ["host2", "host3"].map((name) => scene.control.state.nodeByName(name).id);
+  await scene.must("node rm host3");
+  const [from, to] = [{ ...end("batch"), nodeIds: [three] }, { ...end("db"), nodeIds: [two] }];
+  const orders = answering(scene, {
+    rows: [{ from, to, protocol: "tcp", port: 5432, verdict: "allowed", connections: 3 }],
+  });
+  for (const options of ["", " --since 2001-01-01"]) {
+    assert.match(
+      await scene.must(`connections shop --from host:HOST3${options}`),
+      /FROM HOST +TO HOST\nbatch .* host3 +host2\n/,
+    );
+  }
+  assert.deepEqual(orders[0].nodeIds, { from: [three], to: [] });
+  const { items } = JSON.parse(await scene.must("connections shop --json"));
+  assert.deepEqual([items[0].from.hosts, items[0].to.hosts], [["host3"], ["host2"]]);
+});

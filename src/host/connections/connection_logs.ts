@@ -172,10 +172,10 @@ export class ConnectionLogs implements LogSink {
   }
 
   async #search(order: Omit<ConnectionsOrder, "orderId">): Promise<Found> {
-    const { networkId: id, networkName: name, query, patterns } = order;
+    const { networkId: id, networkName: name, query, patterns, nodeIds } = order;
     const { clock, source } = this.#options;
     const endMs = clock.monotonicMs() + CONNECTION_SEARCH.hostMs;
-    const selects = compileFilter(query, name, patterns);
+    const selects = compileFilter(query, name, patterns, nodeIds);
     let found: Found;
     if (query.since === undefined) {
       const totals = new RowTotals();

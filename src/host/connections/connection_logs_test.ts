@@ -298,3 +298,17 @@ Deno.test("adjacent ranges share no minute, even if the timer is early or late",
     assert.deepEqual(counts(found), [`${name} 1`]);
   }
 });
+
+Deno.test("a row has the nodes of its workloads, and host:NAME selects them", async () => {
+  using disk = new Disk();
+  const on = (nodeId) => sum("", "db", { from: { ...sum("batch").from, nodeId } });
+  await disk.pass(disk.open(), [on("two"), on("three"), on("three")]);
+  assert.deepEqual((await disk.search()).rows.map(({ from }) => from.nodeIds), [["two", "three"]]);
+  const found = await disk.logs.search({
+    networkId: SHOP.id,
+    networkName: SHOP.name,
+    query: { since: at(0), from: "host:host3" },
+    nodeIds: { from: ["three"], to: [] },
+  });
+  assert.deepEqual(counts(found), ["batch 2"]);
+});

@@ -20,7 +20,8 @@ export interface Origin {
   readonly host: string;
 }
 
-interface EndFields extends Omit<ConnectionEnd, "name"> {
+interface EndFields extends Omit<ConnectionEnd, "name" | "nodeId"> {
+  readonly node_id?: ConnectionEnd["nodeId"];
   readonly domain?: string | undefined;
   readonly port?: number | undefined;
   readonly bytes: number;
@@ -48,8 +49,8 @@ interface Line {
 
 /** One line, with its newline. */
 export function formatEntry(entry: TimedSum, { network, host }: Origin): string {
-  const end = ({ ip, name, aliases, candidates, kind }: ConnectionEnd) => (
-    { ip, domain: name, aliases, candidates, kind }
+  const end = ({ ip, name, aliases, candidates, kind, nodeId }: ConnectionEnd) => (
+    { ip, domain: name, aliases, candidates, kind, node_id: nodeId }
   );
   return format({
     "@timestamp": entry.end,
@@ -113,8 +114,8 @@ export function timestampOf(timeMs: number): Timestamp {
   return new Date(timeMs).toISOString();
 }
 
-function partyOf({ kind, ip, domain, aliases, candidates }: EndFields): ConnectionEnd {
-  return { kind, ip, name: domain, aliases, candidates };
+function partyOf({ kind, ip, domain, aliases, candidates, node_id }: EndFields): ConnectionEnd {
+  return { kind, ip, name: domain, aliases, candidates, nodeId: node_id };
 }
 
 function format(line: Line): string {

@@ -88,6 +88,6 @@ function byImportance(sums: readonly ConnectionSum[]): readonly ConnectionSum[] 
   return tiers.flat();
 }
 
-function keyOfParty({ kind, ip, name, aliases, candidates }: ConnectionEnd): string {
-  return `${kind} ${ip} ${name} ${aliases} ${candidates}`;
+function keyOfParty({ kind, ip, name, aliases, candidates, nodeId }: ConnectionEnd): string {
+  return `${kind} ${ip} ${name} ${aliases} ${candidates} ${nodeId}`;
 }

@@ -51,7 +51,8 @@ export class HolderWatch {
 
 /** Whether counts that were made under `before` would get a wrong name under `after`. A container gets its names after its start. */
 export function isEndOf(before: Holder, after: Holder | null): boolean {
-  return after?.id !== before.id || !before.names.every((name) => after.names.includes(name));
+  return after?.id !== before.id || after.nodeId !== before.nodeId ||
+    !before.names.every((name) => after.names.includes(name));
 }
 
 /** Gives the addresses of one network their names. */
@@ -79,7 +80,8 @@ export class AddressBook {
   partyAt(ip: string, holder = this.#holderAt(this.ipv4Of(ip))): ConnectionEnd {
     if (holder !== undefined) {
       const [name, ...aliases] = holder.names;
-      return { kind: holder.kind, ip, name, aliases: aliases.length > 0 ? aliases : undefined };
+      const { kind, nodeId } = holder;
+      return { kind, ip, name, aliases: aliases.length > 0 ? aliases : undefined, nodeId };
     }
     const address = IpAddress.parse(ip);
     const isIn = (prefixes: readonly Cidr[]): boolean =>
@@ -97,14 +99,14 @@ export class AddressBook {
 }
 
 function holderOfEndpoint(endpoint: ProjectedEndpoint): Holder | null {
-  const { id, isKept, isHost, spoke, givenNames = endpoint } = endpoint;
+  const { id, nodeId, isKept, isHost, spoke, givenNames = endpoint } = endpoint;
   if (isKept) return null;
   const given = namesOf(givenNames);
   const first = given.find((name) => !isContainerId(name)) ?? given[0];
   const kind = isHost ? "host" : "workload";
-  if (first === undefined) return { id, kind, names: [] };
+  if (first === undefined) return { id, kind, names: [], nodeId };
   const shown = isHost ? `host:${first}` : spoke ? spokeRuleName(first, spoke) : first;
-  return { id, kind, names: [...new Set([shown, ...given, ...ruleNamesOf(endpoint)])] };
+  return { id, kind, names: [...new Set([shown, ...given, ...ruleNamesOf(endpoint)])], nodeId };
 }
 
 function holderOfDevice({ id, name, group }: NamedDevice): Holder {

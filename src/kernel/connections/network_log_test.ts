@@ -72,6 +72,13 @@ class Scene {
   }
 }
 
+Deno.test("an end has the node that ran it", () => {
+  const scene = new Scene();
+  scene.update([endpoint("batch", JOB, { nodeId: "node3" })]);
+  scene.count("sandbox", tally(JOB, DB));
+  assert.deepEqual(scene.sums.map(({ from }) => from.nodeId), ["node3"]);
+});
+
 Deno.test("a workload keeps its counts when it ends, and its address passes none on", () => {
   for (
     const next of [[], [endpoint("backup", JOB, { name: null, isKept: true })], [

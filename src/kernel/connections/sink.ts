@@ -20,6 +20,8 @@ export interface Holder {
   readonly kind: "workload" | "host" | "device";
   /** The first is shown. Empty: it has none. */
   readonly names: readonly string[];
+  /** The node that runs it. Devices and services have none. */
+  readonly nodeId?: Id | undefined;
 }
 
 /** Takes the counts of one network. What it is given survives a restart of the agent. No method throws. */

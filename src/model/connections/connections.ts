@@ -39,6 +39,8 @@ export interface ConnectionEnd {
   readonly aliases?: readonly string[] | undefined;
   /** Replaces `name` if the address changed hands while the agent was not running. */
   readonly candidates?: readonly string[] | undefined;
+  /** The node that ran the workload. */
+  readonly nodeId?: Id | undefined;
 }
 
 /** What the connections of one sum have in common. */
@@ -101,7 +103,7 @@ export interface ConnectionQuery {
   readonly since?: Timestamp | undefined;
   /** Search up to this time. The default is now. */
   readonly until?: Timestamp | undefined;
-  /** The client: a name, an alias, an address, a prefix, or any other end of a rule. */
+  /** The client: a name, an alias, an address, a prefix, or any other end of a rule. `host:NAME` includes the host's workloads. */
   readonly from?: string | undefined;
   /** The server, in the same forms. */
   readonly to?: string | undefined;
@@ -121,6 +123,10 @@ export interface RowParty {
   readonly addresses: readonly string[];
   /** The names that the address had, if it changed hands while the agent was not running. */
   readonly candidates?: readonly string[] | undefined;
+  /** The IDs of up to 8 of the nodes that ran it. Only for workloads and attached hosts. */
+  readonly nodeIds?: readonly Id[] | undefined;
+  /** The names of those nodes. A node whose name is no longer known appears with its ID. */
+  readonly hosts?: readonly string[] | undefined;
 }
 
 /** All connections between two parties, to one port, with one verdict. */
@@ -161,6 +167,16 @@ export interface ConnectionsOrder {
   readonly query: Readonly<ConnectionQuery>;
   /** The patterns of a limited operator. Absent: the caller sees all networks. */
   readonly patterns?: readonly string[];
+  /** The nodes that `host:NAME` in the query stands for. */
+  readonly nodeIds?: Readonly<QueriedNodes>;
+}
+
+/** For each end of a query, the present and former nodes with the name that it asks for. */
+export interface QueriedNodes {
+  /** Those of the client. */
+  readonly from: readonly Id[];
+  /** Those of the server. */
+  readonly to: readonly Id[];
 }
 
 /** What a search has found on one host. */

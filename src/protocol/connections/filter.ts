@@ -1,5 +1,10 @@
-import { Cidr, IpAddress, quote } from "../../base/mod.ts";
-import type { ConnectionEnd, ConnectionKind, ConnectionQuery } from "../../model/mod.ts";
+import { Cidr, type Id, IpAddress, quote } from "../../base/mod.ts";
+import type {
+  ConnectionEnd,
+  ConnectionKind,
+  ConnectionQuery,
+  QueriedNodes,
+} from "../../model/mod.ts";
 import { coversName, isWithinLimits, OUTSIDE, parseRuleEnd, PUBLIC } from "../mod.ts";
 
 /** A field of a query that cannot be read. */
@@ -18,19 +23,29 @@ export class FilterError extends Error {
  * Returns the test for all of a query but its times.
  *
  * @param patterns those of a limited operator. It sees nothing that crosses the border of a workload which also has other networks.
+ * @param nodeIds the nodes whose workloads `host:NAME` selects
  * @throws {FilterError}
  */
 export function compileFilter(
   query: ConnectionQuery,
   networkName: string,
   patterns?: readonly string[],
+  nodeIds?: QueriedNodes,
 ): (kind: ConnectionKind) => boolean {
   const limits = patterns && { networks: patterns };
-  const [from, to] = [partyTest(query, "from", networkName), partyTest(query, "to", networkName)];
+  const from = orOnNodes(partyTest(query, "from", networkName), nodeIds?.from);
+  const to = orOnNodes(partyTest(query, "to", networkName), nodeIds?.to);
   const port = portTest(query.port);
   return (kind) =>
     (query.verdict ?? kind.verdict) === kind.verdict && port(kind) && from(kind.from) &&
     to(kind.to) && (kind.otherNetworks?.every((name) => isWithinLimits(limits, name)) ?? true);
+}
+
+function orOnNodes(
+  test: (party: ConnectionEnd) => boolean,
+  nodeIds: readonly Id[] = [],
+): (party: ConnectionEnd) => boolean {
+  return (party) => test(party) || (party.nodeId !== undefined && nodeIds.includes(party.nodeId));
 }
 
 function partyTest(

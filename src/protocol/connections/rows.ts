@@ -48,9 +48,13 @@ export class RowTotals {
   }
 }
 
-function rowPartyOf({ kind, name, ip, candidates }: ConnectionEnd): RowParty {
+function rowPartyOf({ kind, name, ip, candidates, nodeId }: ConnectionEnd): RowParty {
   const party = { kind, name: name ?? null, addresses: ip === undefined ? [] : [ip] };
-  return candidates === undefined ? party : { ...party, candidates };
+  return {
+    ...party,
+    ...(candidates && { candidates }),
+    ...(nodeId !== undefined && { nodeIds: [nodeId] }),
+  };
 }
 
 function keyOf({ from, to, protocol, port, verdict }: ConnectionRow): string {
@@ -91,7 +95,11 @@ function plus(one: number, other: number): number {
 
 function joinParties(one: RowParty, other: RowParty): RowParty {
   const addresses = sampleOf(one.addresses, other.addresses);
-  return addresses === one.addresses ? one : { ...one, addresses };
+  const nodeIds = one.nodeIds && other.nodeIds
+    ? sampleOf(one.nodeIds, other.nodeIds)
+    : one.nodeIds ?? other.nodeIds;
+  if (addresses === one.addresses && nodeIds === one.nodeIds) return one;
+  return { ...one, addresses, ...(nodeIds && { nodeIds }) };
 }
 
 /** The first few distinct items. It returns `one` itself if that gains nothing. */

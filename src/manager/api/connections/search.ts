@@ -9,6 +9,7 @@ import { formatTime } from "../../../protocol/schema/parts.ts";
 import { isAllowed } from "../../state/mod.ts";
 import type { LeaderControl, View } from "../control.ts";
 import { type HostGap, withAbsences } from "./absences.ts";
+import { HostNames } from "./host_names.ts";
 
 /** Minimum difference between a host's clock and the leader's that gets a warning. */
 const SKEW_MS = 60_000;
@@ -29,6 +30,7 @@ export async function search(
   );
   const hostnames = new Map(nodes.map(({ id, facts }) => [id, facts.hostname]));
   const warnings = warningsOf(view, network, query, limits);
+  const names = new HostNames(view);
   const totals = new RowTotals();
   const gaps: HostGap[] = [];
   const problems = new Map<Id, string | undefined>();
@@ -39,6 +41,7 @@ export async function search(
       networkId: network.id,
       networkName: network.name,
       query,
+      nodeIds: { from: names.nodesOf(query.from), to: names.nodesOf(query.to) },
       ...(limits && { patterns: limits.networks }),
     },
     (nodeId, report) => {
@@ -69,7 +72,7 @@ export async function search(
   const largest = totals.largest(CONNECTION_SEARCH.rows);
   if (largest.rows.length === 0) warnings.push(...hintsOf(network, query));
   return {
-    items: largest.rows,
+    items: largest.rows.map((row) => names.addTo(row)),
     truncated: truncated || largest.truncated,
     unanswered: unanswered.sort((one, other) => one.host < other.host ? -1 : 1),
     gaps: withAbsences(gaps, view, network, range).sort((one, other) =>

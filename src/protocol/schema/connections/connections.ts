@@ -18,6 +18,8 @@ const party = named(
     name: text.nullable(),
     addresses: listOf(addressText, 0, samples),
     candidates: listOf(text, 0, samples).optional(),
+    nodeIds: listOf(id, 0, samples).optional(),
+    hosts: listOf(text, 0, samples).optional(),
   }),
 );
 

@@ -19,7 +19,7 @@ const GAPS: Readonly<Record<GapReason, string>> = {
   "timeout": "the search timed out. Use a shorter range",
 };
 
-/** The table. It has a column for the verdict only if something was not allowed. */
+/** The table. It has a column for the verdict only if something was not allowed, and columns for hosts only if any is known. */
 export function formatConnections(
   rows: readonly ConnectionRow[],
   { since }: ConnectionQuery,
@@ -32,24 +32,40 @@ export function formatConnections(
     `${row.connections}`,
   ];
   const headings = ["FROM", "TO", "PORT", "CONNECTIONS"];
+  const hasHosts = rows.some(({ from, to }) => (from.hosts ?? to.hosts) !== undefined);
+  const hostHeadings = hasHosts ? ["FROM HOST", "TO HOST"] : [];
+  const hostsOf = ({ from, to }: ConnectionRow): string[] =>
+    hasHosts ? [from, to].map(({ hosts }) => hosts?.join(",") ?? "-") : [];
   if (since === undefined) {
     return formatTable(
-      [...headings, "CLIENT PORTS"],
+      [...headings, "CLIENT PORTS", ...hostHeadings],
       rows.map((row) => {
         const { clientPorts = [], connections } = row;
         const more = connections > clientPorts.length ? ",..." : "";
-        return [...kindOf(row), clientPorts.toSorted((a, b) => a - b).join(",") + more];
+        return [
+          ...kindOf(row),
+          clientPorts.toSorted((a, b) => a - b).join(",") + more,
+          ...hostsOf(row),
+        ];
       }),
     );
   }
   const hasVerdicts = rows.some(({ verdict }) => verdict !== "allowed");
   return formatTable(
-    [...headings, "SENT", "RECEIVED", "LAST SEEN", ...hasVerdicts ? ["VERDICT"] : []],
+    [
+      ...headings,
+      "SENT",
+      "RECEIVED",
+      "LAST SEEN",
+      ...hasVerdicts ? ["VERDICT"] : [],
+      ...hostHeadings,
+    ],
     rows.map((row) => [
       ...kindOf(row),
       ...[row.sentBytes, row.receivedBytes].map((bytes = 0) => plainBytes(bytes)),
       formatLastSeen(row.lastSeen ?? since, now),
       ...hasVerdicts ? [row.verdict] : [],
+      ...hostsOf(row),
     ]),
   );
 }

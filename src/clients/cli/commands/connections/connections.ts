@@ -24,12 +24,17 @@ export const connections = command("connections", {
       "Search the log from this time: a duration such as 12h, or a local time such as 03:00, " +
         '"yesterday 22:00" or "2026-01-31 22:00". Append UTC or an offset for another time zone.',
     ),
-    until: option("--until", text("TIME"), "Search up to this time (default: now)."),
+    until: option(
+      "--until",
+      text("TIME"),
+      "Search up to, but not including, this time (default: now).",
+    ),
     from: option(
       "--from",
       text("CLIENT"),
-      "Show only this client: a name, an alias, an address, a prefix, host:NAME, device:NAME " +
-        "or `outside`.",
+      "Show only this client: a name, an alias, an address, a prefix, device:NAME, " +
+        "host:NAME for a host's workloads and its own interface on the network, or `outside`. " +
+        "A host that uses a published port is outside, even if it is a member.",
     ),
     to: option(
       "--to",
