@@ -157,10 +157,11 @@ Deno.test("a search of the time before the log began says when it began", async 
   const { warnings } = JSON.parse(await scene.must(`connections shop ${range} --json`));
   assert.match(warnings.join(), /log of shop begins at .*, when the network was created/);
   await scene.must("network create blog");
+  scene.control.nowMs += 60_000;
   await scene.must("network update blog --log-connections");
   assert.match(
     (await scene.run(`connections blog ${range}`)).stderr,
-    /log of blog (begins|was turned on) at/,
+    /log of blog was turned on at/,
   );
 });
 
@@ -207,4 +208,33 @@ Deno.test("rows name the hosts of their workloads, including hosts that have lef
   assert.deepEqual(orders[0].nodeIds, { from: [three], to: [] });
   const { items } = JSON.parse(await scene.must("connections shop --json"));
   assert.deepEqual([items[0].from.hosts, items[0].to.hosts], [["host3"], ["host2"]]);
+});
+
+Deno.test("a search that finds nothing says which name is unknown", async () => {
+  await using scene = new Scene();
+  await scene.must("network create shop --log-connections");
+  await scene.must("service add shop postgres --port 5432");
+  answering(scene, { rows: [] });
+  const hintsFor = async (options) =>
+    JSON.parse(await scene.must(`connections shop --json ${options}`)).warnings.join("\n");
+  assert.match(await hintsFor("--to database"), /No workload on shop is named "database" now/);
+  assert.match(await hintsFor("--to postgress.shop"), /Did you mean postgres\?/);
+  assert.match(await hintsFor("--from host3"), /use host:host3/);
+  assert.match(await hintsFor("--from host:host9"), /no host named "host9"/);
+  for (
+    const end of [
+      "Postgres",
+      "host:host3",
+      "host:any",
+      "outside",
+      "*.example.com",
+      "example.com",
+      "10.0.0.0/8",
+      "device:alice",
+      "any",
+    ]
+  ) assert.equal(await hintsFor(`--to ${end}`), "", end);
+  // The log can have a name that no workload has any longer.
+  answering(scene);
+  assert.equal(await hintsFor("--from web"), "");
 });

@@ -9,6 +9,7 @@ import { formatTime } from "../../../protocol/schema/parts.ts";
 import { isAllowed } from "../../state/mod.ts";
 import type { LeaderControl, View } from "../control.ts";
 import { type HostGap, withAbsences } from "./absences.ts";
+import { hintsOf } from "./hints.ts";
 import { HostNames } from "./host_names.ts";
 
 /** Minimum difference between a host's clock and the leader's that gets a warning. */
@@ -70,7 +71,7 @@ export async function search(
     untilMs: query.until === undefined ? Infinity : Date.parse(query.until),
   };
   const largest = totals.largest(CONNECTION_SEARCH.rows);
-  if (largest.rows.length === 0) warnings.push(...hintsOf(network, query));
+  if (largest.rows.length === 0) warnings.push(...hintsOf(view, network, query, names));
   return {
     items: largest.rows.map((row) => names.addTo(row)),
     truncated: truncated || largest.truncated,
@@ -138,21 +139,6 @@ function warningsOf(
       ? [`These hosts have left the cluster, and their logs were not searched: ${gone.join(", ")}`]
       : [],
   ];
-}
-
-/** Why a result may be empty although there were connections. */
-function hintsOf(network: Network, { since }: ConnectionQuery): readonly string[] {
-  const { name, connectionLog: log, createdAtMs } = network;
-  // A log that was turned on later has its own warning.
-  const isTooEarly = since !== undefined && Date.parse(since) < createdAtMs &&
-    log !== undefined && log.sinceMs <= createdAtMs;
-  return isTooEarly
-    ? [
-      `The connection log of ${name} begins at ${
-        plainTime(createdAtMs)
-      }, when the network was created`,
-    ]
-    : [];
 }
 
 function silenceOf({ facts }: Node): string {
