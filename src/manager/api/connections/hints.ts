@@ -3,14 +3,14 @@ import { closestTo, plainTime, quote, walk } from "../../../base/mod.ts";
 import type { ConnectionQuery, Network } from "../../../model/mod.ts";
 import { parseRuleEnd, ruleNamesOf } from "../../../protocol/mod.ts";
 import type { View } from "../control.ts";
-import type { HostNames } from "./host_names.ts";
+import type { KnownHosts } from "./known_hosts.ts";
 
 /** @param query one that has been checked */
 export function hintsOf(
   view: View,
   network: Network,
   { since, from, to }: ConnectionQuery,
-  hosts: HostNames,
+  hosts: KnownHosts,
 ): readonly string[] {
   const { name, connectionLog: log, createdAtMs } = network;
   // A log that was turned on later has its own warning.
@@ -33,7 +33,7 @@ function hintOnName(
   { state }: View,
   network: Network,
   filter: string | undefined,
-  hosts: HostNames,
+  hosts: KnownHosts,
 ): string | null {
   const text = filter?.trim().toLowerCase() ?? "any";
   if (text === "outside" || text.startsWith("*.")) return null;

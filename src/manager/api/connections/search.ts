@@ -10,7 +10,7 @@ import { isAllowed } from "../../state/mod.ts";
 import type { LeaderControl, View } from "../control.ts";
 import { type HostGap, withAbsences } from "./absences.ts";
 import { hintsOf } from "./hints.ts";
-import { HostNames } from "./host_names.ts";
+import { KnownHosts } from "./known_hosts.ts";
 
 /** Minimum difference between a host's clock and the leader's that gets a warning. */
 const SKEW_MS = 60_000;
@@ -31,7 +31,7 @@ export async function search(
   );
   const hostnames = new Map(nodes.map(({ id, facts }) => [id, facts.hostname]));
   const warnings = warningsOf(view, network, query, limits);
-  const names = new HostNames(view);
+  const names = new KnownHosts(view);
   const totals = new RowTotals();
   const gaps: HostGap[] = [];
   const problems = new Map<Id, string | undefined>();

@@ -4,7 +4,7 @@ import type { ConnectionRow, RowParty } from "../../../model/mod.ts";
 import type { View } from "../control.ts";
 
 /** The names of all members, and of the former ones that the events still mention. */
-export class HostNames {
+export class KnownHosts {
   readonly #names = new Map<Id, string>();
 
   constructor({ state }: View) {
