@@ -76,6 +76,8 @@ export class ConnectionLogs implements LogSink {
   readonly #housekeeping: RepeatingTask;
   /** By the order without its ID: a client that has timed out asks again. */
   readonly #searches = new Map<string, Promise<Found>>();
+  /** No minute ends before this time of the monotonic clock. */
+  readonly #caughtUpAtMs: number;
   /** When the timer should fire, by the monotonic clock. Null: it is not set. */
   #dueMs: number | null = null;
   #uncheckedBytes = Infinity;
@@ -83,6 +85,8 @@ export class ConnectionLogs implements LogSink {
   /** Takes over the spools of the agent before this one. */
   constructor(options: ConnectionLogsOptions) {
     const { clock, spoolDirectory } = this.#options = options;
+    this.#caughtUpAtMs = clock.monotonicMs() + CATCHING_UP_MS -
+      Math.max(0, clock.nowMs() - options.startedAtMs);
     this.#files = new RunDirectory(spoolDirectory);
     this.#minute = new RepeatingTask(clock, () => this.#endMinute());
     const housekeeping = new Housekeeping({
@@ -239,7 +243,8 @@ export class ConnectionLogs implements LogSink {
     if (this.#dueMs !== null) return;
     const { clock } = this.#options;
     const leftMs = MINUTE_MS - clock.nowMs() % MINUTE_MS;
-    const delayMs = leftMs < CATCHING_UP_MS ? leftMs + MINUTE_MS : leftMs;
+    const isTooSoon = clock.monotonicMs() + leftMs < this.#caughtUpAtMs;
+    const delayMs = isTooSoon ? leftMs + MINUTE_MS : leftMs;
     this.#dueMs = clock.monotonicMs() + delayMs;
     this.#minute.later(delayMs);
   }

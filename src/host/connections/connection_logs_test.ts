@@ -312,3 +312,13 @@ Deno.test("a row has the nodes of its workloads, and host:NAME selects them", as
   });
   assert.deepEqual(counts(found), ["batch 2"]);
 });
+
+Deno.test("a log that begins just before a minute ends with it, unless the agent has just started", () => {
+  for (const [ageMs, timerMs] of [[HOUR_MS, 3_000], [0, 63_000]]) {
+    using disk = new Disk();
+    disk.nowMs += 57_000;
+    disk.restart(disk.nowMs - ageMs);
+    disk.open();
+    assert.equal(disk.timerMs, timerMs);
+  }
+});

@@ -27,6 +27,8 @@ export class Disk {
   nowMs = START_MS;
   freeBytes = Infinity;
   nodeId = "a".repeat(26);
+  /** The delay of the last timer that was too long to be set. */
+  timerMs;
   logs;
   #quotas;
 
@@ -36,15 +38,18 @@ export class Disk {
   }
 
   /** A new agent, after `kill -9`. */
-  restart() {
+  restart(startedAtMs = this.nowMs) {
     return this.logs = new ConnectionLogs({
       root: this.root,
       spoolDirectory: `${this.directory}/run`,
       clock: {
         ...realClock,
         nowMs: () => this.nowMs,
-        schedule: (delayMs, action) =>
-          delayMs > 1000 ? () => {} : realClock.schedule(delayMs, action),
+        schedule: (delayMs, action) => {
+          if (delayMs <= 1000) return realClock.schedule(delayMs, action);
+          this.timerMs = delayMs;
+          return () => {};
+        },
       },
       logger: {
         warn: (message, { reason }) => {
@@ -52,7 +57,7 @@ export class Disk {
         },
       },
       nodeId: this.nodeId,
-      startedAtMs: this.nowMs,
+      startedAtMs,
       hostname: () => "host1",
       freeBytes: () => this.freeBytes,
       source: () => null,
