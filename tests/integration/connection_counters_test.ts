@@ -32,6 +32,12 @@ Deno.test("Docker's bridge counts egress and published ports by the container's 
       const exempt = [IpAddress.parse("172.18.0.3")];
       const plan = { scope: { place: "host", bridge: "gwbridge", exempt }, versions: [4, 6] };
       await counters.set("inet", plan);
+      const listing = await host.sh("nft list table inet agent_connections");
+      assert.deepEqual(listing.match(/(?<=type filter hook )\w+(?= .*policy accept;)/g), [
+        "forward",
+        "input",
+        "output",
+      ]);
       // Nothing listens, so each is one SYN and one reset.
       const knock = (address, port) => `bash -c '! : 2>/dev/null </dev/tcp/${address}/${port}'`;
       for (const name of ["c2", "c3"]) {

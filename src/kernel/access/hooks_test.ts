@@ -20,6 +20,9 @@ const GOLDEN = {
 /** The tests of chains that the recorded host does not have. */
 const TESTED_BY = {
   "border.toHost": "src/kernel/border/docker_tables_test.ts",
+  "connections.forward": "tests/integration/connection_counters_test.ts",
+  "connections.input": "tests/integration/connection_counters_test.ts",
+  "connections.output": "tests/integration/connection_counters_test.ts",
   "docker.betweenPorts": "tests/integration/docker_senders_test.ts",
   "host.anchor": "src/kernel/host_namespace/nat_anchor_test.ts",
   "host.fixedSource": "tests/integration/host_interfaces/fixed_source_test.ts",

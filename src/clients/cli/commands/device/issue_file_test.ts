@@ -42,6 +42,7 @@ async function run(line, config, access = ACCESS) {
   await using agent = new AgentDouble({
     "GET /v1/networks/pos/device-access": access,
     "GET /v1/networks/pos/devices?status=true&name=alice": { items: [device] },
+    "GET /v1/networks/pos/devices?status=false&name=alice": { items: [device] },
     "POST /v1/networks/pos/devices": device,
     "POST /v1/networks/pos/devices/renew": device,
   });
