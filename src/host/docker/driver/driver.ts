@@ -199,18 +199,19 @@ async function attach(
 ): Promise<Attachment> {
   const fixed = Address === "" ? undefined : Address;
   const told = Options?.[NAME_OPTION];
-  const needsPlace = (await host.keptContainers(PoolID)).length > 0 &&
-    host.offlineNetworks() !== null;
-  const { container, together } = needsPlace ? await listener.identifyStarting(PoolID, told) : {
+  const hasKept = (await host.keptContainers(PoolID)).length > 0;
+  // The host can lose its leader while this call waits.
+  const needsPlace = (): boolean => hasKept && host.offlineNetworks() !== null;
+  const { container, together } = needsPlace() ? await listener.identifyStarting(PoolID, told) : {
     container: await listener.findStarting(PoolID, told, fixed),
     together: [],
   };
-  const isUnnamed = needsPlace && container === null && host.worksAlone();
+  const isUnnamed = (): boolean => needsPlace() && container === null && host.worksAlone();
   const refuseUnnamed = (): never => {
     throw new Error(`${REFUSALS.unnamed}. Restart this container while no others are starting`);
   };
   // dockerd itself is starting, and no command waits. One by one, each container gets its own address.
-  if (isUnnamed && together.length === 0) refuseUnnamed();
+  if (isUnnamed() && together.length === 0) refuseUnnamed();
   const origin = { owner: container?.name ?? told, together };
   const attachAt = async (ip: string | undefined): Promise<Attachment> => {
     const networks = [{ network: PoolID, ip }];
@@ -227,7 +228,7 @@ async function attach(
   const former = fixed === undefined && container && listener.formerAddress(container.name, PoolID);
   return await attachAt(former || fixed).catch((error: unknown) => {
     if (former && hasCode(error, "address-taken")) return attachAt(undefined);
-    return isUnnamed && hasCode(error, "unavailable") ? refuseUnnamed() : Promise.reject(error);
+    return isUnnamed() && hasCode(error, "unavailable") ? refuseUnnamed() : Promise.reject(error);
   });
 }
 
