@@ -62,7 +62,7 @@ Deno.test("the log outlasts a stall, a flush, a reused address, a reboot and a r
     await scene.push("web db2 5432/tcp", web, (await scene.add(two, "db2", "", [5432])).ip, 5432);
     const left = await two.agent("leave", "--force");
     assert.match(left.stdout + left.stderr, /connection logs stay in/);
-    await one.agent("node", "rm", "host2", "--force");
+    await waitFor("the removal", async () => (await one.list("nodes")).length === 1);
     assert.match(
       (await scene.search("--since", "1h")).warnings.join(),
       /have left the cluster.*host2/,
