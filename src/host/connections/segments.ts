@@ -160,8 +160,8 @@ async function writePacked(
     await Deno.writeFile(draft, content.pipeThrough(new CompressionStream("gzip")), {
       mode: 0o600,
     });
-    using file = await Deno.open(draft);
-    await file.sync();
+    const file = await Deno.open(draft);
+    await file.sync().finally(() => file.close());
     await Deno.rename(draft, path);
   } finally {
     removeIfThere(draft);

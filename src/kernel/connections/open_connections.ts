@@ -31,39 +31,40 @@ export async function visitOpenConnections(
   visit: (connection: TrackedConnection) => void,
 ): Promise<void> {
   const established = host.readSysctls(namespace, [ESTABLISHED_TIMEOUT]).get(ESTABLISHED_TIMEOUT);
-  using stack = new DisposableStack();
-  const connection = stack.adopt(
-    new Connection(host.openNftTransport(namespace)),
-    (one) => one.close(),
-  );
-  const servers = family === null ? null : readPickedUp(connection, family);
-  const isReversed = ({ protocol, source, sourcePort, destinationPort }: FlowState): boolean =>
-    servers !== null && destinationPort >= CLIENT_PORTS.first && sourcePort < CLIENT_PORTS.first &&
-    (protocol === IPPROTO.udp || servers.has(`${source} ${sourcePort}`));
-  const dump = dumpFlowStates(({ protocol }) => hasPorts(protocol));
-  await connection.dumpInParts({
-    ...dump,
-    decode(message) {
-      const flow = dump.decode(message);
-      if (flow?.phase !== "open" && flow?.phase !== "stateless") return null;
-      const { protocol, timeoutSeconds } = flow;
-      const [first, second] = [
-        { address: `${flow.source}`, port: flow.sourcePort },
-        { address: `${flow.answeredBy}`, port: flow.answeredByPort },
-      ];
-      const [client, server] = isReversed(flow) ? [second, first] : [first, second];
-      const isEstablished = timeoutSeconds > OTHER_TIMEOUT_SECONDS;
-      visit({
-        client: client.address,
-        server: server.address,
-        protocol,
-        port: server.port,
-        clientPort: client.port,
-        idleMs: isEstablished ? 1000 * (Number(established ?? 0) - timeoutSeconds) : 0,
-      });
-      return null;
-    },
-  }, () => slicer.pause());
+  const connection = new Connection(host.openNftTransport(namespace));
+  try {
+    const servers = family === null ? null : readPickedUp(connection, family);
+    const isReversed = ({ protocol, source, sourcePort, destinationPort }: FlowState): boolean =>
+      servers !== null && destinationPort >= CLIENT_PORTS.first &&
+      sourcePort < CLIENT_PORTS.first &&
+      (protocol === IPPROTO.udp || servers.has(`${source} ${sourcePort}`));
+    const dump = dumpFlowStates(({ protocol }) => hasPorts(protocol));
+    await connection.dumpInParts({
+      ...dump,
+      decode(message) {
+        const flow = dump.decode(message);
+        if (flow?.phase !== "open" && flow?.phase !== "stateless") return null;
+        const { protocol, timeoutSeconds } = flow;
+        const [first, second] = [
+          { address: `${flow.source}`, port: flow.sourcePort },
+          { address: `${flow.answeredBy}`, port: flow.answeredByPort },
+        ];
+        const [client, server] = isReversed(flow) ? [second, first] : [first, second];
+        const isEstablished = timeoutSeconds > OTHER_TIMEOUT_SECONDS;
+        visit({
+          client: client.address,
+          server: server.address,
+          protocol,
+          port: server.port,
+          clientPort: client.port,
+          idleMs: isEstablished ? 1000 * (Number(established ?? 0) - timeoutSeconds) : 0,
+        });
+        return null;
+      },
+    }, () => slicer.pause());
+  } finally {
+    connection.close();
+  }
 }
 
 function readPickedUp(connection: Connection, family: TableFamily): ReadonlySet<string> {
