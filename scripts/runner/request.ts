@@ -32,7 +32,7 @@ can also be one of ${
   --continue        goes on with an interrupted run of the same files and arguments; its results stand
   --list            prints the files, and runs nothing
   --form FORM       self-extracting (default) or compiled
-  --release NAME    the suites containers, apps and systemd use the programs of Debian's trixie or sid
+  --release NAME    the suites containers, apps, systemd and walk use the programs of Debian's trixie or sid
   --coverage        reports which lines of src ran within the tests' own processes
   --save-times      notes how long each job took, and reports the times that have doubled
   --save-passes     runs nothing; adds the passes of earlier runs, here and in each CLONE, to the record
@@ -44,7 +44,7 @@ The last line is "N passed, N failed"; the exit status is 1 if any failed. After
 of generated cases, such as security, that line ends with their number.`;
 
 /** The suites that take `--release`. */
-const RELEASE_SUITES = ["containers", "apps", "systemd"];
+const RELEASE_SUITES = ["containers", "apps", "systemd", "walk"];
 /** Maximum number of shards. */
 const MAX_SHARDS = 100;
 /** Maximum budget of `--stale`: a week. */
@@ -110,7 +110,7 @@ export function parseRequest(args: readonly string[], suites: readonly string[])
     throw new Error("--continue keeps the failures that --failed runs again; give only one");
   }
   if (values.release !== undefined && !RELEASE_SUITES.includes(what) && !values.failed) {
-    throw new Error("only the suites containers, apps and systemd take --release");
+    throw new Error("only the suites containers, apps, systemd and walk take --release");
   }
   if (values.form !== undefined && !["self-extracting", "compiled"].includes(values.form)) {
     throw new Error(`--form ${values.form} is none of self-extracting, compiled`);
