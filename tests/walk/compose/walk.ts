@@ -112,6 +112,20 @@ export class ComposeWalk {
     return output;
   }
 
+  /**
+   * Runs a command that starts several containers at once. The agent may refuse while the manager's agent is out of reach,
+   * because the proxy there would not learn that two containers have traded addresses. The user then runs `oneByOne`.
+   */
+  async startTogether(line: string, oneByOne: string): Promise<void> {
+    const { ok, output } = await this.attempt(line);
+    if (ok) return;
+    const mayRefuse = ["stopped", "cut"].includes(this.model.outage?.kind);
+    const isRefused = output.includes("Restart this container while no others are starting");
+    assert(mayRefuse && isRefused, `A command has failed: ${line}\n${output}`);
+    this.counts.advice++;
+    await this.sh(oneByOne);
+  }
+
   /** Runs the program on the manager. */
   manage(args: string): Promise<string> {
     return this.sh(`agent ${args}`, this.manager);

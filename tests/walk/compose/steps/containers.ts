@@ -146,13 +146,10 @@ export const containerSteps: Record<string, Step> = {
       const all = sites.flatMap((one) => walk.model.withSidecar(one));
       const sidecars = all.filter(({ owner }) => owner);
       await walk.sh(`docker stop ${namesOf(all)}`);
-      const started = await walk.attempt(`echo ${namesOf(sites)} | xargs -n 1 -P 0 docker start`);
-      if (!started.ok) {
-        // A proxy whose agent is out of reach would not learn that two containers have traded addresses.
-        assert(["stopped", "cut"].includes(walk.model.outage?.kind), started.output);
-        assert.match(started.output, /Restart this container while no others are starting/);
-        await walk.sh(`docker start ${namesOf(sites)}`);
-      }
+      await walk.startTogether(
+        `echo ${namesOf(sites)} | xargs -n 1 -P 0 docker start`,
+        `docker start ${namesOf(sites)}`,
+      );
       if (sidecars.length > 0) await walk.sh(`docker start ${namesOf(sidecars)}`);
       walk.model.markStarted(all);
     },

@@ -9,7 +9,7 @@ function requireStartable(walk: ComposeWalk): void {
 }
 
 async function compose(walk: ComposeWalk, args: string): Promise<void> {
-  await walk.sh(`docker compose ${args}`);
+  await walk.startTogether(`docker compose ${args}`, "docker compose --parallel 1 up -d");
   walk.model.markStarted(walk.model.services);
 }
 
