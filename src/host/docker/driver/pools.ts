@@ -218,8 +218,14 @@ export class Pools {
     // The agent names its own networks by id. All hosts create a new one at the same moment, and must not all ask the leader.
     const known = this.#host.offlineNetworks() ??
       (wanted !== undefined && isId(wanted) ? await this.#host.announcedNetworks() : []);
-    return known.find(isMeant) ??
-      (await this.#host.joinableNetworks()).find(isMeant);
+    try {
+      return known.find(isMeant) ?? (await this.#host.joinableNetworks()).find(isMeant);
+    } catch (error) {
+      // The host may have found out only during this call that it has no leader.
+      const saved = this.#host.offlineNetworks()?.find(isMeant);
+      if (saved === undefined) throw error;
+      return saved;
+    }
   }
 
   async #plan({ Pool, SubPool, V6, Options }: PoolCall): Promise<JoinableNetwork> {

@@ -53,3 +53,18 @@ Deno.test("creating an announced network in Docker sends no request to the leade
   const call = { Pool: VAULT.subnet, SubPool: "", V6: false, Options: { network: id } };
   assert.equal((await pools.request(call)).PoolID, id);
 });
+
+Deno.test("a host that loses its leader during the call answers from its saved networks", async () => {
+  let saved = null;
+  const pools = new Pools({
+    offlineNetworks: () => saved,
+    joinableNetworks() {
+      saved = [VAULT];
+      throw new Error("no leader");
+    },
+  }, new HandClock());
+  const request = (network) =>
+    pools.request({ Pool: VAULT.subnet, SubPool: "", V6: false, Options: { network } });
+  assert.equal((await request("vault")).PoolID, VAULT.id);
+  await assert.rejects(request("other"), /no leader/);
+});
