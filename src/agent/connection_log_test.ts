@@ -75,7 +75,7 @@ Deno.test("the command prints the rows, and names silent hosts and gaps", async 
     ].join(""),
   );
   assert.match(stderr, /Connections on .*host2.* may be missing: it did not answer/);
-  assert.match(stderr, /log of host1 is incomplete from .*: the host was down/);
+  assert.match(stderr, /log of host1 is incomplete at .*: the host was down/);
   assert.match(stderr, /clock of host1 is .* behind/);
   assert.equal(code, 0);
 });
@@ -219,6 +219,9 @@ Deno.test("a search that finds nothing says which name is unknown", async () => 
     JSON.parse(await scene.must(`connections shop --json ${options}`)).warnings.join("\n");
   assert.match(await hintsFor("--to database"), /No workload on shop is named "database" now/);
   assert.match(await hintsFor("--to postgress.shop"), /Did you mean postgres\?/);
+  const [{ ip }] = scene.control.state.services();
+  assert.match(await hintsFor(`--to ${ip}`), /is a virtual IP.* use postgres/);
+  assert.match(await hintsFor("--from outside --port 15432"), /the workload's own port/);
   assert.match(await hintsFor("--from host3"), /use host:host3/);
   assert.match(await hintsFor("--from host:host9"), /no host named "host9"/);
   for (

@@ -142,12 +142,16 @@ export class ConnectionLogs implements LogSink {
       )).finally(() => this.#searches.delete(key)));
   }
 
-  /** Writes the lines that are due, and then compresses and deletes files if that is due. */
-  async flush(): Promise<void> {
+  /**
+   * Writes the lines that are due, and then compresses and deletes files if that is due.
+   *
+   * @param isLast whether the agent is stopping. Those lines end at the exact time, even just after a minute.
+   */
+  async flush(isLast = false): Promise<void> {
     const { clock, source, hostname } = this.#options;
     await source()?.collect();
     const slicer = new Slicer(clock);
-    const end = timestampOf(onTheMinute(clock.nowMs()));
+    const end = timestampOf(isLast ? clock.nowMs() : onTheMinute(clock.nowMs()));
     for (const [id, spool] of this.#spools) {
       const origin = { network: spool.directory.network.name, host: hostname() };
       if (source()?.failureOf(id)) spool.add([], ["not-running"], spool.cursor);
@@ -165,7 +169,7 @@ export class ConnectionLogs implements LogSink {
   async close(): Promise<void> {
     this.#minute.close();
     this.#housekeeping.close();
-    await this.flush();
+    await this.flush(true);
     for (const { directory, failure } of this.#spools.values()) {
       if (failure === null) directory.update({ stoppedAt: this.#now });
     }
@@ -176,10 +180,10 @@ export class ConnectionLogs implements LogSink {
   }
 
   async #search(order: Omit<ConnectionsOrder, "orderId">): Promise<Found> {
-    const { networkId: id, networkName: name, query, patterns, nodeIds } = order;
+    const { networkId: id, networkName: name, query, patterns, nodeIds, subnets } = order;
     const { clock, source } = this.#options;
     const endMs = clock.monotonicMs() + CONNECTION_SEARCH.hostMs;
-    const selects = compileFilter(query, name, patterns, nodeIds);
+    const selects = compileFilter(query, name, patterns, nodeIds, subnets);
     let found: Found;
     if (query.since === undefined) {
       const totals = new RowTotals();

@@ -299,6 +299,17 @@ Deno.test("adjacent ranges share no minute, even if the timer is early or late",
   }
 });
 
+Deno.test("an agent that stops just after a minute keeps the time of its last line", async () => {
+  using disk = new Disk();
+  const sink = disk.open();
+  await disk.pass(sink, []);
+  sink.add([sum("batch", "db")], [], {});
+  disk.nowMs += 2_000;
+  await disk.logs.close();
+  const since = new Date(START_MS + 61_000).toISOString();
+  assert.deepEqual(counts(await disk.search({ since })), ["batch 1"]);
+});
+
 Deno.test("a row has the nodes of its workloads, and host:NAME selects them", async () => {
   using disk = new Disk();
   const on = (nodeId) => sum("", "db", { from: { ...sum("batch").from, nodeId } });

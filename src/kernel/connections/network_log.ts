@@ -10,7 +10,13 @@ import type {
 } from "../../model/mod.ts";
 import type { BorderRefusals } from "../border/mod.ts";
 import type { DesiredLog } from "../round/mod.ts";
-import { AddressBook, HolderWatch, isEndOf, type Prefixes } from "./address_book.ts";
+import {
+  AddressBook,
+  type HolderChanges,
+  HolderWatch,
+  isEndOf,
+  type Prefixes,
+} from "./address_book.ts";
 import { type AddressKind, hasPorts, NO_COUNTS, type Period, type Tally } from "./counters.ts";
 import type { LocalWorkloads } from "./local_workloads.ts";
 import type { Holder, LoggedNetwork, NetworkSink } from "./sink.ts";
@@ -68,8 +74,8 @@ export class NetworkLog {
   #byAddress: ReadonlyMap<string, string> = new Map();
   /** The last holders of free addresses. They name only the last packets of their own connections. */
   readonly #former = new Map<string, Holder>();
-  /** The next holders of the addresses that changed hands at an unknown time in the period that is ending. */
-  #successors: ReadonlyMap<string, Holder> = new Map();
+  /** The next holders of the addresses that were given up at an unknown time in the period that is ending. Null: it is free now. */
+  #successors: HolderChanges = new Map();
   /** When each address got its holder, if this agent has seen that. By the monotonic clock. */
   readonly #heldSinceMs = new Map<string, number>();
   #isFirstUpdate = true;
@@ -142,10 +148,11 @@ export class NetworkLog {
       return before !== undefined && isEndOf(before, holder);
     }));
     this.#setHolders(new Map(changes.filter(([ip]) => !ends.has(ip))));
-    this.#successors = new Map(
-      [...ends].flatMap(([ip, next]) => wasAway && next !== null ? [[ip, next]] : []),
-    );
     const before = this.#cursor.workloads;
+    // The address of a local workload is not free for others until this agent has reported its end.
+    this.#successors = new Map(
+      [...ends].filter(([ip, next]) => wasAway && (next !== null || !(ip in before))),
+    );
     // A container's address on Docker's bridge becomes known after its first packets.
     const ending = Object.entries(before).filter(([ip, one]) =>
       ends.has(ip) ||
@@ -364,9 +371,12 @@ export class NetworkLog {
     const holder = this.sink.holders.get(address) ??
       (isNew ? undefined : this.#former.get(address));
     const party = this.#book.partyAt(ip, holder);
-    const next = this.#successors.get(address)?.names[0];
-    if (next === undefined || next === party.name) return party;
-    return { kind: party.kind, ip, candidates: [party.name ?? [], next].flat() };
+    if (!this.#successors.has(address)) return party;
+    // Even an address that is free now may have had a further holder, of which this agent has never heard.
+    const [next, ...nextAliases] = this.#successors.get(address)?.names ?? [];
+    if (next === party.name) return party;
+    const aliases = unlessEmpty([...party.aliases ?? [], ...nextAliases]);
+    return { kind: party.kind, ip, aliases, candidates: [party.name ?? [], next ?? []].flat() };
   }
 
   #setHolders(changes: ReadonlyMap<string, Holder | null>): void {

@@ -115,6 +115,16 @@ Deno.test("an address that changed hands while the agent was stopped has both na
   assert.deepEqual(scene.clients, ["backup|report", "cron"]);
 });
 
+Deno.test("a workload that ended while the agent was stopped is not blamed for a later one at its address", () => {
+  const scene = new Scene();
+  scene.update([endpoint("backup", JOB, { aliases: ["jobs"] })]);
+  scene.restart();
+  scene.update([], { wasAway: true, tallies: [tally(JOB, DB)] });
+  assert.deepEqual(scene.sums.map(({ from }) => from), [
+    { kind: "workload", ip: JOB, aliases: ["jobs"], candidates: ["backup"] },
+  ]);
+});
+
 Deno.test("a period is logged once, and none from before the log", () => {
   const scene = new Scene();
   scene.update([endpoint("web", JOB)]);

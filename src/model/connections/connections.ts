@@ -1,4 +1,5 @@
 import type { Id } from "../../base/mod.ts";
+import type { Network } from "../cluster.ts";
 import type { Timestamp } from "../host.ts";
 
 /** Who has switched a network's connection log on, and when. */
@@ -37,7 +38,7 @@ export interface ConnectionEnd {
   readonly name?: string | undefined;
   /** Its other names. */
   readonly aliases?: readonly string[] | undefined;
-  /** Replaces `name` if the address changed hands while the agent was not running. */
+  /** Replaces `name` if the address was given up while the agent was not running: its known holders. It may have had others. */
   readonly candidates?: readonly string[] | undefined;
   /** The node that ran the workload. */
   readonly nodeId?: Id | undefined;
@@ -121,7 +122,7 @@ export interface RowParty {
   readonly name: string | null;
   /** Up to 8 of the addresses that it used. */
   readonly addresses: readonly string[];
-  /** The names that the address had, if it changed hands while the agent was not running. */
+  /** The known holders of an address that was given up while the agent was not running. It may have had others. */
   readonly candidates?: readonly string[] | undefined;
   /** The IDs of up to 8 of the nodes that ran it. Only for workloads and attached hosts. */
   readonly nodeIds?: readonly Id[] | undefined;
@@ -169,6 +170,8 @@ export interface ConnectionsOrder {
   readonly patterns?: readonly string[];
   /** The nodes that `host:NAME` in the query stands for. */
   readonly nodeIds?: Readonly<QueriedNodes>;
+  /** The network's subnets, from which a workload's IPv6 address follows. */
+  readonly subnets?: Pick<Network, "subnet" | "addedSubnets" | "subnet6">;
 }
 
 /** For each end of a query, the present and former nodes with the name that it asks for. */

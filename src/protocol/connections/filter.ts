@@ -5,7 +5,15 @@ import type {
   ConnectionQuery,
   QueriedNodes,
 } from "../../model/mod.ts";
-import { coversName, isWithinLimits, OUTSIDE, parseRuleEnd, PUBLIC } from "../mod.ts";
+import {
+  coversName,
+  ipv4AddressOf,
+  isWithinLimits,
+  OUTSIDE,
+  parseRuleEnd,
+  PUBLIC,
+  type WithSubnets,
+} from "../mod.ts";
 
 /** A field of a query that cannot be read. */
 export class FilterError extends Error {
@@ -24,6 +32,7 @@ export class FilterError extends Error {
  *
  * @param patterns those of a limited operator. It sees nothing that crosses the border of a workload which also has other networks.
  * @param nodeIds the nodes whose workloads `host:NAME` selects
+ * @param subnets those of the network. With them, a workload's IPv4 address also selects its IPv6 connections.
  * @throws {FilterError}
  */
 export function compileFilter(
@@ -31,10 +40,12 @@ export function compileFilter(
   networkName: string,
   patterns?: readonly string[],
   nodeIds?: QueriedNodes,
+  subnets?: WithSubnets,
 ): (kind: ConnectionKind) => boolean {
   const limits = patterns && { networks: patterns };
-  const from = orOnNodes(partyTest(query, "from", networkName), nodeIds?.from);
-  const to = orOnNodes(partyTest(query, "to", networkName), nodeIds?.to);
+  const testOf = (field: "from" | "to"): (party: ConnectionEnd) => boolean =>
+    orOnNodes(orByIpv4(partyTest(query, field, networkName), subnets), nodeIds?.[field]);
+  const [from, to] = [testOf("from"), testOf("to")];
   const port = portTest(query.port);
   return (kind) =>
     (query.verdict ?? kind.verdict) === kind.verdict && port(kind) && from(kind.from) &&
@@ -46,6 +57,20 @@ function orOnNodes(
   nodeIds: readonly Id[] = [],
 ): (party: ConnectionEnd) => boolean {
   return (party) => test(party) || (party.nodeId !== undefined && nodeIds.includes(party.nodeId));
+}
+
+function orByIpv4(
+  test: (party: ConnectionEnd) => boolean,
+  subnets: WithSubnets | undefined,
+): (party: ConnectionEnd) => boolean {
+  if (subnets?.subnet6 === undefined) return test;
+  const known = new Map<string, string | undefined>();
+  const ipv4Of = (ip: string): string | undefined =>
+    known.getOrInsertComputed(ip, () => ipv4AddressOf(subnets, IpAddress.parse(ip))?.toString());
+  return (party) =>
+    test(party) ||
+    (party.kind !== "outside" && party.ip?.includes(":") === true &&
+      test({ ...party, ip: ipv4Of(party.ip) }));
 }
 
 function partyTest(

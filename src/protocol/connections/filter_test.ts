@@ -46,6 +46,14 @@ Deno.test("an end is selected in the spellings of rules, and in the obvious othe
   }
 });
 
+Deno.test("a workload's IPv4 address also selects its IPv6 connections", () => {
+  const subnets = { subnet: "10.64.0.0/24", subnet6: "fd00::/64" };
+  const selects = compileFilter({ to: "10.64.0.2" }, "shop", undefined, undefined, subnets);
+  const found = ["10.64.0.2", "fd00::2", "fd00::3", "fd01::2"]
+    .filter((ip) => selects(kind({ to: { kind: "workload", ip } })));
+  assert.deepEqual(found, ["10.64.0.2", "fd00::2"]);
+});
+
 Deno.test("a port can be a range, a list or a protocol", () => {
   const selects = (port) => compileFilter({ port }, "shop")(kind());
   assert.deepEqual(

@@ -9,7 +9,7 @@ import type { KnownHosts } from "./known_hosts.ts";
 export function hintsOf(
   view: View,
   network: Network,
-  { since, from, to }: ConnectionQuery,
+  { since, from, to, port }: ConnectionQuery,
   hosts: KnownHosts,
 ): readonly string[] {
   const { name, connectionLog: log, createdAtMs } = network;
@@ -23,6 +23,9 @@ export function hintsOf(
           plainTime(createdAtMs)
         }, when the network was created`,
       ]
+      : [],
+    ...port !== undefined && /^\s*outside/i.test(from ?? "")
+      ? ["The log has the workload's own port, not the one that is published on its host"]
       : [],
     ...new Set([from, to].flatMap((filter) => hintOnName(view, network, filter, hosts) ?? [])),
   ];
@@ -41,6 +44,10 @@ function hintOnName(
   if (end.kind === "host") {
     const isKnown = end.node === "any" || hosts.nodesOf(text).length > 0;
     return isKnown ? null : `The cluster has no host named ${quote(end.node)}`;
+  }
+  const service = state.services(network.id).find(({ ip }) => ip === text);
+  if (service !== undefined) {
+    return `${text} is a virtual IP, and the log has its replicas. To select them, use ${service.name}`;
   }
   if (end.kind !== "name") return null;
   const suffix = `.${network.name}`;

@@ -35,6 +35,7 @@ export async function search(
   const totals = new RowTotals();
   const gaps: HostGap[] = [];
   const problems = new Map<Id, string | undefined>();
+  const { subnet, addedSubnets, subnet6 } = network;
   let truncated = false;
   await leader.askForConnections(
     nodes.filter(({ facts }) => facts.featureLevel >= Level.workloads).map(({ id }) => id),
@@ -43,6 +44,7 @@ export async function search(
       networkName: network.name,
       query,
       nodeIds: { from: names.nodesOf(query.from), to: names.nodesOf(query.to) },
+      subnets: { subnet, addedSubnets, subnet6 },
       ...(limits && { patterns: limits.networks }),
     },
     (nodeId, report) => {

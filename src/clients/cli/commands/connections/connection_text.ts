@@ -80,8 +80,7 @@ export function notesOf(
     `Connections on ${formatList(hosts.map(({ host }) => host))} may be missing: ${reason}`
   );
   const ofGaps = gaps.slice(0, MAX_LISTED).map(({ host, reason, from, to }) =>
-    `The log of ${host} is incomplete from ${formatTime(from, now)} to ${formatTime(to, now)}: ` +
-    (GAPS[reason] ?? reason)
+    `The log of ${host} is incomplete ${formatSpan(from, to, now)}: ${GAPS[reason] ?? reason}`
   );
   const notes = [
     ...warnings,
@@ -104,8 +103,11 @@ export function notesOf(
 }
 
 function formatParty({ kind, name, addresses: [address], candidates }: RowParty): string {
-  if (candidates !== undefined) return `${address} (${candidates.join(" or ")})`;
-  return name ?? address ?? (kind === "outside" ? "(outside)" : "(various)");
+  if (candidates === undefined) {
+    return name ?? address ?? (kind === "outside" ? "(outside)" : "(various)");
+  }
+  const names = candidates.length > 1 ? candidates : [...candidates, "another"];
+  return `${address} (${names.join(" or ")})`;
 }
 
 function formatPort({ protocol, port, to, verdict }: ConnectionRow): string {
@@ -127,6 +129,11 @@ function formatTime(time: string, now: Temporal.ZonedDateTime): string {
   const local = Temporal.Instant.from(time).toZonedDateTimeISO(now.timeZoneId).toPlainDateTime();
   const text = local.toString({ smallestUnit: "minute" }).replace("T", " ");
   return local.toPlainDate().equals(now.toPlainDate()) ? text.slice(-5) : text;
+}
+
+function formatSpan(from: string, to: string, now: Temporal.ZonedDateTime): string {
+  const [first, last] = [formatTime(from, now), formatTime(to, now)];
+  return first === last ? `at ${first}` : `from ${first} to ${last}`;
 }
 
 function formatList(names: readonly string[]): string {
