@@ -50,6 +50,7 @@ export class Absences {
   readonly #dueNodes = new Set<Id>();
   readonly #dueIds = new Set<Id>();
   #list = NO_ABSENCES;
+  #news = new Set<Spoke>();
   #endpoints: Table<Endpoint> | null = null;
   #services: ReadonlyMap<string, NetworkService> = new Map();
   #keysOf = checkKeysIn();
@@ -66,9 +67,14 @@ export class Absences {
     this.#judge = judge;
   }
 
-  /** As of the last {@linkcode update}. */
-  get list(): AbsenceList {
-    return this.#list;
+  /**
+   * The spokes whose entries have changed by a {@linkcode touch} since the last call. No change of the state tells their hosts of
+   * that, and any reader of the list may have caused the update.
+   */
+  takeNews(): ReadonlySet<Spoke> {
+    const news = this.#news;
+    this.#news = new Set();
+    return news;
   }
 
   /** What is known of this node, or of this endpoint, has changed outside the state. */
@@ -78,9 +84,8 @@ export class Absences {
 
   /** The list as of this state. */
   update(state: ClusterState): AbsenceList {
-    if (state.revision === this.#revision && this.#dueNodes.size + this.#dueIds.size === 0) {
-      return this.#list;
-    }
+    const isTouched = this.#dueNodes.size + this.#dueIds.size > 0;
+    if (state.revision === this.#revision && !isTouched) return this.#list;
     const endpoints = state.endpointsOf(this.#networkId);
     const { removed, due } = this.#takeChanges(state, endpoints);
     let hasChanged = false;
@@ -96,6 +101,7 @@ export class Absences {
       });
       if (isSameJson(entry, before)) continue;
       hasChanged = true;
+      if (isTouched) this.#news.add(endpoint.spoke);
       if (entry === undefined) this.#entries.delete(endpoint.id);
       else this.#entries.set(endpoint.id, entry);
     }

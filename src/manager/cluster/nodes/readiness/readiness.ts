@@ -163,13 +163,8 @@ export class Readiness {
     let hasChanged = false;
     for (const networkId of networkIds) {
       const absences = this.#absencesOn(networkId);
-      const [before, after] = [absences.list.bySpoke, absences.update(state).bySpoke];
-      if (before === after) continue;
-      const changed = new Set(
-        [...before.keys(), ...after.keys()].filter((one) =>
-          !isSameJson(before.get(one), after.get(one))
-        ),
-      );
+      absences.update(state);
+      const changed = absences.takeNews();
       if (changed.size === 0) continue;
       hasChanged = true;
       const sees = (spoke: Spoke): boolean =>

@@ -4,6 +4,7 @@ import { HandClock } from "../../../../base/testing/clock.ts";
 import { OWN_LEVEL } from "../../../../protocol/mod.ts";
 import { commit, factsOf, reportOf, type TestMember, TestPlane } from "../../testing/plane.ts";
 import { TestReader } from "../../testing/reader.ts";
+import { Readiness } from "./readiness.ts";
 
 Deno.test("members learn which endpoints a silent host has, until it reports their workloads again", async () => {
   const clock = new HandClock();
@@ -85,4 +86,36 @@ Deno.test("each check has its own verdict, which holds until its host gives a ne
     assert.deepEqual(failing(), [`${primary} check-failed`]);
   }
   assert.deepEqual((await leader.read()).state.verdictOf(id), { id, checks });
+});
+
+Deno.test("the clients on each network of a replica learn of its verdict, whoever reads the lists first", async () => {
+  const clock = new HandClock();
+  await using cluster = await TestPlane.found({ clock });
+  const server = await cluster.member("server");
+  const [clients, networks, attached] = [[], [], []];
+  for (const name of ["shop", "bank"]) {
+    const [client, network] = [await cluster.member(name), await cluster.network(name)];
+    await cluster.endpoint(network.id, client.id, undefined, { aliases: ["api"] });
+    attached.push(await cluster.endpoint(network.id, server.id, undefined, { aliases: ["api"] }));
+    clients.push(client.id);
+    networks.push(network.id);
+  }
+  const told = new Set();
+  // The server's projection has both networks, and is made as soon as the first has changed.
+  const project = () => networks.map((id) => readiness.on(id));
+  const readiness = new Readiness({
+    clock,
+    presence: { serves: () => true, isSilent: () => false },
+    state: () => cluster.plane.leader().peek().state,
+    store: async () => {},
+    onChange(nodeIds) {
+      for (const id of nodeIds) told.add(id);
+      project();
+    },
+  });
+  project();
+  const unready = attached.map((id) => ({ id, reason: "unhealthy" as const }));
+  readiness.heard(server.id, reportOf(server.facts, { attached, unready }));
+  readiness.close();
+  assert.deepEqual(told, new Set([server.id, ...clients]));
 });
