@@ -135,14 +135,38 @@ Deno.test("labels that reach no proxy are reported", async () => {
     ["apart", "hostmode", "pod"].map((name) => `labels-not-shared ${name}`),
   );
 
+  assert.match(
+    scene.faults()[0].arguments.reason,
+    /network update forgotten --share-labels traefik`/,
+  );
+
   // A container whose network was deleted must be recreated, and Docker's fault says so.
-  scene.dockerFaults = [{ code: "container-network-deleted", containers: ["apart"] }];
-  assert.deepEqual(faultsOf(scene), ["labels-not-shared hostmode", "labels-not-shared pod"]);
+  for (const code of ["container-network-deleted", "sidecar-detached"]) {
+    scene.dockerFaults = [{ code, containers: ["apart"] }];
+    assert.deepEqual(faultsOf(scene), ["labels-not-shared hostmode", "labels-not-shared pod"]);
+  }
   scene.dockerFaults = [];
 
   // A proxy that reads Docker's own socket sees Docker's containers.
   await scene.runLocal("traefik", {}, { networks: [], ...mounting("/var/run/docker.sock") });
   assert.deepEqual(faultsOf(scene), ["labels-not-shared pod"]);
+});
+
+Deno.test("a proxy that still reads Docker's own socket is reported, and a dashboard is not", async () => {
+  await using scene = await withApplications();
+  await scene.runLocal("near", WEB, { networks: ["b"] });
+  for (const [name, Image] of [["edge", "docker.io/library/traefik:v3"], ["ui", "portainer"]]) {
+    await scene.runLocal(name, {}, {
+      networks: ["a", "b"],
+      Config: { Image, Labels: {} },
+      ...mounting("/var/run/docker.sock"),
+    });
+  }
+  await scene.settle();
+  assert.deepEqual(faultsOf(scene).sort(), [
+    "listing-incomplete edge a-web",
+    "listing-incomplete edge b-web",
+  ]);
 });
 
 Deno.test("an application is reported while no proxy has joined its network", async () => {

@@ -45,7 +45,8 @@ export function trafficOutlook(node: NodeView, observation: Observation): string
       }.`,
     );
   }
-  return sentences.join(" ") || "If the host is still running, its traffic is unaffected.";
+  return sentences.join(" ") ||
+    "If the host is still running, its traffic is unaffected. While its agent is stopped, its workloads cannot resolve the cluster's names.";
 }
 
 /** The latest time at which the node's newest key retires. `-Infinity`: it has retired. `Infinity`: its key is unknown. */

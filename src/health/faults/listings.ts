@@ -87,7 +87,8 @@ export const LISTING_FAULTS = {
       tone: "warn",
       title: `The shared labels of ${containers} differ`,
       text:
-        "A proxy takes these containers for one application, or gets two definitions of one name from them. That is normal during an update. " +
+        "A proxy takes these containers for one application, or gets two definitions of one name from them. That is normal during an update, " +
+        "but Traefik drops a router or a middleware for as long as its definitions differ. " +
         `If they are different applications, rename one, or the name that they share. ${SHARED_NAMES}`,
     }),
   },

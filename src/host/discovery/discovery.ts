@@ -7,6 +7,7 @@ import {
   namedClients,
   type SocketClient,
 } from "./mounts/clients.ts";
+import { dockerReaderFaults } from "./mounts/docker_readers.ts";
 import { mountFaults } from "./mounts/mount_faults.ts";
 import { inspectPodmanLabels, PodmanLabels } from "./podman_labels.ts";
 import { Publisher, type PublisherOptions } from "./publisher.ts";
@@ -93,7 +94,11 @@ export class Discovery {
     const [projection, listings] = [this.#options.agent().projection(), this.#listings];
     const own = [...this.#publisher.faults(), ...this.#sockets.faults()];
     if (projection === null || listings === null) return own;
-    const mounts = mountFaults(this.#clients, { projection, listings, roots: this.#sockets.roots });
+    const served = { projection, listings, roots: this.#sockets.roots };
+    const mounts = [
+      ...mountFaults(this.#clients, served),
+      ...dockerReaderFaults(this.#options.runtime, this.#clients, served),
+    ];
     return [...own, ...this.#lasting([...mounts, ...this.#labelFaults(projection)])];
   }
 
@@ -166,7 +171,7 @@ export class Discovery {
     // A container that has lost a network already has a fault, with the advice that works.
     const disconnected = new Set(
       dockerFaults().flatMap(({ code, containers }) =>
-        code.startsWith("container-network-") ? containers : []
+        code.startsWith("container-network-") || code === "sidecar-detached" ? containers : []
       ),
     );
     return faults.filter(({ subject }) => !disconnected.has(subject ?? ""));

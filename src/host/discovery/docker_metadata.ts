@@ -49,7 +49,9 @@ export class DockerMetadata implements MetadataSource {
       return {
         ...labelsAndMountsOf(container),
         name: container.Name.slice(1),
+        image: container.Config.Image ?? "",
         createdAtMs: timeOf(container.Created),
+        isSidecar: isSidecar(container),
         isRunning: ["running", "paused"].includes(container.State.Status ?? ""),
         usesHostNetwork: owner.HostConfig.NetworkMode === "host",
         networkIds: attachmentKeysOf(owner).flatMap((key) => attached.get(key) ?? [])

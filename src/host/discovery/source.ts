@@ -4,6 +4,7 @@ import type { ContainerMetadata } from "../../model/mod.ts";
 /** A container of this host. */
 export interface LocalContainer {
   readonly name: string;
+  readonly image: string;
   readonly createdAtMs: number;
   /** Whether it has a process, even a paused one. */
   readonly isRunning: boolean;
@@ -13,6 +14,8 @@ export interface LocalContainer {
   readonly mounts: readonly string[];
   /** Whether it uses the host's own network namespace. */
   readonly usesHostNetwork: boolean;
+  /** Whether it uses the network namespace of another container. */
+  readonly isSidecar: boolean;
   /** The cluster's networks that it is on. A sidecar is on those of the container whose namespace it uses. */
   readonly networkIds: readonly Id[];
 }

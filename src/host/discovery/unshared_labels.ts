@@ -52,7 +52,7 @@ export function unsharedLabelFaults(
       name,
       labels,
       sharing === undefined
-        ? reasonFor(container, projection)
+        ? reasonFor(container, projection, prefixOf(labels, prefixes))
         : `No running proxy has joined its network ${sharing.name}. Run \`docker network connect ${sharing.name} PROXY\` on the proxy's host, and add the network to the proxy's Compose file`,
     );
   };
@@ -79,15 +79,21 @@ function prefixOf(labels: ContainerLabels, prefixes: readonly string[]): string 
 }
 
 function reasonFor(
-  { usesHostNetwork, networkIds }: LocalContainer,
+  { usesHostNetwork, isSidecar, networkIds }: LocalContainer,
   { node, networks }: Projection,
+  prefix: string | undefined,
 ): string {
   if (node.isSpoke) return "Its host is a spoke, and spokes share no labels";
   if (usesHostNetwork) {
     return "It uses the host's network. Put its route into the proxy's own configuration, or move the labels to a container on the proxy's network";
   }
   const [first] = networks.filter(({ id }) => networkIds.includes(id));
-  return first === undefined
-    ? "It is on none of the cluster's networks. Connect it to the proxy's network"
-    : `None of its networks shares them. Connect it to the proxy's network, or add the prefix to --share-labels of ${first.name}`;
+  const joiner = isSidecar ? "the container whose network it uses" : "it";
+  if (first === undefined) {
+    return `It is on none of the cluster's networks. Connect ${joiner} to one that the proxy has joined`;
+  }
+  const prefixes = [...first.shareLabels ?? [], prefix].join(",");
+  return `None of its networks shares them. If the proxy should reach it on ${first.name}, run ` +
+    `\`agent network update ${first.name} --share-labels ${prefixes}\` on a manager, and connect the proxy to that network. ` +
+    `If the applications need no isolation, you can instead connect ${joiner} to the proxy's network`;
 }

@@ -20,15 +20,20 @@ const answers = new WeakMap<
 export function omittedContainers(
   network: ProjectedNetwork,
   own: Listing | undefined,
-  { shown, prefixes, nodeId, client }: {
+  { shown, prefixes, nodeId, client, seesOwnHost = false }: {
     readonly shown: readonly Listing[];
     readonly prefixes: readonly string[];
     readonly nodeId: Id;
     readonly client: string;
+    /** Whether the client finds the containers of this host by other means. */
+    readonly seesOwnHost?: boolean;
   },
 ): string {
   const byClient = answers.getOrInsertComputed(own?.running ?? network.endpoints, () => new Map());
-  const [key, tables] = [`${client} ${prefixes}`, shown.map(({ running }) => running)];
+  const [key, tables] = [
+    `${client} ${prefixes} ${seesOwnHost}`,
+    shown.map(({ running }) => running),
+  ];
   const last = byClient.get(key);
   if (last?.shown.length === tables.length && tables.every((one, at) => one === last.shown[at])) {
     return last.names;
@@ -49,7 +54,7 @@ export function omittedContainers(
     );
   const omitted = candidates.filter(({ endpoint, name }) =>
     !listed.has(`${endpoint.nodeId} ${endpoint.workloadId ?? endpoint.name}`) &&
-    !(endpoint.nodeId === nodeId && name.toLowerCase() === client.toLowerCase())
+    !(endpoint.nodeId === nodeId && (seesOwnHost || name.toLowerCase() === client.toLowerCase()))
   );
   const names = formatNames(omitted.slice(0, MAX_NAMED + 1).map(({ name }) => name));
   byClient.set(key, { shown: tables, names });
