@@ -38,6 +38,17 @@ const compose = (host, command, variables = "") =>
   host.sh(`set -e; export ${variables || "VERSION="}; for site in ${SITES.join(" ")}; do
     ${COMPOSE} --progress quiet -f /opt/$site.json ${command}; done`);
 
+/** The stopped manager could have a proxy. So before Docker 29, the agent refuses one of two containers that start together. */
+async function composeOffline(host, command, variables) {
+  for (const site of SITES) {
+    const run = (words) => host.sh(`${variables} ${COMPOSE} -f /opt/${site}.json ${words}`);
+    await run(command).catch((error) => {
+      assert.match(error.message, /Restart this container while no others are starting/);
+      return run("--parallel 1 up -d");
+    });
+  }
+}
+
 Deno.test("three applications on three networks answer through one proxy", (t) =>
   withRuntimeCluster(2, async ({ hosts }) => {
     const [manager, edge] = hosts;
@@ -106,6 +117,14 @@ Deno.test("three applications on three networks answer through one proxy", (t) =
       await answers(edge, "late", "late");
       await edge.sh("docker network disconnect late traefik");
       await answers(edge, "late", "404 page not found");
+      await waitFor(
+        "doctor to name the application",
+        async () =>
+          /No running proxy has joined its network late/.test(
+            (await manager.agent("doctor")).stdout,
+          ),
+      );
+      await manager.sh("docker rm -f late");
     });
 
     await step("restarts and updates", async () => {
@@ -122,9 +141,9 @@ Deno.test("three applications on three networks answer through one proxy", (t) =
         async () => /has been offline/.test((await edge.agent("doctor")).stdout),
         60_000,
       );
-      for (let round = 0; round < 2; round++) await compose(edge, "restart");
+      for (let round = 0; round < 2; round++) await composeOffline(edge, "restart", "VERSION=2");
       await allAnswer("host1 2", "host2 2");
-      await compose(edge, "up -d", "VERSION=3");
+      await composeOffline(edge, "up -d", "VERSION=3");
       await allAnswer("host1 2", "host2 3");
       await manager.restartAgent();
       await edge.ready();
