@@ -1,4 +1,4 @@
-// needs: root vxlan nft by-name
+// needs: root vxlan nft
 /** A short course of the Compose walk, which takes each main kind of step once. `tests/walk` has the random ones. */
 import "./new_runtimes.ts";
 import { runComposeWalk } from "../walk/compose/run.ts";
