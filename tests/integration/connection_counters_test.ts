@@ -53,6 +53,14 @@ Deno.test("Docker's bridge counts egress and published ports by the container's 
       await host.sh(knock(host.address, 8081));
       await host.sh(knock("172.18.0.2", 81));
       await host.sh(knock(host.address, 8082));
+      // Multicast and broadcast are not counted in either direction.
+      for (const group of ["224.0.0.251", "255.255.255.255"]) {
+        for (const [prefix, device] of [["", "gwbridge"], ["ip netns exec c2", "eth0"]]) {
+          await host.sh(
+            `${prefix} ping -b -c 1 -W 0.01 -I ${device} ${group} 2>&1 | grep -q '1 packets transmitted'`,
+          );
+        }
+      }
       const [own] = await counters.turn(plan);
       assert.deepEqual(
         own.tallies.map((one) => Object.values(one).join(" ")).sort(),

@@ -6,7 +6,7 @@
  *
  * A scan can fill a set. Its packets then go to a second one without ports, which also has the protocols that have none.
  */
-import type { IpAddress, IpFamily, MacText } from "../../base/mod.ts";
+import { Cidr, type IpAddress, type IpFamily, type MacText } from "../../base/mod.ts";
 import {
   addressField,
   conntrackDirection,
@@ -23,7 +23,7 @@ import {
   type NftTable,
   packetField,
 } from "../../lib/netlink/mod.ts";
-import { CLIENT_PORTS } from "../../protocol/mod.ts";
+import { CLIENT_PORTS, IPV4_GROUPS } from "../../protocol/mod.ts";
 import { HOOKS } from "../access/mod.ts";
 import { CONNECTIONS_TABLE } from "../round/mod.ts";
 import { IS_FIRST, IS_PICKED_UP, IS_REOPENING, MARK_PICKED_UP } from "../rules/mod.ts";
@@ -76,6 +76,12 @@ const SKIP_ERRORS = [IPPROTO.icmp, IPPROTO.icmpv6].map((is): NftRule => [
   { field: l4proto, is },
   { field: ctState, hasAnyOf: conntrackState.related },
   "accept",
+]);
+/** Multicast is not logged. On Docker's bridge, it includes the group memberships that each kernel reports by itself. */
+const SKIP_GROUPS = [...IPV4_GROUPS, "ff00::/8"].map(Cidr.parse).map((is): NftRule => [
+  isOfFamily(is.family),
+  { field: addressField[is.family].daddr, is },
+  "return",
 ]);
 
 /** One set of a period. */
@@ -235,7 +241,7 @@ function entryOf(
           isOfFamily(version),
           { fields: [addressField[version][end]], in: `exempt_ip${version}` },
           "return",
-        ]).concat([[tally]]),
+        ]).concat(SKIP_GROUPS, [[tally]]),
       });
       return {
         sets: addressSets("exempt", scope.exempt, versions),
