@@ -44,7 +44,7 @@ export async function search(
       networkName: network.name,
       query,
       nodeIds: { from: names.nodesOf(query.from), to: names.nodesOf(query.to) },
-      subnets: { subnet, addedSubnets, subnet6 },
+      subnets: { subnet, ...(addedSubnets && { addedSubnets }), ...(subnet6 && { subnet6 }) },
       ...(limits && { patterns: limits.networks }),
     },
     (nodeId, report) => {
