@@ -7,6 +7,7 @@
  */
 import { type Clock, type Logger, messageOf, present } from "../../base/mod.ts";
 import { HostError } from "../mod.ts";
+import { REFUSALS } from "./driver/refusals.ts";
 import type { SubnetMatches } from "./driver/subnet_matches.ts";
 import { type engine } from "./engine/engine.ts";
 import { endpointsOf, isRunning, nameOf, settingsOf } from "./engine/objects.ts";
@@ -24,6 +25,8 @@ const BACKOFF_MS = { first: 500, most: 30_000, rename: 3_000 };
 const ORPHAN_MS = 1_500;
 /** The same for an attachment that has not joined yet. dockerd repeats a call for at most 30 s. */
 const UNJOINED_MS = 60_000;
+/** The longest expected gap between two containers that a user starts one after the other. */
+const USER_STARTS_MS = 3_000;
 
 /** The calls of the Engine API that change something. */
 type Dockerd = Pick<
@@ -60,6 +63,8 @@ export class Applier {
     string,
     { readonly action: DockerAction; readonly done: Promise<void> }
   >();
+  /** Until when a user may still be starting containers, by the monotonic clock. */
+  #userStartsUntilMs = -Infinity;
 
   constructor(options: ApplierOptions) {
     this.#options = options;
@@ -88,6 +93,15 @@ export class Applier {
     for (const progress of this.#progress.values()) if (progress.attempts > 0) progress.dueAtMs = 0;
   }
 
+  /**
+   * The driver has served or refused a container. A user who was told to start containers one at a time may be doing so, and a
+   * simultaneous start by the agent would make both fail again.
+   */
+  noteDriverCall(): void {
+    if (this.#lanes.has("joins")) return;
+    this.#userStartsUntilMs = this.#options.clock.monotonicMs() + USER_STARTS_MS;
+  }
+
   /** Begins those of a plan's actions that are due, and whose lanes are free. */
   apply(actions: readonly DockerAction[]): void {
     const { clock, view, replan } = this.#options;
@@ -98,7 +112,11 @@ export class Applier {
       const fresh = { dueAtMs: nowMs + delayOf(action), attempts: 0, fault: null };
       const progress = this.#progress.getOrInsert(keyOf(action), fresh);
       const lane = laneOf(action);
-      if (progress.dueAtMs > nowMs) replan(progress.dueAtMs - nowMs);
+      const dueAtMs = Math.max(
+        progress.dueAtMs,
+        mustStartAlone(action) ? this.#userStartsUntilMs : 0,
+      );
+      if (dueAtMs > nowMs) replan(dueAtMs - nowMs);
       else if (this.#lanes.has(lane)) continue;
       else if (!("container" in action) || view.isCurrent(action.container.Id)) {
         const done = this.#attempt(action, progress).then(() => {
@@ -253,6 +271,10 @@ function laneOf(action: DockerAction): string {
   const joins = action.kind === "start" ||
     (action.kind === "connect" && isRunning(action.container));
   return joins ? "joins" : action.container.Id;
+}
+
+function mustStartAlone(action: DockerAction): boolean {
+  return action.kind === "start" && action.container.State.Error.includes(REFUSALS.unnamed);
 }
 
 function delayOf(action: DockerAction): number {

@@ -37,6 +37,8 @@ import {
 const PROJECTION_DEADLINE_MS = 10_000;
 /** How long a workload that has its places waits for the leader. The host may not have noticed yet that its line is dead. */
 const PATIENCE_MS = 5_000;
+/** How long a failed search for the leader also counts for Docker's next requests. */
+const RECENT_FAILURE_MS = 2_000;
 
 /** What {@linkcode EndpointSource} needs of the attachments. */
 export interface EndpointSourceParts {
@@ -52,6 +54,7 @@ export class EndpointSource {
   readonly #options: AttachmentsOptions;
   readonly #parts: EndpointSourceParts;
   readonly #records: AttachmentRecords;
+  #failedSearch: { readonly error: unknown; readonly atMs: number } | null = null;
 
   constructor(options: AttachmentsOptions, parts: EndpointSourceParts) {
     this.#options = options;
@@ -196,7 +199,7 @@ export class EndpointSource {
   }
 
   async #fromLeader(request: AttachmentRequest, origin: AttachOrigin): Promise<AttachmentRecord> {
-    const { clock, desired: { connection }, reachLeader } = this.#options;
+    const { clock, desired: { connection } } = this.#options;
     const impatience = new AbortController();
     const cancel = clock.schedule(PATIENCE_MS, () => {
       if (this.#hasPlaces(request, origin)) impatience.abort();
@@ -205,7 +208,7 @@ export class EndpointSource {
     try {
       // A request that may have left needs a record until a leader answers, and a unit may try every few seconds for weeks.
       if (connection.isOffline || (!connection.isConnected && this.#records.gone().length > 0)) {
-        await reachLeader(signal);
+        await this.#searchForLeader(request, signal);
       }
       await this.#finishLeaving(signal);
       return await this.#ask(request, { ...origin, signal }, "resume").catch((error) => {
@@ -222,6 +225,23 @@ export class EndpointSource {
       });
     } finally {
       cancel();
+    }
+  }
+
+  /**
+   * dockerd sends a network's requests one at a time, so each container would wait for the timeouts of all earlier ones.
+   * Other clients always wait, because a unit that fails quickly would reach systemd's start limit.
+   */
+  async #searchForLeader({ handover }: AttachmentRequest, signal: AbortSignal): Promise<void> {
+    const { clock, desired: { connection }, reachLeader } = this.#options;
+    const last = this.#failedSearch;
+    const isRecent = last !== null && clock.monotonicMs() - last.atMs < RECENT_FAILURE_MS;
+    if (isRecent && handover && connection.isOffline) throw last.error;
+    try {
+      await reachLeader(signal);
+    } catch (error) {
+      if (!signal.aborted) this.#failedSearch = { error, atMs: clock.monotonicMs() };
+      throw error;
     }
   }
 

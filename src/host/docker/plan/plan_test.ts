@@ -498,3 +498,18 @@ Deno.test("a long error of dockerd keeps its end, and containers with one fault 
     problem: "The containers a, b: without egress, because it rains",
   }]);
 });
+
+Deno.test("a container that must start alone waits while a user starts others", async () => {
+  const host = new DockerModel("shop");
+  stopped(host, "web", ["shop"], REFUSALS.unnamed);
+  stopped(host, "db", ["shop"], REFUSALS.noLeader);
+  const starts = async () => (await host.settle()).match(/start \w+/g) ?? [];
+  host.noteDriverCall();
+  assert.deepEqual(await starts(), ["start db"]);
+  host.clock.pass(2_000);
+  host.noteDriverCall();
+  host.clock.pass(2_999);
+  assert.deepEqual(await starts(), []);
+  host.clock.pass(1);
+  assert.deepEqual(await starts(), ["start web"]);
+});

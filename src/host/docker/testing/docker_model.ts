@@ -181,6 +181,11 @@ export class DockerModel {
     });
   }
 
+  /** The driver has served or refused a container. */
+  noteDriverCall() {
+    this.#applier.noteDriverCall();
+  }
+
   /** Plans and applies until nothing is due. Resolves with the calls to dockerd, and then the codes of the faults. */
   async settle(rounds = 12) {
     this.#calls = [];
