@@ -176,10 +176,12 @@ export class WatchedPlace {
     if (hasGvisor(this.#host, this.namespace)) return "gvisor";
     try {
       const links = this.#routes().dump(dumpLinks());
-      const isRedirected = links.some(({ index, alias }) =>
-        endpointOfAlias(alias) !== null &&
-        this.#routes().dump(dumpTcFilters(index, "ingress")).some(({ isMirred }) => isMirred)
-      );
+      const isEndpoint = ({ alias }: Link): boolean => endpointOfAlias(alias) !== null;
+      const passesOn = ({ index }: Link): boolean =>
+        this.#routes().dump(dumpTcFilters(index, "ingress")).some(({ isMirred }) => isMirred);
+      // A guest also has a filter for the way back. A mirror for monitoring, or a traffic shaper, does not.
+      const isRedirected = links.some((one) => isEndpoint(one) && passesOn(one)) &&
+        links.some((one) => !isEndpoint(one) && passesOn(one));
       if (isRedirected) return "redirected";
       const isToGuest = ({ alias, info, address }: Link) =>
         alias === GUEST_ALIAS ||

@@ -77,6 +77,13 @@ Deno.test("a guest that takes over a container's interfaces", (t) =>
       await cni(host, "DEL", {}, container("tenant"));
       await waitFor("its end", async () => !await isNamed());
     });
+    await t.step("a mirror for monitoring does not count as a guest", async () => {
+      await add("watched", {});
+      await within("watched")(`set -e
+        ip link add monitor up type veth; tc qdisc add dev eth0 ingress
+        tc filter add dev eth0 ingress u32 match u32 0 0 action mirred egress mirror dev monitor`);
+      assert.match(await traceOf(host, "watched", "web", "80"), /^reached/);
+    });
     await t.step("a trace gives no verdict for a guest that it cannot probe", async () => {
       await add("vm1", {});
       await host.sh(takeOver("vm1", "redirect"));
