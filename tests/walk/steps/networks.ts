@@ -1,4 +1,5 @@
 /** Commands that make, change and remove networks, their rules and their routes. */
+import { waitFor } from "../../lab/cluster/wait.ts";
 import { ALIASES, LAN, LISTENERS, NAMES, type Network, type Rule, VPN, without } from "../model.ts";
 import { type Steps, type Walk, words } from "../walk.ts";
 import { remove } from "../workloads.ts";
@@ -58,6 +59,12 @@ export async function removeNetwork(walk: Walk, network: Network): Promise<void>
     if (workload.request.networks.includes(network)) await remove(walk, workload);
   }
   for (const endpoint of model.endpointsOn(network)) await detach(walk, endpoint);
+  // A killed workload cannot wait until the leader has heard of its end.
+  const manager = model.managers.find((host) => model.online.includes(host));
+  await waitFor(`${network.name} to have no workloads`, async () => {
+    const { items } = await manager.socket.get(`/v1/networks/${network.name}/endpoints`);
+    return items.every(({ isSpare }) => isSpare);
+  });
   await walk.manage(`network rm ${network.name}`);
   model.networks = without(model.networks, network);
   model.routes = model.routes.filter((route) => route.network !== network);
