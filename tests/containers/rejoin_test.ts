@@ -12,7 +12,7 @@ Deno.test("a removed host returns only if the removal was automatic", (t) =>
   withRuntimeHosts(2, async (lab, [manager, host]) => {
     await manager.must("init");
     await manager.createNetwork("shop", { subnet: "10.64.0.0/24" });
-    const client = await manager.addWorkload("client", ["shop"], { name: "client" });
+    await manager.must("netns", "add", "client", "shop", "--name", "client");
     const newToken = () =>
       manager.createToken({ uses: 9, isEphemeral: true, removeAfterMs: 60_000 });
     const join = ({ token }) => host.agent("join", manager.address, "--token", token);
@@ -22,7 +22,7 @@ Deno.test("a removed host returns only if the removal was automatic", (t) =>
     const serves = (address, name) =>
       waitFor(
         `${name} to answer at ${address}`,
-        () => client.sh(`curl -sS -m 2 http://${address}/ | grep -x ${name}`),
+        () => manager.sh(`ip netns exec client curl -sS -m 2 http://${address}/ | grep -x ${name}`),
       );
     async function assertExplained(pattern) {
       for (const command of ["status", "doctor"]) {
