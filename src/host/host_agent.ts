@@ -412,7 +412,7 @@ export class HostAgent {
 
   /** Finds out why the cluster has removed this node, and leaves that on disk for later commands. */
   recordRemoval(): Promise<Removal> {
-    return recordRemoval(this.#contact.link.leaderAddress, this.#options);
+    return recordRemoval(this.#contact.link.addressesToAsk, this.#options);
   }
 
   get #devicePorts(): DeviceRequestPorts {

@@ -50,6 +50,24 @@ Deno.test("an evicted host rejoins, also before its agent has noticed and after 
   assert.equal(await scene.notice(), "automatic");
 });
 
+Deno.test("a host learns why it was removed, even if another request has failed since", async () => {
+  await using scene = await stoppedHost();
+  const { manager, host } = scene;
+  await scene.evict();
+  host.start();
+  await eventually(() => host.removed === 1);
+  // The agent takes its networks down first. A request from before the removal can fail during that time.
+  const port = await manager.stopListening();
+  const caller = new AbortController();
+  const request = new Request("http://agent/v1/networks", { signal: caller.signal });
+  const failed = assert.rejects(host.agent.forward(request));
+  await eventually(() => host.agent.status().leaderAddress === null);
+  caller.abort();
+  await failed;
+  await manager.listen(port);
+  assert.equal((await host.agent.recordRemoval()).cause, "automatic");
+});
+
 Deno.test("a host that an operator has removed stays out, whatever its own file says", async () => {
   await using scene = await stoppedHost();
   const refusal = { code: "refused", message: /no record of an automatic removal/ };

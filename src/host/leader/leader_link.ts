@@ -175,6 +175,12 @@ export class LeaderLink {
     return address === undefined ? null : this.#options.dialer.reachedAt(address);
   }
 
+  /** Where to ask outside this link: the leader first, then the other managers. Any failed request makes the link forget its leader. */
+  get addressesToAsk(): readonly string[] {
+    const managers = this.#managers.trusted.map((one) => this.#options.dialer.reachedAt(one));
+    return [...new Set([this.leaderAddress, ...managers])].filter((one) => one !== null);
+  }
+
   /** Further time that all waits for a manager get, because this host's link is slow. */
   get slackMs(): number {
     return this.#slowLink.slackMs;

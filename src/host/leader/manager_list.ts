@@ -37,6 +37,11 @@ export class ManagerList {
     return this.#managers;
   }
 
+  /** Addresses of the known managers, except those of a different incarnation. */
+  get trusted(): readonly string[] {
+    return this.#managers.map(dialAddressOf).filter((one) => !this.#avoided.has(one));
+  }
+
   /** Number of known managers. */
   get size(): number {
     return this.#managers.length;
@@ -80,7 +85,7 @@ export class ManagerList {
 
   /** Addresses of all managers except the one at this address. */
   othersThan(address: string): readonly string[] {
-    return this.#trusted().filter((other) => this.#idAt(other) !== this.#idAt(address));
+    return this.trusted.filter((other) => this.#idAt(other) !== this.#idAt(address));
   }
 
   /**
@@ -95,7 +100,7 @@ export class ManagerList {
     // A manager on this host may be cut off from the others, so it may confirm a leader, but not object.
     const [own] = this.#managers.filter(({ id }) => id === this.#options.selfId).map(dialAddressOf);
     return {
-      known: this.#trusted().filter((other) =>
+      known: this.trusted.filter((other) =>
         other !== address && other !== own && this.#idAt(other) !== provenId
       ),
       unknown: own === undefined ? this.#unknown : [own, ...this.#unknown],
@@ -106,7 +111,7 @@ export class ManagerList {
   at(turn: number, among: "trusted" | "all"): string {
     const waitedMs = this.#options.clock.monotonicMs() - this.#unknownSinceMs;
     const unknown = waitedMs >= UNKNOWN_WAIT_MS ? this.#unknown : [];
-    const trusted = [...this.#trusted(), ...unknown];
+    const trusted = [...this.trusted, ...unknown];
     const all = this.#managers.map(dialAddressOf);
     const asked = trusted.length === 0 && among === "all" ? all : trusted;
     const address = asked[turn % asked.length];
@@ -121,9 +126,5 @@ export class ManagerList {
 
   #idAt(address: string): Id | undefined {
     return this.#managers.find((manager) => dialAddressOf(manager) === address)?.id;
-  }
-
-  #trusted(): readonly string[] {
-    return this.#managers.map(dialAddressOf).filter((one) => !this.#avoided.has(one));
   }
 }
