@@ -42,9 +42,9 @@ const compose = (host, command, variables = "") =>
 async function composeOffline(host, command, variables) {
   for (const site of SITES) {
     const run = (words) => host.sh(`${variables} ${COMPOSE} -f /opt/${site}.json ${words}`);
-    await run(command).catch((error) => {
+    await run(command).catch(async (error) => {
       assert.match(error.message, /Restart this container while no others are starting/);
-      return run("--parallel 1 up -d");
+      for (const service of ["web", "admin"]) await run(`up -d ${service}`);
     });
   }
 }

@@ -9,7 +9,8 @@ function requireStartable(walk: ComposeWalk): void {
 }
 
 async function compose(walk: ComposeWalk, args: string): Promise<void> {
-  await walk.startTogether(`docker compose ${args}`, "docker compose --parallel 1 up -d");
+  const oneByOne = walk.model.services.map(({ service }) => `docker compose up -d ${service}`);
+  await walk.startTogether(`docker compose ${args}`, oneByOne.join(" && "));
   walk.model.markStarted(walk.model.services);
 }
 
