@@ -60,7 +60,7 @@ Deno.test("a host learns why it was removed, even if another request has failed 
   const port = await manager.stopListening();
   const caller = new AbortController();
   const request = new Request("http://agent/v1/networks", { signal: caller.signal });
-  const failed = assert.rejects(host.agent.forward(request));
+  const failed = assert.rejects(host.agent.forward(request), { name: "HostError" });
   await eventually(() => host.agent.status().leaderAddress === null);
   caller.abort();
   await failed;
