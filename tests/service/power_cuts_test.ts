@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { availableCpus } from "../../scripts/runner/child.ts";
 import { AGENT } from "../lab/cluster/cluster.ts";
-import { pause } from "../lab/cluster/wait.ts";
+import { pause, waitFor } from "../lab/cluster/wait.ts";
 import { withTrialScene } from "../lab/cluster/trial_scene.ts";
 import { Server } from "./server.ts";
 
@@ -17,22 +17,29 @@ async function withGuest(lab, test) {
   await test(box);
 }
 
+/** Waits up to two seconds for the copy of the new program, which exists only for a moment. */
+async function seesStagedProgram(box) {
+  const wait = "until [ -s /usr/local/bin/agent.upgrade ]; do sleep 0.01; done";
+  return (await box.sh(`timeout 2 sh -c '${wait}'; echo $?`)).trim() === "0";
+}
+
 Deno.test(`a server with systemd works after ${CUTS} power cuts at random moments of its upgrades`, () =>
   withTrialScene(withGuest, async ({ box, start, seen, ended, works, newest }) => {
+    const hasEnded = async () => ["failed", "upgraded"].includes((await seen()).state);
     await box.sh("sync");
     await start();
     const beganMs = performance.now();
     await ended();
     const lengthMs = performance.now() - beganMs;
     for (let cut = 1; cut <= CUTS; cut++) {
-      if (["failed", "upgraded"].includes((await seen()).state)) {
-        await start();
-      }
+      if (await hasEnded()) await start();
       // Chance alone would seldom hit the replacement of the file.
       const isAimed = cut % 5 === 0;
       if (isAimed) {
-        await box.sh(
-          "timeout 300 sh -c 'until [ -s /usr/local/bin/agent.upgrade ]; do sleep 0.1; done'",
+        await waitFor(
+          "the installation, or the end of the upgrade",
+          async () => await seesStagedProgram(box) || await hasEnded(),
+          300_000,
         );
       }
       const endMs = performance.now() + Math.random() * (isAimed ? 500 : lengthMs / 2);
@@ -42,8 +49,8 @@ Deno.test(`a server with systemd works after ${CUTS} power cuts at random moment
       const { state, agentVersion, detail } = await seen();
       await box.cutPower();
       console.log(
-        `cut ${cut}, on the way to ${newest()}: ${
-          isAimed ? "installing" : state
+        `cut ${cut}, on the way to ${newest()}: ${state}${
+          isAimed ? " (aimed)" : ""
         }, runs ${agentVersion}. ${detail}`,
       );
       await box.start();
