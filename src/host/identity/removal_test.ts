@@ -5,7 +5,7 @@ import { commit } from "../../manager/cluster/testing/plane.ts";
 import { Level, REMOVAL_FILE } from "../../protocol/mod.ts";
 import { StateFiles } from "../files/mod.ts";
 import { JoinableManager } from "../testing/cluster.ts";
-import { findRejoinCause, readRemoval } from "./removal.ts";
+import { findRejoinCause, readRemoval, recordRemoval } from "./removal.ts";
 
 /** A manager, and an ephemeral host whose agent is stopped. */
 async function stoppedHost(featureLevel = Level.applications) {
@@ -66,6 +66,17 @@ Deno.test("a host learns why it was removed, even if another request has failed 
   await failed;
   await manager.listen(port);
   assert.equal((await host.agent.recordRemoval()).cause, "automatic");
+});
+
+Deno.test("a removed host asks the next manager if one does not answer", async () => {
+  await using scene = await stoppedHost();
+  await using stopped = await JoinableManager.start();
+  const managers = [stopped.address, scene.manager.address];
+  await stopped.stopListening();
+  await scene.evict();
+  const ports = { files: scene.files, clock: realClock };
+  assert.equal((await recordRemoval(managers.slice(0, 1), ports)).cause, "unknown");
+  assert.equal((await recordRemoval(managers, ports)).cause, "automatic");
 });
 
 Deno.test("a host that an operator has removed stays out, whatever its own file says", async () => {
