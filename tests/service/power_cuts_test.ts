@@ -24,8 +24,7 @@ async function seesStagedProgram(box) {
 }
 
 Deno.test(`a server with systemd works after ${CUTS} power cuts at random moments of its upgrades`, () =>
-  withTrialScene(withGuest, async ({ box, start, seen, ended, works, newest }) => {
-    const hasEnded = async () => ["failed", "upgraded"].includes((await seen()).state);
+  withTrialScene(withGuest, async ({ box, start, seen, hasEnded, ended, works, newest }) => {
     await box.sh("sync");
     await start();
     const beganMs = performance.now();
@@ -36,11 +35,11 @@ Deno.test(`a server with systemd works after ${CUTS} power cuts at random moment
       // Chance alone would seldom hit the replacement of the file.
       const isAimed = cut % 5 === 0;
       if (isAimed) {
-        await waitFor(
-          "the installation, or the end of the upgrade",
-          async () => await seesStagedProgram(box) || await hasEnded(),
-          300_000,
-        );
+        await waitFor("the installation of a release", async () => {
+          // If this upgrade is already past its installation, aim at the next one.
+          if (await hasEnded()) await start();
+          return await seesStagedProgram(box);
+        }, 300_000);
       }
       const endMs = performance.now() + Math.random() * (isAimed ? 500 : lengthMs / 2);
       while (performance.now() < endMs && (await seen()).state !== "upgraded") {

@@ -32,11 +32,8 @@ export function withTrialScene(withBox, test) {
         waitFor(what, () => pause(500).then(condition), SLOW_MS).catch(async (error) => {
           throw new Error(`${error.message}\n${JSON.stringify(await seen())}\n${await box.log()}`);
         });
-      const ended = () =>
-        until(
-          "the end of the trial",
-          async () => ["failed", "upgraded"].includes((await seen()).state),
-        );
+      const hasEnded = async () => ["failed", "upgraded"].includes((await seen()).state);
+      const ended = () => until("the end of the trial", hasEnded);
       const works = () =>
         until(
           "the box to work",
@@ -56,6 +53,6 @@ export function withTrialScene(withBox, test) {
         return leader.must("upgrade", "start", "/run/packages", "--trial", "10s");
       };
 
-      await test({ box, start, seen, ended, works, newest: () => `9.0.${number}` });
+      await test({ box, start, seen, hasEnded, ended, works, newest: () => `9.0.${number}` });
     }));
 }
